@@ -45,6 +45,11 @@ def add_profile_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
 
 
+def add_addresses(parser: argparse.ArgumentParser) -> None:
+    """Declare `--addresses`."""
+    parser.add_argument("--addresses", action="store_true", help="show addresses, such as 2.1.1, in place of names")
+
+
 def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that say how a trace is checked."""
     add_profile_options(parser)

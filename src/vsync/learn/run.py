@@ -74,7 +74,8 @@ class LessonRun:
         self.world: LessonWorld = pickle.loads(_pickled_world(setting.sites, recording))
         self.world.on_line = self._observe
         self.narrator = Narrator(self.world, name_of, lambda m: m.payload.text) if recording else None
-        self.world.after_move = self.narrator.move_ended if self.narrator else None
+        if self.narrator:
+            self.world.after_move, self.narrator.is_site_view = self.narrator.move_ended, False
         self.named = {name_of(site): site for site in self.world.sites}
         self.held: set[Channel] = set()
         self.delayed: set[Packet] = set()  # those that have waited on a held link
@@ -216,6 +217,8 @@ class LessonRun:
 
     def _change(self, verb: str, who: str) -> None:
         world = self.world
+        if self.narrator and verb != "crash":  # from here on, the views of the group have numbers of their own
+            self.narrator.is_site_view = True
         if verb == "kill":
             world.make(moves.CrashProcess(process=self.members()[who]))
         elif verb == "leave":

@@ -56,7 +56,7 @@ class _Notebooks(Applications):
 class LessonWorld(World):
     """A world in which only the checkers report violations: it does not assert a primary component itself."""
 
-    after_move: Callable[[], None] | None = None
+    after_move: Callable[[], object] | None = None
 
     def make(self, move: moves.Move, **notes: Any) -> list[Pending]:
         """Carry out a move, and then call ``after_move``."""

@@ -20,6 +20,7 @@ Begin with ``site``, and then read ``layers``.
 
 - ``site``: the inputs of a ``Site``: the calls of processes, packets and timers, and the checks of each.
 - ``queries``: what a driver may ask without changing anything, such as the view, or the votes that it must store.
+- ``arrivals``: notes which packets a site receives, so that a replay can name them.
 - ``layers``: owns the state machines, and passes the effects of each to the next.
 - ``admission``: when a queued call may begin, and when the site lets a GBCAST of another site go ahead.
 - ``membership``: connects the failure detector with the agreement on views.

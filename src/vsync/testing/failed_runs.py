@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from attrs import evolve, field, frozen
+from attrs import astuple, evolve, field, frozen
 
 from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
@@ -34,8 +34,8 @@ from vsync.testing.failures import (
     with_own_frames,
 )
 from vsync.testing.timeline import Timeline
-from vsync.testing.timeline_text import all_lines, line_of, rows_of, short_lines
-from vsync.traces.format import SHUT_DOWN, Header, TraceReader
+from vsync.testing.timeline_text import all_lines, line_of, names_for, rows_of, short_lines
+from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
 
 S = TypeVar("S")
@@ -72,9 +72,9 @@ class FailedRun:
 
     def story(self, *, is_short: bool, with_bodies: bool) -> list[str]:
         """Return the paragraphs that say what has happened."""
-        dropped = "" if self.timeline.is_complete else "; the earliest calls of this long run were not kept"
+        dropped = "" if self.timeline.is_complete else ", without the earliest calls of this long run"
         lines = self.timeline_lines(is_short=is_short, with_bodies=with_bodies)
-        timeline = "\n".join([f"The timeline (n1 is node 1{dropped}):", *lines])
+        timeline = "\n".join([f"The timeline{dropped}:", *lines])
         return [numbered(self.steps), timeline] if self.steps else [timeline]
 
 
@@ -227,10 +227,16 @@ def _write_traces(run: FailedRun, path: Path, copy: Path) -> list[str]:
     for stale in path.parent.glob(f"{path.stem}.before-*.jsonl"):
         stale.unlink(missing_ok=True)
     *earlier, latest = run.traces or [encoded(header_fields(Header()))]
-    header = TraceReader(io.BytesIO(latest), path.name).header
-    header = evolve(header, configuration={**header.configuration, SHUT_DOWN: sorted({*run.timeline.shut_down})})
+    reader = TraceReader(io.BytesIO(latest), path.name)
+    for_pages = {SHUT_DOWN: sorted({*run.timeline.shut_down}), NAMES: names_for(run.timeline, reader)}
+    header = evolve(reader.header, configuration={**reader.header.configuration, **for_pages})
     steps = [line.strip() for line in run.timeline_lines(is_short=True, with_bodies=False)]
-    latest = encoded(header_fields(with_failure(header, run.error, steps))) + latest.partition(b"\n")[2]
+    header = with_failure(header, run.error, steps)
+    rows = [row for row in rows_of(run.timeline, with_bodies=False) if row.kind == "fault"]
+    faults = [(row.seconds, *astuple(row.sentence)) for row in rows]
+    failure = header.configuration[FAILURE]
+    failure["faults"] = [*faults, (run.timeline.seconds, ("the run",), "fails", f"with {failure['error']}")]
+    latest = encoded(header_fields(header)) + latest.partition(b"\n")[2]
     others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}
     for place, trace in {path: latest, copy: latest, **others}.items():
         with whole_file(place) as partial:

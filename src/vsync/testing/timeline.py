@@ -7,13 +7,14 @@ words before there is a failure (``timeline_text``), and of a long run only the 
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterable
 from itertools import count
 from operator import attrgetter
 from typing import Any, Final, NamedTuple, cast
 
-from vsync.check.narration import Sentence
+from vsync.check.narration import Names, Sentence
+from vsync.check.narration.names import node_name
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of
 from vsync.types import Address
@@ -32,19 +33,17 @@ class Cut(NamedTuple):
 
 
 class Sent(NamedTuple):
-    """A process multicasts a batch. ``to`` has the names of the groups and of the other processes that it goes to."""
+    """A process multicasts a batch. ``to`` has the names of the groups and of the other processes that it goes to.
+
+    ``earlier`` is the number of bodies that the process has multicast to the same addresses before.
+    """
 
     sender: Address
     to: tuple[str, ...]
     batch: calls.Multicast
     is_from_member: bool
-
-
-class Installed(NamedTuple):
-    """A process installs a view, whose members have these names."""
-
-    view: calls.View
-    members: tuple[str, ...]
+    system: str
+    earlier: int
 
 
 class Entry(NamedTuple):
@@ -53,12 +52,7 @@ class Entry(NamedTuple):
     number: int
     seconds: float
     process: str
-    what: Sentence | Cut | Sent | Installed | calls.Left | calls.Excluded | calls.Messages
-
-
-def node_name(number: int) -> str:
-    """Return what a timeline calls a node, and the process of its application."""
-    return f"n{number}"
+    what: Sentence | Cut | Sent | calls.View | calls.Left | calls.Excluded | calls.Messages
 
 
 class Timeline:
@@ -66,6 +60,7 @@ class Timeline:
 
     Attributes:
         systems: The names of the bootstraps of the cluster, in their order. Each has a trace of its own.
+        names: The names of its nodes, and of the groups of the latest bootstrap.
         shut_down: The addresses of the processes that were killed after the record had stopped.
         is_complete: False once the beginning of a long run has been dropped.
     """
@@ -79,7 +74,7 @@ class Timeline:
         self._messages: deque[tuple[Entry, int]] = deque()  # each with its weight in bytes
         self._message_bytes = 0
         self._numbers = count()
-        self._names: dict[Address, str] = {}
+        self.names = Names(by_node=True)
         self._clock: Callable[[], float] | None = None
         self._stopped_at: float | None = None
 
@@ -124,7 +119,7 @@ class Timeline:
 
     def watched(self, access: calls.Access, node: int) -> calls.Access:
         """Return an access to the same site, whose processes are recorded."""
-        return cast(calls.Access, _WatchedAccess(access, self, node_name(node), is_spawned=False))
+        return cast(calls.Access, _WatchedAccess(access, self, node_name(node)))
 
     def _notice(self, process: _WatchedProcess, notice: calls.Notice) -> None:
         match notice:
@@ -132,14 +127,13 @@ class Timeline:
                 if process.address in notice.to and len(notice.to) == 1:
                     self._add_message(process.name, notice, notice.bodies)
             case calls.Ready():
-                self._names[notice.process] = process.name
                 if notice.system not in self.systems:
                     self.systems.append(notice.system)
             case calls.Joined():
-                self._names[notice.address] = notice.group
+                self.names.known[str(notice.address)] = notice.group
                 process.groups.add(notice.group)
             case calls.View():
-                self._add(self._changes, process.name, Installed(notice, self._names_of(notice.members)))
+                self._add(self._changes, process.name, notice)
             case calls.Left():
                 self._leave(process, notice.group)
             case calls.Excluded():
@@ -154,13 +148,11 @@ class Timeline:
     def _multicast(self, process: _WatchedProcess, batch: calls.Multicast) -> None:
         assert process.address is not None
         others = [each for each in batch.to if each != process.address]  # a request also goes to its own sender
-        to = self._names_of(others or batch.to)
-        sent = Sent(process.address, to, batch, is_from_member=not process.groups.isdisjoint(to))
+        to = tuple(self.names.of_all(others or batch.to))  # at once, because a bootstrap uses addresses again
+        earlier = process.multicasts[batch.to]
+        process.multicasts[batch.to] += 0 if batch.kind == "reply" else count_of(batch.bodies)
+        sent = Sent(process.address, to, batch, not process.groups.isdisjoint(to), process.system, earlier)
         self._add_message(process.name, sent, batch.bodies)
-
-    def _names_of(self, addresses: Iterable[Address]) -> tuple[str, ...]:
-        """Look names up at once, because addresses are used again after a bootstrap."""
-        return tuple([self._names.get(address) or str(address) for address in addresses])
 
     def _add(self, entries: deque[Entry], process: str, what: Any) -> None:
         if self._stopped_at is None:
@@ -182,17 +174,17 @@ class Timeline:
 class _WatchedAccess:
     """An ``Access`` that puts a ``_WatchedProcess`` between each of its processes and the site."""
 
-    def __init__(self, access: calls.Access, timeline: Timeline, node: str, *, is_spawned: bool) -> None:
-        self._access, self._timeline, self._node, self._is_spawned = access, timeline, node, is_spawned
+    def __init__(self, access: calls.Access, timeline: Timeline, node: str) -> None:
+        self._access, self._timeline, self._node = access, timeline, node
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._access, name)
 
     def another(self) -> _WatchedAccess:
-        return _WatchedAccess(self._access.another(), self._timeline, self._node, is_spawned=True)
+        return _WatchedAccess(self._access.another(), self._timeline, self._node)
 
     async def start(self, listener: calls.NoticeListener) -> _WatchedProcess:
-        process = _WatchedProcess(listener, self._timeline, self._node, is_spawned=self._is_spawned)
+        process = _WatchedProcess(listener, self._timeline, self._node)
         process.line = await self._access.start(process)
         return process
 
@@ -200,22 +192,23 @@ class _WatchedAccess:
 class _WatchedProcess:
     """The ``Line`` of a process, and the ``NoticeListener`` of its site. It passes everything on unchanged."""
 
-    def __init__(self, listener: calls.NoticeListener, timeline: Timeline, node: str, *, is_spawned: bool) -> None:
+    def __init__(self, listener: calls.NoticeListener, timeline: Timeline, node: str) -> None:
         self.congested, self.unread = listener.congested, listener.unread
         self.name = node
         self.address: Address | None = None
+        self.system = ""
         self.groups: set[str] = set()
+        self.multicasts = Counter[tuple[Address, ...]]()  # how many bodies, by their destinations
         self.line: Any = None
-        self._listener, self._timeline, self._is_spawned = listener, timeline, is_spawned
+        self._listener, self._timeline = listener, timeline
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.line, name)
 
     def notify(self, notice: calls.Notice) -> None:
         if type(notice) is calls.Ready:
-            self.address = notice.process
-            if self._is_spawned:
-                self.name += f"/{notice.process.number}"
+            self.address, self.system = notice.process, notice.system
+            self.name = self._timeline.names.of(notice.process)
         self._timeline._notice(self, notice)
         self._listener.notify(notice)
 

@@ -7,16 +7,18 @@ request back into its call. The groups and requests that the tools have for thei
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from itertools import groupby
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import count, groupby
 from typing import Final, Literal, NamedTuple
 
-from vsync.check.narration import Sentence, listed, merged, sentence_of
+from vsync.check.narration import Names, Sentence, listed, merged, sentence_of
+from vsync.check.narration.names import node_name
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
-from vsync.testing.timeline import Cut, Entry, Installed, Sent, Timeline, node_name
-from vsync.tools.request_text import Call, Encoded, describe_request, envelope_in, group_title, value_text
-from vsync.tools.rpc.envelopes import Answer, Answers, Ask
+from vsync.testing.timeline import Cut, Entry, Sent, Timeline
+from vsync.tools.request_text import Call, Encoded, answers_in, describe_request, envelope_in, group_title, value_text
+from vsync.tools.rpc.envelopes import Answer, Ask
+from vsync.traces.format import Multicasted
 from vsync.types import Address
 
 Kind = Literal["fault", "view", "call"]
@@ -45,11 +47,11 @@ class Row(NamedTuple):
 def rows_of(timeline: Timeline, *, with_bodies: bool) -> list[Row]:
     """Return the lines of a timeline. Only ``with_bodies`` do they show messages, arguments and results."""
     entries = timeline.entries()
-    replies = _Replies(entries)
+    replies = _first_replies(entries)
     rows: list[Row] = []
     for entry in entries:
         if isinstance(entry.what, Sent):
-            sentences = _calls(entry, entry.what, replies, with_bodies=with_bodies)
+            sentences = _calls(entry, entry.what, replies, with_bodies)
             rows += [Row(entry.seconds, "call", sentence) for sentence in sentences]
         elif isinstance(entry.what, Cut):
             rows += [Row(entry.seconds, "fault", sentence) for sentence in _partitions(entry.what.pairs)]
@@ -137,8 +139,9 @@ def _partitions(pairs: set[tuple[int, int]]) -> Iterator[Sentence]:
 
 def _change_of_membership(entry: Entry) -> Sentence | None:
     match entry.what:
-        case Installed(view, members) if group := group_title(view.group):
-            event = {"event": "install", "group": group, "view": {"id": view.number, "members": members}}
+        case calls.View(name, number, members) if group := group_title(name):
+            view = {"id": number, "members": Names(by_node=True).of_all(members)}
+            event = {"event": "install", "group": group, "view": view}
             return sentence_of(event | {"process": entry.process})
         case calls.Left(name) if group := group_title(name):
             return sentence_of({"event": "leave", "process": entry.process, "group": group})
@@ -152,40 +155,31 @@ def _change_of_membership(entry: Entry) -> Sentence | None:
 # -- Calls ----------------------------------------------------------------------------------------
 
 
-class _Replies:
-    """The first reply that has reached its caller, for each request."""
-
-    def __init__(self, entries: Sequence[Entry]) -> None:
-        self._first: dict[tuple[Address, int], Answer] = {}
-        for entry in entries:
-            if isinstance(entry.what, calls.Messages):
-                for answer in _answers_in(entry.what.bodies):
-                    self._first.setdefault((answer.caller, answer.number), answer)
-
-    def outcome(self, sent: Sent, ask: Ask, call: Call, *, with_bodies: bool) -> str:
-        """Return the words that follow a call, such as " -> 3"."""
-        answer = self._first.get((sent.sender, ask.number))
-        if answer is None:
-            # A member's reply to its own update is no message, so it may have had one that is not recorded.
-            may_have_own_reply = sent.is_from_member and ask.takes_batches
-            return " (no reply)" if ask.wants_replies and not may_have_own_reply else ""
-        if not with_bodies:
-            return " (error)" if answer.what == "error" else ""
-        if answer.what == "error":
-            return f" (error: {value_text(Encoded(bytes(answer.body)), 2 * VALUE_CHARACTERS)})"
-        return f" -> {call.result_text(bytes(answer.body), VALUE_CHARACTERS)}"
+def _first_replies(entries: Sequence[Entry]) -> dict[tuple[Address, int], Answer]:
+    """Return the first reply that has reached its caller, for each request."""
+    batches = (entry.what.bodies for entry in entries if isinstance(entry.what, calls.Messages))
+    answers = [each for batch in batches for body in bodies_in(batch) for each in answers_in(body) if each.heir is None]
+    return {(answer.caller, answer.number): answer for answer in reversed(answers)}
 
 
-def _answers_in(batch: bytes) -> Iterator[Answer]:
-    for envelope in map(envelope_in, bodies_in(batch)):
-        if isinstance(envelope, Answers):
-            for number, body in enumerate(envelope.bodies, start=envelope.number):
-                yield Answer(envelope.caller, number, "reply", body)
-        elif isinstance(envelope, Answer) and envelope.what != "null" and envelope.heir is None:
-            yield envelope
+def _outcome(sent: Sent, ask: Ask, call: Call, answer: Answer | None, *, with_bodies: bool) -> str:
+    """Return the words that follow a call, such as ", which returns 3"."""
+    if answer is None:
+        # A member's reply to its own update is no message, so it may have had one that is not recorded.
+        may_have_own_reply = sent.is_from_member and ask.takes_batches
+        return " (no reply)" if ask.wants_replies and not may_have_own_reply else ""
+    if not with_bodies:
+        return " (error)" if answer.what == "error" else ""
+    if answer.what == "error":
+        return f" (error: {value_text(Encoded(bytes(answer.body)), 2 * VALUE_CHARACTERS)})"
+    return (
+        f", which returns {call.result_name} ".rstrip() + f" {call.result_text(bytes(answer.body), VALUE_CHARACTERS)}"
+    )
 
 
-def _calls(entry: Entry, sent: Sent, replies: _Replies, *, with_bodies: bool) -> Iterator[Sentence]:
+def _calls(
+    entry: Entry, sent: Sent, replies: dict[tuple[Address, int], Answer], with_bodies: bool
+) -> Iterator[Sentence]:
     """Yield a sentence for each multicast of the application in a batch, and for each of its calls."""
     to = [title for name in sent.to if (title := group_title(name))]
     for body in bodies_in(sent.batch.bodies) if to else ():
@@ -196,5 +190,32 @@ def _calls(entry: Entry, sent: Sent, replies: _Replies, *, with_bodies: bool) ->
             yield sentence_of(event | {"process": entry.process})
         elif isinstance(envelope, Ask) and not (call := describe_request(envelope)).is_internal:
             text = call.text(with_bodies=with_bodies, characters_max=VALUE_CHARACTERS)
-            outcome = replies.outcome(sent, envelope, call, with_bodies=with_bodies)
-            yield Sentence((entry.process,), "calls", f"{text} on {listed(to)}{outcome}")
+            answer = replies.get((sent.sender, envelope.number))
+            outcome = _outcome(sent, envelope, call, answer, with_bodies=with_bodies)
+            yield Sentence((entry.process,), "calls", f"{text} at service {listed(to)}{outcome}")
+
+
+def names_for(timeline: Timeline, events: Iterable[object]) -> dict[str, str]:
+    """Return the names of the groups and messages in the latest trace of a run; empty ones for what is internal.
+
+    A process does not learn the identifiers of its messages. But a trace has them in the order of its calls.
+    """
+    bodies: dict[tuple[str, tuple[str, ...], int], bytes] = {}
+    for entry in timeline.entries():
+        if isinstance(sent := entry.what, Sent) and sent.system == timeline.systems[-1] and sent.batch.kind != "reply":
+            route = str(sent.sender), tuple(map(str, sent.batch.to))
+            bodies |= {(*route, place): body for place, body in enumerate(bodies_in(sent.batch.bodies), sent.earlier)}
+    names = {address: group_title(name) or "" for address, name in timeline.names.known.items()}
+    counts, plain = Counter[object](), count(1)
+    for event in (each for each in events if isinstance(each, Multicasted)):
+        route = event.process, event.to or (event.group,)
+        body, is_to_a_group = bodies.get((*route, counts[route])), not names.keys().isdisjoint(route[1])
+        counts[route] += 1
+        envelope = envelope_in(body or b"")
+        call = describe_request(envelope) if isinstance(envelope, Ask) and is_to_a_group else None
+        is_internal = (call.is_internal if call else envelope) or any(names.get(each) == "" for each in route[1])
+        if is_internal or not (body or is_to_a_group):  # the latter is a reply
+            names[event.message] = ""
+        else:
+            names[event.message] = call.text(with_bodies=False) if call else f"m{next(plain)}"
+    return names

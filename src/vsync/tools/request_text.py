@@ -51,6 +51,7 @@ class Call:
         keywords: The keyword arguments that differ from their defaults.
         is_internal: Whether a tool made this request for purposes of its own.
         result_of: Gives what the call returns, from the encoded reply of a member.
+        result_name: What that is, if a reader could take it for a value that the application has stored.
     """
 
     name: str
@@ -58,6 +59,7 @@ class Call:
     keywords: dict[str, object] = attrs.field(factory=dict)
     is_internal: bool = False
     result_of: Callable[[bytes], object] = Encoded
+    result_name: str = ""
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
         """Return ``stock.put("sold", 3)``; or without bodies, ``stock.put(...)``."""
@@ -73,6 +75,29 @@ class Call:
             return value_text(self.result_of(reply), characters_max)
         except UNREADABLE:
             return value_text(Encoded(reply), characters_max)
+
+
+def answers_in(body: bytes) -> list[Answer]:
+    """Return the replies and the errors in the body of a message."""
+    match envelope_in(body):
+        case Answer() as answer if answer.what != "null":
+            return [answer]
+        case Answers(caller=caller, number=first, bodies=bodies):
+            return [Answer(caller, number, "reply", each) for number, each in enumerate(bodies, first)]
+    return []
+
+
+def reply_text(
+    call: Call, answer: Answer, *, with_bodies: bool = True, characters_max: int | None = None, is_named: bool = False
+) -> tuple[str, str]:
+    """Return a reply and its call in words: ``the reply 8``, ``total.add(7)``. ``is_named`` calls a revision one."""
+    request = call.text(with_bodies=with_bodies, characters_max=characters_max)
+    if not with_bodies:
+        return "an error" if answer.what == "error" else "a reply", request
+    if answer.what == "error":
+        return f"the error {value_text(Encoded(bytes(answer.body)), characters_max)}", request
+    result = call.result_text(bytes(answer.body), characters_max)
+    return f"the reply {f'({call.result_name} {result})' if is_named and call.result_name else result}", request
 
 
 def envelope_in(body: bytes) -> Ask | Answer | Answers | None:
@@ -201,7 +226,7 @@ def _call_of_a_tool(entry: str, body: bytes) -> Call | None:
 
 def _map_update(name: str, change: map_data.Put | map_data.Transact | map_data.DeletePrefix) -> Call:
     if isinstance(change, map_data.DeletePrefix):
-        return Call(f"{name}.delete_prefix", (change.prefix,))
+        return Call(f"{name}.delete_prefix", (change.prefix,), result_name="count")
     keywords = _given(ttl=change.ttl, ephemeral=bool(change.owner))
     if isinstance(change, map_data.Transact):
         expected = {each.key: _expectation(each.revision, each.value) for each in change.conditions}
@@ -215,7 +240,7 @@ def _map_update(name: str, change: map_data.Put | map_data.Transact | map_data.D
         return Call(f"{name}.compare_and_set", arguments, keywords, result_of=_is_true)
     if change.value is None:
         return Call(f"{name}.delete", (change.key,), result_of=_is_true)
-    return Call(f"{name}.put", (change.key, Encoded(change.value)), keywords)
+    return Call(f"{name}.put", (change.key, Encoded(change.value)), keywords, result_name="revision")
 
 
 def _map_read(name: str, query: map_data.Get | map_data.Scan) -> Call:
@@ -236,7 +261,7 @@ def _queue_update(name: str, change: queue_data.Change) -> Call | None:
         case queue_data.Put():
             delay = change.delay if isinstance(change, queue_data.TimedPut) else 0
             keywords = _given(priority=change.priority, attempts=change.attempts_max, key=change.key, delay=delay)
-            call = Call(f"{name}.put", (Encoded(change.body),), keywords)
+            call = Call(f"{name}.put", (Encoded(change.body),), keywords, result_name="job")
             return attrs.evolve(call, result_of=_job_id) if isinstance(change, queue_data.ReportingPut) else call
         case queue_data.Take():
             return Call(f"{name}.take", result_of=job)
@@ -260,7 +285,7 @@ def _call_of_semaphores(entry: str, body: bytes) -> Call | None:
     match entry:
         case semaphores.P:
             name, _, permits, _ = decoder_of(tuple[str, int, int, bool])(body)
-            return Call("acquire", (name,), {} if permits == 1 else {"permits": permits})
+            return Call("acquire", (name,), {} if permits == 1 else {"permits": permits}, result_name="token")
         case semaphores.V:
             name, number = decoder_of(tuple[str, int | None])(body)
             return Call("free" if number is None else "release", (name,))

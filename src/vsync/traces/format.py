@@ -63,7 +63,7 @@ SHUT_DOWN: Final = "shut down"
 CONFORM: Final = "conform"
 """In the configuration of a trace of `vsync conform`: the settings and the scenario of the run."""
 NAMES: Final = "names"
-"""In the configuration of a trace of `vsync scenario`: the names of its processes and sites, by address."""
+"""In the configuration of a trace: the names of its processes, groups or messages; empty for what is internal."""
 SETUP_MOVES: Final = "setup moves"
 """In the configuration of a trace of `vsync scenario`: how many of its first moves only set the scene."""
 CBCAST: Final = "cbcast"
@@ -305,6 +305,8 @@ class Failure(msgspec.Struct):
     error: str
     steps: list[str]
     table: list[tuple[str, str]]
+    faults: list[tuple[float, tuple[str, ...], str, str]] = msgspec.field(default_factory=list)
+    """Each with its time, and the subjects, the verb and the rest of its sentence. The failure itself is the last."""
 
 
 def of_other_protocols(header: Header) -> str:

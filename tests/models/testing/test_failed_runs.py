@@ -68,7 +68,7 @@ def test_the_timeline_has_faults_views_and_calls_in_the_words_of_the_application
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(shop, faults=fail_after_a_partition, daemons=daemons)
     lines = timeline_of(caught.value)
-    first_call = lines.index('n1 calls stock.put("sold", "a secret") on shop -> 1')
+    first_call = lines.index('n1 calls stock.put("sold", "a secret") at service shop, which returns revision 1')
     assert lines[0] == "n1, n2 and n3 start"
     assert re.fullmatch(r"n1, n2 and n3 install view 3 \(n., n., n.\) of group shop", lines[first_call - 1])
     assert lines[first_call + 1 : first_call + 3] == [
@@ -104,10 +104,10 @@ def test_only_a_call_that_is_known_to_wait_is_said_to_have_no_reply() -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(serve_or_call, nodes=2, faults=pause_the_member)
     assert timeline_of(caught.value)[2:-1] == [
-        "n1 calls total.add(5) on till",
-        "n2 calls total.add(1) on till -> 6",
+        "n1 calls total.add(5) at service till",
+        "n2 calls total.add(1) at service till, which returns 6",
         "n1 is paused",
-        "n2 calls total.add(2) on till (no reply)",
+        "n2 calls total.add(2) at service till (no reply)",
     ]
 
 
@@ -115,7 +115,7 @@ def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(shop, faults=fail_after_a_partition)
     (text,) = saved.glob("*.txt")
-    assert "n1 calls stock.put(...) on shop" in text.read_text()
+    assert "n1 calls stock.put(...) at service shop" in text.read_text()
     assert not [path for path in saved.iterdir() if "secret" in path.read_text()]
     _, *words = note_of(caught.value, "The whole timeline").rpartition(": see ")[2].split()
     assert command(words) == 1

@@ -13,10 +13,10 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine, as_process, unwrapped
-from vsync.cli.simulation.replay_moves import describe_move
-from vsync.cli.simulation.replay_steps import ActionFormatter, shown
+from vsync.cli.simulation.replay_steps import ActionFormatter
 from vsync.locate import traces_directory
 from vsync.sim.environment.moves import MOVES, move_from_json
+from vsync.sim.replaying.move_words import describe_move, shown
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync.site import Site
@@ -125,19 +125,19 @@ def test_an_old_trace_is_shown_as_it_was_recorded(vsync: CommandLine) -> None:
     assert vsync("replay", FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz", "--step") == 2
     assert "Process 2.1.1 multicasts 'm1'" in vsync.out
     assert "{process:" not in vsync.out
-    assert "* 2.1.1 multicasts m1" in vsync.out
+    assert " 2.1.1 multicasts m1" in vsync.out
     assert "skipped in the replay: this version has no such move" in vsync.out
 
 
 def test_steps_show_events_and_on_request_actions(vsync: CommandLine, trace: Path) -> None:
-    """By default each move and each event has one line, and no action has any."""
+    """By default each event is shown with its line, and no action is."""
     lines = lines_of(trace)[1:]
     assert vsync("replay", trace, "--step", "--internal") == 0
     for number, line in enumerate(lines, start=2):
-        assert (f"(line {number})" in vsync.out) == ("action" not in line)
-        assert "event" not in line or re.search(rf"\* {line['process']} .*\(line {number}\)", vsync.out)
+        assert "action" not in line or f"(line {number})" not in vsync.out
+        assert "event" not in line or re.search(rf" {line['process']} .*\(line {number}\)", vsync.out)
     assert vsync("replay", trace, "--step", "--internal", "--actions") == 0
-    assert all(f"(line {number})" in vsync.out for number in range(2, len(lines) + 2))
+    assert all(f"(line {number})" in vsync.out for number, line in enumerate(lines, start=2) if "move" not in line)
     assert vsync.out.index("installs site view 1") < vsync.out.index("Flush!")
     assert " -> " not in vsync.out
     assert vsync("replay", trace, "--variables") == 2
@@ -205,7 +205,7 @@ def test_a_replay_waits_for_its_reader_on_a_terminal(trace: Path) -> None:
             output += more.decode()
     os.close(ours)
     assert command.wait(timeout=60) == 0
-    assert [number for number in range(1, 9) if f"  {number}  " in output] == [1, 2, 3, 4, 5]
+    assert [number for number in range(9) if f"  {number}  " in output] == [0, 1, 2, 3, 4]
     assert "as recorded" in unwrapped(output)
 
 
@@ -215,4 +215,4 @@ def test_a_trace_without_moves_is_shown_but_not_repeated(vsync: CommandLine) -> 
     assert vsync("replay", trace) == 2
     assert "without --service-only" in unwrapped(vsync.err)
     assert vsync("replay", trace, "--step") == 2
-    assert vsync.out.count("      * ") == len(lines_of(trace)) - 1
+    assert vsync.out.count("   (line ") == len(lines_of(trace)) - 1

@@ -121,7 +121,7 @@ def test_a_changed_timer_is_reported_before_the_calls(vsync, seconds, words):
 @pytest.mark.parametrize(("line", "shown"), [("bank.py:32", "turn = 0"), ("./bank.py:9", "amount = 7")])
 def test_until_stops_before_a_line_that_makes_no_call(vsync, line, shown):
     assert vsync(*REPLAY, "--until", line) == 0
-    assert f"reaches the line at {line.removeprefix('./')}" in unwrapped(vsync.out)
+    assert f"reaches the line ({line.removeprefix('./')})" in unwrapped(vsync.out)
     assert unwrapped(vsync.out).endswith(f"{shown} Stopped.")
 
 

@@ -62,7 +62,7 @@ def test_a_journal_without_a_program_says_what_it_contains(vsync):
     """Its further parts are not taken for journals."""
     assert [*Path("logs").glob("*.part2.*")]
     assert vsync("replay", "logs") == 2
-    assert "logs/n.journal: node 1 (127.0.0.1:7001), as process 1.1.1" in vsync.out
+    assert "logs/n.journal: n1 (127.0.0.1:7001)" in vsync.out
     assert 'It joined "shop". It made 2 calls.' in vsync.out
     assert "vsync replay logs --main app.py" in vsync.out
     assert vsync("replay", "logs", "--step", "--json") == 2
@@ -70,8 +70,8 @@ def test_a_journal_without_a_program_says_what_it_contains(vsync):
     assert "stock.put(...)" in vsync.out
     assert "sold" not in vsync.out
     vsync("replay", "logs", "--step", "--bodies")
-    times = [float(line.split()[0]) for line in vsync.out.splitlines() if " s  node " in line]
-    assert times == sorted(times)
+    times = [float(line.split()[1]) for line in vsync.out.splitlines() if " s  n" in line]
+    assert times == sorted(times) != []
     assert vsync.out.count('calls stock.put("sold", 1)') == 2
 
 
@@ -96,9 +96,9 @@ def test_a_folder_with_recordings_stands_for_those(vsync):
 def test_steps_have_the_lines_that_made_the_calls(vsync):
     """A member's read is among them, although it sends nothing."""
     assert vsync("replay", "logs/n.journal", "--main", "app.py", "--step", "--bodies") == 0
-    assert 'node 1 calls stock.get("sold"), which returns None  at app.py:14' in vsync.out
-    assert 'node 1 calls stock.put("sold", 1)  at app.py:15' in vsync.out
-    assert 'node 1 delivers stock.put("sold", 1) from 2.1.1' in vsync.out
+    assert 'n1 calls stock.get("sold"), which returns None   (app.py:14)' in vsync.out
+    assert 'n1 calls stock.put("sold", 1)   (app.py:15)' in vsync.out
+    assert 'n1 delivers stock.put("sold", 1) from n2' in vsync.out
     assert "vsync." not in vsync.out
 
 
@@ -141,7 +141,7 @@ def test_an_exception_of_the_program_is_its_failure(vsync, program, line, error)
         (["logs", "--main", "app.py", "--until", "pp.py:15"], "no code of pp.py runs"),
         (["logs", "--main", "app.py", "--until", "99s"], "no call is made at 99s or later"),
         (["logs", "--until", "put"], "name that too"),
-        (["logs", "--main", "app.py", "--page", "x.html"], "--page does not apply to journals"),
+        (["logs", "--main", "app.py", "-o", "x.jsonl"], "--output does not apply to journals"),
         (["app.py", "--main", "app.py"], "app.py is not a journal"),
         (["logs/n.part2.journal"], "begin with the first part"),
     ],

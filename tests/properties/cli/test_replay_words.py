@@ -13,9 +13,9 @@ import pytest
 from support.command_line import unwrapped
 from support.pictures import text_of
 from vsync import tools
+from vsync.check.narration.steps import Told, ToldStep
 from vsync.cli.simulation import replay_navigation
 from vsync.cli.simulation.replay_navigation import Target
-from vsync.cli.simulation.replay_steps import ToldEvent, ToldStep
 from vsync.node.site.recording_format import FIRST_LINE, Entry, framed, read
 from vsync.node.site.replay import Replayed, RunTime
 from vsync.testing import simulate
@@ -57,20 +57,23 @@ class Site:
     next = None
 
 
-def headings(output):
-    return re.findall(r"^ *\d+  (.*)", output, re.MULTILINE)
+def numbers(output):
+    return [int(number) for number in re.findall(r"^ {0,3}(\d+)  ", output, re.MULTILINE)]
 
 
-def events(output):
-    return re.findall(r"^ +\* (.*?)(?:   \(line \d+\))?$", output, re.MULTILINE)
+def sentences(output):
+    return re.findall(r"^(?: {0,3}\d+| {4})  (?:\d+\.\d+ s| *) *(\S.*?)(?:   \(.*\))?$", output, re.MULTILINE)
 
 
 def test_the_readmes_replay_is_short_and_shows_a_flush(vsync, handover):
     assert vsync("replay", handover, "--step") == 0
-    assert len(headings(vsync.out)) <= 30
-    assert "At the start: view 3 (alpha, beta, gamma) of group chat." in vsync.out
-    assert re.search(r"from alpha arrives at beta: Flush .* with hello .*\n +\* beta delivers hello", vsync.out)
+    assert numbers(vsync.out) == [*range(14)]
+    assert "At the start: view 3 (alpha, beta, gamma) of group chat" in vsync.out
+    assert re.search(r"beta receives “Flush for site view 2: hello” from alpha .*\n +beta delivers hello", vsync.out)
+    assert {"alpha receives “Vote” from beta", "beta receives “Commit” from alpha"} < {*sentences(vsync.out)}
     assert not re.search(r"\d\.\d", vsync.out.replace(str(handover), ""))
+    assert vsync("replay", handover, "--step", "--addresses") == 0
+    assert "2.1.1 installs view 4 (1.1.1, 2.1.1) of group g1.1.1" in sentences(vsync.out)
 
 
 @pytest.mark.parametrize("packets", [[], ["--packets"]])
@@ -78,7 +81,7 @@ def test_its_picture_has_the_same_names(vsync, handover, tmp_path, packets):
     assert vsync("show", handover, *packets, "-o", tmp_path / "run.svg") == 0
     texts = " ".join(ElementTree.parse(tmp_path / "run.svg").getroot().itertext())
     assert all(name in texts for name in ("alpha", "beta", "gamma", "hello"))
-    assert not re.search(r"(?<!g)\b\d\.1\.1", texts)
+    assert not re.search(r"\d\.1\.1", texts)
 
 
 def test_a_missing_trace_is_answered_with_the_command_that_makes_one(vsync, tmp_path, monkeypatch):
@@ -95,9 +98,12 @@ def test_each_packet_of_a_simulation_has_its_kind(vsync, tmp_path, links):
     """Also if the sites talk over links, where a datagram may bring several packets or none."""
     assert vsync("simulate", "--seed", "5", *links, "-o", tmp_path / "run.jsonl") == 0
     assert vsync("replay", tmp_path / "run.jsonl", "--step") == 0
-    assert all(re.search(r"arrives at \S+: [A-Z]", each) for each in headings(vsync.out) if "A packet" in each)
-    assert any(": Data with m" in each for each in headings(vsync.out))
-    assert all(re.match(r"\d+\.\d{3} s  ", each) for each in headings(vsync.out))
+    assert re.search(r"receives “m\d+” from", vsync.out)
+    assert len(re.findall(r"\d  \d+\.\d{3} s  ", vsync.out)) == len(numbers(vsync.out))
+    assert vsync("replay", tmp_path / "run.jsonl", "--step", "--json") == 0
+    words = [step["words"] for step in vsync.json["steps"]]
+    assert all(re.search(r"arrives at \S+: [A-Z]", each) for each in words if "A packet" in each)
+    assert any(": Data with m" in each for each in words)
 
 
 def test_a_trace_stops_at_words_and_is_still_checked_to_its_end(vsync, handover):
@@ -105,34 +111,38 @@ def test_a_trace_stops_at_words_and_is_still_checked_to_its_end(vsync, handover)
     assert vsync.json["stop"]["events"] == ["beta delivers hello"]
     assert vsync.json["moves"] == sum("move" in json.loads(line) for line in handover.read_text().splitlines())
     assert vsync("replay", handover, "--until", "crash") == 0
-    assert events(vsync.out) == ["gamma crashes"]
+    assert sentences(vsync.out) == ["gamma crashes", "“hello” from gamma to beta is lost"]
     assert vsync("replay", handover, "--until", "1s") == 2
     assert "has no times" in vsync.err
 
 
 def test_a_recording_shows_names_and_calls_but_no_bodies(vsync, logs):
     assert vsync("replay", logs, "--step") == 0
-    shown = events(vsync.out)
-    assert "2.1.1 calls stock.put(...) at service shop" in shown
-    assert "1.1.1 delivers stock.put(...) from 2.1.1" in shown
-    assert any(re.fullmatch(r"1.1.1 installs view \d \(1.1.1, 2.1.1\) of group orders", each) for each in shown)
-    assert any(": Released for stock.put(...)" in each for each in headings(vsync.out))
-    assert not re.search(r"sold|invoice|g\d\.\d", vsync.out)
+    shown = sentences(vsync.out)
+    assert "n2 calls stock.put(...) at service shop" in shown
+    assert "n1 delivers stock.put(...) from n2" in shown
+    assert any(re.fullmatch(r"n1 installs view \d \(n1, n2\) of group orders", each) for each in shown)
+    assert numbers(vsync.out) == [*range(1, len(numbers(vsync.out)) + 1)]
+    assert not re.search(r"sold|invoice|\d\.\d", " ".join(shown))
+    assert vsync("replay", logs, "--step", "--internal") == 0
+    assert re.search(r"n. receives “final \d+ for stock.put\(...\)” from n2", vsync.out)
+    assert vsync("replay", logs, "--step", "--addresses") == 0
+    assert "1.1.1 delivers stock.put(...) from 2.1.1" in sentences(vsync.out)
 
 
 def test_bodies_are_shown_on_request_as_text(vsync, logs):
     assert vsync("replay", logs, "--step", "--bodies") == 0
-    assert '2.1.1 calls stock.put("sold", 2) at service shop' in events(vsync.out)
-    assert len(re.findall(r'\* 2.1.1 gets the reply 2 to stock.put\("sold", 2\) from', vsync.out)) == 1
+    assert 'n2 calls stock.put("sold", 2) at service shop' in sentences(vsync.out)
+    assert len(re.findall(r'n2 gets the reply \(revision 2\) to stock.put\("sold", 2\) from', vsync.out)) == 1
     assert r'("<b>invoice</b>\x1b[2J-2") to group orders' in vsync.out
     assert "\x1b" not in vsync.out
 
 
 def test_internal_groups_are_out_of_sight_unless_asked_for(vsync, logs):
     assert vsync("replay", logs, "--step") == 0
-    assert not any("vsync." in each for each in events(vsync.out))
+    assert not any("vsync." in each for each in sentences(vsync.out))
     assert vsync("replay", logs, "--until", "installs view 2") == 0
-    assert re.search(r"of group (shop|orders)$", events(vsync.out)[0])
+    assert re.search(r"of group (shop|orders)$", sentences(vsync.out)[0])
     assert "An earlier, internal event also contains 'installs view 2'" in vsync.err
     for options in ([], ["--internal"]):
         assert vsync("replay", logs, "--until", "lobby", *options) == 0
@@ -197,7 +207,7 @@ def test_a_recording_that_just_ends_is_a_crash(vsync, logs, tmp_path):
     start, entries = read(path)
     path.write_bytes(FIRST_LINE + b"".join(map(framed, [start, *(e for e in entries if e.name != "trace.crashed")])))
     assert vsync("replay", path.parent, "--until", "crash") == 0
-    assert events(vsync.out) == ["site 3.1 crashes with 3.1.1: its recording ends here, without a shutdown"]
+    assert sentences(vsync.out)[0] == "n3 crashes: its recording ends here, without a shutdown"
 
 
 def test_a_stop_says_in_which_run_it_is(vsync, logs, tmp_path):
@@ -237,8 +247,8 @@ def test_the_actions_have_no_bodies_either(vsync, logs, tmp_path):
 
 def test_only_the_events_with_some_words_are_shown(vsync, logs):
     assert vsync("replay", logs, "--step", "--bodies", "--only", "sold", "--only", "calls") == 0
-    assert events(vsync.out) == [f'{n}.1.1 calls stock.put("sold", {n}) at service shop' for n in (1, 2, 3)]
-    assert len(headings(vsync.out)) == 3
+    assert sentences(vsync.out) == [f'n{n} calls stock.put("sold", {n}) at service shop' for n in (1, 2, 3)]
+    assert len(numbers(vsync.out)) == 3
 
 
 def test_an_exclusion_and_the_end_of_a_simulation_are_no_crashes(vsync, tmp_path):
@@ -255,8 +265,8 @@ def test_an_exclusion_and_the_end_of_a_simulation_are_no_crashes(vsync, tmp_path
     simulate(member, faults=partition, seconds=6, record=tmp_path)
     assert vsync("replay", tmp_path, "--until", "crash") == 2
     assert vsync("replay", tmp_path) == 0
-    assert re.search(r"site 2.1: node 2 starts at .*, and is excluded at", vsync.out)
-    assert re.search(r"site 2.\d: node 2 restarts at ", vsync.out)
+    assert re.search(r"n2 starts at .*, and is excluded at", vsync.out)
+    assert re.search(r"n2 restarts at ", vsync.out)
     assert vsync("replay", tmp_path, "--until", "restarts") == 0
 
 
@@ -277,17 +287,17 @@ def test_an_exclusion_and_the_end_of_a_simulation_are_no_crashes(vsync, tmp_path
     ],
 )
 def test_only_whole_words_match(words, text, is_found):
-    step = ToldStep(number=1, events=(ToldEvent(process="a", text=text),))
+    step = ToldStep(number=1, sentences=(Told(text, "a"),))
     assert (Target(words).reached_by(step) is not None) == is_found
 
 
 @pytest.mark.parametrize(
     ("keys", "expected"),
     [
-        (["n", "n", "n", "p", ""], [1, 2, 3, 10, 3, 4]),
-        (["n beta", "n beta", "p alpha", "n crash"], [1, 10, 12, 2, 3]),
-        (["n nothing", "", "p", "p"], [1, 2, 1]),
-        (["n installs view 4", "p hello", "2"], [1, 12, 10, 11, 12]),
+        (["n", "n", "n", "p", ""], [0, 1, 2, 3, 2, 3]),
+        (["n beta", "n beta", "p alpha", "n crash"], [0, 10, 12, 2, 3]),
+        (["n nothing", "", "", "p", "p"], [0, 1, 2, 1]),
+        (["n installs view 4", "p hello", "2"], [0, 12, 10, 11, 12]),
     ],
 )
 def test_a_reader_goes_to_the_next_and_the_previous_event(vsync, handover, monkeypatch, keys, expected):

@@ -12,16 +12,9 @@ def test_the_timeline_of_a_scenario_fits_a_screen(screen: CommandLine) -> None:
     """The output shows what happens and what processes see, in the order of each process."""
     assert screen("scenario", "flush/join_during_a_flush") == 0
     assert rows(screen.out) <= ROWS
-    shown = [line.strip() for line in screen.out.splitlines()]
     places = [
-        shown.index(line)
-        for line in (
-            "3.1 crashes",
-            "1.1.1 delivers m1",
-            "2.1.1 joins g",
-            "1.1.1 and 2.1.1 install view 4 (1.1.1, 2.1.1) of group g",
-            "1.1.1 and 2.1.1 deliver m2",
-        )
+        unwrapped(screen.out).index(words)
+        for words in ("3.1 crashes", "1.1.1 delivers m1", "2.1.1 asks to join group g", "1.1.1 installs view 3")
     ]
     assert places == sorted(places)
 

@@ -7,6 +7,7 @@ here, so that an event reads the same wherever a user meets it::
     >>> str(sentence_of({"event": "leave", "process": "1.1.1", "group": "g1.1.1"}, names))
     'alpha leaves group chat'
 
+- `steps` has the list of steps that a run becomes, which terminals print and pages draw.
 - `names` says what the processes, groups and messages of a run are called.
 - `events` has the sentence for each service event, and merges those that several processes see.
 - `packets` says which kind of packet travels between two sites, and what it carries.

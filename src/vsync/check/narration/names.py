@@ -9,6 +9,7 @@ from typing import Final
 import attrs
 
 _ADDRESS: Final = re.compile(r"\b(?:(?:[Pp]rocess|[Ss]ite) )?(?P<address>g?\d+(?:\.\d+){1,2})\b")
+_OF_A_NODE: Final = re.compile(r"(\d+)\.\d+(?:\.(\d+))?")
 
 
 @attrs.define
@@ -17,13 +18,18 @@ class Names:
 
     Attributes:
         known: The names by identifier, such as ``{"2.1.1": "beta", "g1.1.1": "chat", "2.1.1:1": "m1"}``.
+        by_node: Whether this is the run of an application, whose author knows only nodes. Then node 2, its site and
+            its first process are all n2, also after a restart. Its third process is n2/3.
     """
 
     known: dict[str, str] = attrs.field(factory=dict)
+    by_node: bool = False
 
     def of(self, identifier: object) -> str:
         """Return the name of a process, site, group or message."""
         text = str(identifier)
+        if self.by_node and (found := _OF_A_NODE.fullmatch(text)):
+            return node_name(found[1]) + ("" if found[2] in (None, "1") else f"/{found[2]}")
         return self.known.get(text, text)
 
     def of_all(self, identifiers: Iterable[object]) -> list[str]:
@@ -38,6 +44,11 @@ class Names:
     def substituted(self, sentence: str) -> str:
         """Return a sentence with names in place of addresses: "Site 2.1 crashes" becomes "beta crashes"."""
         return _ADDRESS.sub(lambda found: self.known.get(found["address"], found[0]), sentence)
+
+
+def node_name(number: object) -> str:
+    """Return what a node is called, and the process of its application."""
+    return f"n{number}"
 
 
 def listed(names: Sequence[str]) -> str:

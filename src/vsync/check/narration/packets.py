@@ -1,12 +1,13 @@
 """The words for a packet between two sites: which kind it is, and what it says.
 
-The kind is the name of the packet's class in `vsync.messages`, by which scenarios and the specification know it, too.
+People read `label_for`, with the names of the manual. JSON has `words_for`, with those of the classes.
 The body of a multicast is never part of the words, unless the caller has made it the message's name.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import Final
 
 import attrs
 
@@ -15,6 +16,14 @@ from vsync.check.narration.names import Names, listed
 from vsync.messages.content import multicasts_in
 from vsync.messages.multicast import is_packet, messages_in
 from vsync.types import MessageId, SiteView
+
+_TAUGHT: Final[dict[type, str]] = {
+    packets.Commitment: "Commit", packets.Interrogation: "Take-over", packets.Accepted: "Vote",
+    packets.Response: "Promise",
+    packets.Delivered: "Ack", packets.GroupChanges: "Change", packets.JoinAsked: "Join", packets.JoinRequest: "Join",
+    packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
+    packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
+}  # fmt: skip
 
 
 @attrs.frozen
@@ -31,6 +40,30 @@ class PacketWords:
 
     def __str__(self) -> str:
         return f"{self.kind} {self.detail}".rstrip()
+
+
+def label_for(packet: object, name_of: Callable[[str], str], texts: dict[str, str], view: str = "site view") -> str:
+    """Return the few words on a packet in a picture, which are also those of its sentence.
+
+    ``texts`` names the multicasts in each message between sites, by its identifier. ``view`` is what a flush is for.
+    """
+    carried = [text for m in messages_in(packet) if (text := texts.get(str(m.id)))] if is_packet(packet) else []
+    match packet:
+        case packets.Data(message=m):
+            return texts.get(str(m.id)) or label_for(m.payload, name_of, texts)
+        case packets.Flush():
+            return f"Flush for {view} {packet.view}: {', '.join(carried) or 'empty'}"
+        case packets.Close():
+            return f"Close: {', '.join(carried)}".removesuffix(": ")
+        case packets.Ready():
+            return f"Ready for {view} {packet.view}"
+        case packets.ViewProposal(proposal=proposal):
+            return f"Propose {', '.join(name_of(str(site)) for site in proposal.view.sites)}"
+        case packets.NumberProposed(id=id, number=number):
+            return f"propose {number} for {texts.get(str(id), 'it')}"
+        case packets.NumberGiven(id=id, number=number):
+            return f"final {number} for {texts.get(str(id), 'it')}"
+    return _TAUGHT.get(type(packet), type(packet).__name__)
 
 
 def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> PacketWords:

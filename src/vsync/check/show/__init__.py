@@ -3,8 +3,8 @@
 `vsync show`, replays, the reports of `vsync conform`, notebooks and the lessons all draw with this package. Begin with
 `model`. A picture is made in four steps:
 
-1. `selection` chooses one group, a part of a long trace, and the step to show first. `naming` gives names to
-   the processes of a scenario.
+1. `selection` chooses one group, a part of a long trace, and the step to show first. `naming` finds the names
+   of its processes, groups and messages.
 2. `steps` divides the run into the steps of the slider, and `model` has what each of them changes.
    `flushes` finds in a trace when each process was flushing.
 3. `stage` draws such a state, with `cards` for the processes where `seating` puts them, and the `network` between
@@ -22,7 +22,8 @@ delivers it at 10:00:03 by a slower one, the arrow would point into the past.
 
 A caller that knows more passes a `Mechanism` (`mechanism`), with the packets and the state of the
 protocols, and the steps then follow its real order. Mechanisms are built where runs are made, for instance in
-`vsync.sim.replaying.narrator` and `vsync.conform.packets`.
+`vsync.sim.replaying.narrator` and `vsync.conform.packets`. A run that `vsync replay` can tell has the steps of
+`vsync.check.narration.steps` instead, with their numbers and sentences.
 
 Only the names that `vsync.public` lists are public.
 """

@@ -4,13 +4,16 @@ The sentences for service events are those of `vsync.check.narration`.
 """
 
 from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from itertools import groupby
+from typing import TypeVar
 
 from vsync.check import narration
 from vsync.check.narration import Sentence, listed, merged
 from vsync.check.show.cards import view_text
 from vsync.check.show.mechanism import Inside, Note, Packet
 from vsync.check.show.model import Model, ProcessState
-from vsync.check.show.steps import Exclusion, Sending, Step
+from vsync.check.show.steps import Exclusion, Sending, Step, Stopped
 from vsync.traces.format import (
     CBCAST,
     Crashed,
@@ -26,13 +29,14 @@ from vsync.traces.format import (
 )
 
 Mark = ServiceEvent | Note | Exclusion
+T = TypeVar("T")
 
 
 def label_of(mark: Mark, model: Model) -> str:
     """Returns the few words that stand beside a mark of the history."""
     match mark:
         case Multicasted():
-            kind = "" if mark.primitive == CBCAST else mark.primitive
+            kind = "" if mark.primitive == CBCAST or model.names.by_node else mark.primitive
             return f"{kind} {mark.message} {model.mechanism.stamps.get(mark.message, '')}".strip()
         case Delivered():
             return mark.message
@@ -42,6 +46,8 @@ def label_of(mark: Mark, model: Model) -> str:
             return f"{mark.message} stable"
         case Stated():
             return f"state {mark.state}" if len(mark.state) < 16 else "state"  # a digest tells the eye nothing
+        case Stopped():
+            return "stops"
         case Left():
             return f"leaves {mark.group}".strip()
         case Crashed():
@@ -62,57 +68,60 @@ def sentence_of(mark: Mark, model: Model) -> Sentence:
         case Exclusion():
             return Sentence((mark.process,), "is", f"excluded by view {mark.view}, without a recorded crash")
         case Note():
-            verb, _, rest = (mark.predicate or mark.text).partition(" ")
-            sentence, details = Sentence((mark.process,), verb, rest), mark.details
+            return _sentence_of_note(mark)
         case Marked(label=[heading, *lines]):
             return Sentence((f"{mark.process},",), f"{heading}:", "; ".join(map(str, lines)))
-        case _:
-            sentence = narration.sentence_of(mark, within=model.group or "")
-            details = model.mechanism.details.get(mark.line, ())
-    if not details:
-        return sentence
-    more = "; ".join(details)
-    rest = f"{sentence.rest}: {more}" if sentence.rest.endswith(")") else f"{sentence.rest} ({more})".lstrip()
-    return Sentence(sentence.subjects, sentence.verb, rest)
+    sentence = narration.sentence_of(mark, within=model.group or "")
+    return _with_details(sentence, model.mechanism.details.get(mark.line, ()))
 
 
 def caption_of(step: Step, model: Model) -> str:
     """Returns what happens in a step, in whole sentences."""
     if step.caption:
         return step.caption
-    if not model.knows_packets:
-        marks = [item for item in step.items if not isinstance(item, Packet | Sending)]
-        sentences = merged(sentence_of(mark, model) for mark in marks if not isinstance(mark, Marked))
-        notes = [sentence_of(mark, model) for mark in marks if isinstance(mark, Marked)]
-        return " ".join(f"{sentence}." for sentence in (*sentences, *notes))
-    multicast = {item.message for item in step.items if isinstance(item, Multicasted)}
-    receivers: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
-    parts: list[str] = []
-    events: list[Sentence] = []
-    for item in step.items:
+    parts: Iterable[Mark | str]
+    if model.knows_packets:
+        parts = with_packets_told(step.items, {item.message for item in step.items if isinstance(item, Multicasted)})
+    else:
+        marks = (item for item in step.items if not isinstance(item, Packet | Sending))
+        parts = sorted(marks, key=lambda mark: isinstance(mark, Marked))
+    sentences: list[object] = []
+    for may_merge, same in groupby(parts, lambda part: not isinstance(part, str | Marked)):
+        told = [part if isinstance(part, str) else sentence_of(part, model) for part in same]
+        sentences += merged(each for each in told if isinstance(each, Sentence)) if may_merge else told
+    return " ".join(f"{sentence}." for sentence in sentences)
+
+
+def with_packets_told(items: Iterable[T | Note | Packet | Sending], multicast: Collection[str]) -> Iterator[T | str]:
+    """Yields what happens in a step, with sentences in place of its notes and packets. What it sends comes last.
+
+    That the messages which the step has `multicast` are sent goes without saying.
+    """
+    receivers: defaultdict[tuple[str, str], dict[str, None]] = defaultdict(dict)
+    for item in items:
         if isinstance(item, Sending):
-            if multicast.isdisjoint(item.packet.messages):  # that a multicast sends packets goes without saying
-                receivers[item.packet.source, item.packet.label].append(item.packet.to)
-        elif isinstance(item, ServiceEvent) and not isinstance(item, Marked):
-            events.append(sentence_of(item, model))
+            if not any(message in multicast for message in item.packet.messages):
+                receivers[item.packet.source, item.packet.label][item.packet.to] = None
+        elif isinstance(item, Packet) and item.fate == "lost":
+            yield f"“{item.label}” from {item.source} to {item.to} is lost"
+        elif isinstance(item, Packet):
+            yield f"{item.to} receives “{item.label}” from {item.source}"
         else:
-            parts += [*map(str, merged(events)), _end_of(item) if isinstance(item, Packet) else _told(item, model)]
-            events = []
-    parts += map(str, merged(events))
-    parts += (
-        f"{source} sends “{label}” to {listed([*dict.fromkeys(to)])}" for (source, label), to in receivers.items()
-    )
-    return " ".join(f"{part}." for part in parts)
+            yield str(_sentence_of_note(item)) if isinstance(item, Note) else item
+    yield from (f"{source} sends “{label}” to {listed([*to])}" for (source, label), to in receivers.items())
 
 
-def _told(mark: Mark, model: Model) -> str:
-    return str(sentence_of(mark, model))
+def _sentence_of_note(note: Note) -> Sentence:
+    verb, _, rest = (note.predicate or note.text).partition(" ")
+    return _with_details(Sentence((note.process,), verb, rest), note.details)
 
 
-def _end_of(packet: Packet) -> str:
-    if packet.fate == "lost":
-        return f"“{packet.label}” from {packet.source} to {packet.to} is lost"
-    return f"{packet.to} receives “{packet.label}” from {packet.source}"
+def _with_details(sentence: Sentence, details: tuple[str, ...]) -> Sentence:
+    if not details:
+        return sentence
+    more = "; ".join(details)
+    rest = f"{sentence.rest}: {more}" if sentence.rest.endswith(")") else f"{sentence.rest} ({more})".lstrip()
+    return Sentence(sentence.subjects, sentence.verb, rest)
 
 
 def row_of(state: ProcessState, model: Model) -> list[str]:

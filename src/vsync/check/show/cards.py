@@ -40,7 +40,7 @@ class Chip(NamedTuple):
 def frame(state: ProcessState, model: Model, width: int, height: int) -> str:
     """Returns a card without its rows. It has the same height throughout a run, so that nothing jumps."""
     kind = "card flushing" if state.is_flushing else "card"
-    if state.has_ended or state.status == "has left":
+    if state.is_gone:
         kind = "card ended"
     size, classes = (HUGE, "huge") if len(state.name) < 4 else (NORMAL, "")
     name, view = cut(state.name, width // 2, size, bold=True), view_text(state, model)
@@ -63,7 +63,8 @@ def frame(state: ProcessState, model: Model, width: int, height: int) -> str:
             text_at(right, 26, view, "end bold bad"),
         )
     elif state.is_flushing:
-        flushing = f"flushing for view {state.inside.flushes_for}" if state.inside.flushes_for else "flushing"
+        is_numbered = state.inside.flushes_for and not state.inside.is_site_view  # beside the group's, it would confuse
+        flushing = f"flushing for view {state.inside.flushes_for}" if is_numbered else "flushing"
         if state.inside.suspects:  # a row for that would make every card of the run higher
             flushing = f"flushing; suspects {', '.join(state.inside.suspects)}"
         flushing = cut(flushing, room, SMALL, bold=True)
@@ -137,6 +138,13 @@ class _Rows:
 
     def delivered(self, state: ProcessState) -> None:
         self._caption("delivered")
+        if self._model.names.by_node and state.delivered:  # a call with its arguments is too long for a chip
+            self._flow([_words(f"{state.deliveries:,} in all, lately:")])
+            classes = f"bold f{self._model.colour_of(last := state.delivered[-1])}"
+            for line in wrapped(last, self._width - 2 * PADDING, NORMAL, bold=True, lines_max=3):
+                self.parts.append(text_at(PADDING, self.y + 14, line, classes))
+                self.y += LINE + 2
+            return
         chips = [self._message(name, is_delivered=True) for name in state.delivered]
         while True:
             earlier = state.deliveries - len(chips)

@@ -40,6 +40,8 @@ FITTED_STEPS_MAX: Final = 80
 FITTED_WIDTH_MAX: Final = 1100
 """A history that can be made as narrow as this is shown whole, scaled down if it is wider than the stage."""
 LABEL_WIDTH: Final = 200
+CALL_WIDTH: Final = 560
+"""The labels of an application are its calls, with their arguments."""
 OVERHANG: Final = 50
 """How far the lines run on after the last step. The messages that are still in flight end there."""
 AGREED: Final = "view agreed"
@@ -78,6 +80,7 @@ class History:
 
     def __init__(self, model: Model, shown: Collection[int] | None, height: int, stretch: float) -> None:
         self._model, self._seats, self.stretch = model, model.seats, stretch
+        self._label_width = CALL_WIDTH if model.names.by_node else LABEL_WIDTH
         self.pitch = max(PITCH_MIN, min(PITCH_MAX, (height - TOP - BOTTOM) // max(1, model.seat_count - 1)))
         self.height = self.y_of(model.seat_count - 1) + BOTTOM
         self.shapes: list[Shape] = []
@@ -108,7 +111,7 @@ class History:
             for seat, state in processes.items():
                 x = self._last[seat][0] if seat in self._last else self._now
                 self.begins.setdefault(state.name, x)
-                self._spans.update(self._ends.get(state.name, x), self.y_of(seat), state)
+                self._spans.update(self._ends.get(state.name, x) if state.has_ended else x, self.y_of(seat), state)
             self.times.append(self._now)
         self._gap(left_out)
         self._finish()
@@ -356,7 +359,11 @@ class History:
         if isinstance(item, Crashed | Exclusion):
             self._ends[item.process] = x
         sentence = str(sentence_of(item, model))
-        svg = tooltip(f"line {line}: {sentence}" if line else sentence) + _shape(item, x, y, colour) + label
+        svg = (
+            tooltip(f"line {line}: {sentence}" if line and model.has_trace else sentence)
+            + _shape(item, x, y, colour)
+            + label
+        )
         event_classes = "event"
         self._taken[seat] = x
         if number := model.marks.get(line):
@@ -374,7 +381,7 @@ class History:
 
         The side is -1 for above and 1 for below. Arrows leave on the `busy` sides, so there the label ends at x.
         """
-        width, last = min(LABEL_WIDTH, width_of(text, SMALL, bold=True)), self._model.seat_count - 1
+        width, last = min(self._label_width, width_of(text, SMALL, bold=True)), self._model.seat_count - 1
         if seat in (0, last):  # outside these lines there are no arrows, so that side is worth a longer wait
             side, patience = 1 if seat else -1, 110
         elif isinstance(before, Packet):
@@ -392,7 +399,7 @@ class History:
     ) -> tuple[int, str, int, int]:
         """Places the label of a mark no further left than x. Returns the x of the mark, the SVG, and its two ends."""
         x, side, reach = self._room(seat, before, x, text, busy)
-        text = cut(text, LABEL_WIDTH, SMALL, "bold" in classes)
+        text = cut(text, self._label_width, SMALL, "bold" in classes)
         width = width_of(text, SMALL, "bold" in classes) // 2 * 2 + 2
         left = x - (min(reach, width - 2) if side in busy else width // 2)
         self._free[seat, side] = right = left + width

@@ -33,7 +33,7 @@ _KEYS: Final = {
     ),
 }  # fmt: skip
 _RULES: Final = {
-    r"Flush for view \d": (
+    r"Flush for (site )?view \d": (
         "<b>Flush.</b> Before a new view, each survivor sends the others a Flush with the messages that they may lack. "
         "It says Ready when it has every Flush, and installs the view when it has every Ready."
     ),

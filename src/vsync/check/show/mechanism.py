@@ -76,6 +76,8 @@ class Inside:
     rounds: tuple[Round, ...] = ()
     flushes_for: int = 0
     """The view for which it is flushing, or 0."""
+    is_site_view: bool = False
+    """Whether that is a view of the sites, whose number may differ from that of the group's next view."""
     unstable: tuple[str, ...] = ()
     """The delivered messages of which it keeps a copy, because others may lack them."""
     suspects: tuple[str, ...] = ()
@@ -114,6 +116,7 @@ class Mechanism:
         facts: What the process of an event shows from that line on, such as its vector clock.
         stamps: What is written on a message, by its name.
         hosts: For a process that shares a computer, the process on whose card the packets of that computer arrive.
+        numbers: The number of each move among the steps of the run, unless they count from 1.
     """
 
     entries: list[Entry] = attrs.field(factory=list)
@@ -122,3 +125,4 @@ class Mechanism:
     facts: dict[int, dict[str, str]] = attrs.field(factory=dict)
     stamps: dict[str, str] = attrs.field(factory=dict)
     hosts: dict[str, str] = attrs.field(factory=dict)
+    numbers: list[int | None] = attrs.field(factory=list)

@@ -6,13 +6,17 @@ from functools import cached_property
 from itertools import islice
 from typing import Final, Literal, NamedTuple
 
+from vsync.check.narration import Names
+from vsync.check.narration.steps import ToldStep
 from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Packet
+from vsync.check.show.naming import renamed
 from vsync.check.show.steps import (
     Exclusion,
     Item,
     Sending,
     Step,
+    Stopped,
     steps_in_real_time,
     steps_of_events,
 )
@@ -38,7 +42,7 @@ QUEUED_KEPT: Final = 20
 SEATS_UNSHARED: Final = 6
 """In a run with more processes than this, a new one takes the seat of one that has ended."""
 
-Status = Literal["", "joining", "member", "has left", "crashed", "excluded"]
+Status = Literal["", "joining", "member", "has left", "has stopped", "crashed", "excluded"]
 
 
 class ProcessState(NamedTuple):
@@ -61,6 +65,11 @@ class ProcessState(NamedTuple):
     def has_ended(self) -> bool:
         """Whether it has crashed, or must have."""
         return self.status in ("crashed", "excluded")
+
+    @property
+    def is_gone(self) -> bool:
+        """Whether it takes no part any more, for whatever reason."""
+        return self.has_ended or self.status in ("has left", "has stopped")
 
 
 class Queue(NamedTuple):
@@ -89,6 +98,9 @@ class Model:
         flushes: Without a mechanism: when the processes were flushing.
         in_line_order: Without a mechanism: whether the events have happened in the order of their lines.
         mechanism: The packets and the states of the protocols, if they are known.
+        told: Without a mechanism: the steps in which a terminal tells the run, if one can.
+        names: What the picture calls processes, groups and messages.
+        has_trace: Whether the events are lines of a file, which a reader can look up.
 
     Attributes:
         seats: For each process, the number of its place on the stage, and of its line in the history.
@@ -105,16 +117,23 @@ class Model:
         flushes: Sequence[Flush] = (),
         in_line_order: bool = False,
         mechanism: Mechanism | None = None,
+        told: Sequence[ToldStep] = (),
+        names: Names | None = None,
+        has_trace: bool = True,
     ) -> None:
-        self.record, self.group = record, group
+        self.names = names = names or Names()
+        self.record, self.group, self.has_trace = record, group and names.of(group), has_trace
         self.knows_packets, self.mechanism = mechanism is not None, mechanism or Mechanism()
         if mechanism:
-            self.steps = steps_in_real_time(events, mechanism)
+            self.steps = steps_in_real_time([renamed(event, names) for event in events], mechanism)
         else:
             flushes = [flush for flush in flushes if group in (None, flush.group)]
-            self.steps = steps_of_events(record, events, group, flushes, in_line_order=in_line_order)
+            self.steps = steps_of_events(
+                record, events, group, flushes, in_line_order=in_line_order, told=told, names=names
+            )
         self.steps = self.steps or [Step(items=[])]
         self.step_of = {event.line: index for index, step in enumerate(self.steps) for event in step.events}
+        events = [renamed(event, names) for event in events]
         self.marks = {line: number for number, line in enumerate(marked, start=1)}
         self.seats = self._seats(events)
         self.seat_count = max(self.seats.values(), default=0) + 1
@@ -181,7 +200,11 @@ class Model:
         return seat
 
     def _after(self, item: Item, state: ProcessState) -> ProcessState:
+        if self.names.by_node and state.is_gone and state.status != "has left" and _shows_life(item):
+            state = ProcessState(name=state.name)  # the node has restarted
         match item:
+            case Stopped():
+                state = state._replace(status="has stopped", is_flushing=False)
             case Delivered():
                 delivered = (*state.delivered[1 - DELIVERED_KEPT :], item.message)
                 state = state._replace(delivered=delivered, deliveries=state.deliveries + 1)
@@ -219,7 +242,7 @@ class Model:
                 for name in involved:
                     first.setdefault(name, index)
                     last[name] = index
-                if isinstance(item, Crashed | Exclusion):
+                if isinstance(item, Crashed | Exclusion | Stopped):
                     ended.add(item.process)
                 elif isinstance(item, Sending) and item.packet.fate == "in flight":  # both ends are needed to the end
                     ended -= {item.packet.source, item.packet.to}
@@ -234,6 +257,10 @@ class Model:
             occupants[seat : seat + 1] = [name]
             seats[name] = seat
         return seats
+
+
+def _shows_life(item: Item) -> bool:
+    return isinstance(item, Installed | Multicasted | Delivered) or getattr(item, "label", "") in ("starts", "is ready")
 
 
 def _with_facts(state: ProcessState, facts: dict[str, str]) -> ProcessState:

@@ -6,7 +6,8 @@ from vsync.check.explanations.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.show.model import Model
-from vsync.check.show.selection import Part, groups_of, is_in_line_order, of_group, still_part_of, without_shutdown
+from vsync.check.show.naming import names_in
+from vsync.check.show.selection import as_it_ends, groups_of, is_in_line_order, of_group, still_part_of
 from vsync.check.show.svg import as_file
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -40,9 +41,10 @@ class Trace:
 
     def _repr_html_(self) -> str:
         marked = [event.line for event in self._found.events] if self._found else []
-        record = without_shutdown(self.record, self._header, marked)
+        record = as_it_ends(self.record, self._header, marked)
         events, in_line_order = of_group(record, self._group), is_in_line_order(self._header)
-        model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order)
-        shown, note = still_part_of(model, Part())
+        names = None if self._found else names_in(self._header, record)  # an explanation speaks of addresses
+        model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order, names=names)
+        shown, note = still_part_of(model)
         picture = as_file(model, f"{self.name}: {note}".removesuffix(": "), self._found, shown=shown)
         return f'<div style="overflow: auto">{picture}</div>'

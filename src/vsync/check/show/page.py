@@ -50,6 +50,8 @@ def as_page(
     if len(sheets) > 1:
         options = "".join(f"<option>{escape(sheet.name)}</option>" for sheet in sheets)
         chooser = f'<label>Group <select id="group">{options}</select></label>'
+    # A caption is cut after two lines, and the arguments of a call may be longer.
+    details = ' in the trace</h2><dl id="sources"></dl>' if sheets[0].model.has_trace else '</h2><p id="whole"></p>'
     legend_state = "" if explanations or failure else " open"
     return "\n".join(
         (
@@ -62,8 +64,10 @@ def as_page(
             '<main><div id="run"></div><aside>',
             _failure(failure) if failure else "",
             *(_contradiction(each, numbered=each is explanations[0]) for each in explanations),
-            '<p id="note"></p><section><h2>This step in the trace</h2><dl id="sources"></dl></section>',
-            protocol_rules(sheet.model for sheet in sheets),
+            '<p id="note"></p>',
+            f"<section><h2>This step{details}</section>",
+            # Beside a run that breaks them, the rules of the correct protocols would mislead.
+            "" if sheets[0].opens_at_end or explanations else protocol_rules(sheet.model for sheet in sheets),
             f"<details{legend_state}><summary>Legend and keys</summary>{legend()}",
             "<p><kbd>←</kbd> <kbd>→</kbd> one step; <kbd>Page Up</kbd> <kbd>Page Down</kbd> to the next view or "
             "failure; <kbd>Home</kbd> <kbd>End</kbd>. Click the history, or a mark above the slider, to go there.</p>",
@@ -88,13 +92,13 @@ def _data(sheet: Sheet) -> str:
 
 
 def _failure(failure: Failure) -> str:
-    steps = "".join(f"<li>{escape(step)}</li>" for step in failure.steps)
+    steps = "".join(f"<p>{escape(step)}</p>" for step in failure.steps)
     tags = ("td" if place else "th" for place in range(len(failure.table)))
     rows = (
         f"<tr><{tag}>{escape(one)}<{tag}>{escape(other)}" for tag, (one, other) in zip(tags, failure.table, strict=True)
     )
     table = f"<h2>Where the states diverge</h2><table>{''.join(rows)}</table>" if failure.table else ""
-    return f'<section class="failure contradiction"><h2>The run</h2><ol>{steps}</ol>{table}</section>'
+    return f'<section class="failure contradiction"><h2>The run</h2>{steps}{table}</section>'
 
 
 def _contradiction(explanation: Explanation, *, numbered: bool) -> str:

@@ -51,6 +51,7 @@ def playback_of(
     return {
         "count": len(steps),
         "first": steps[0],
+        "last_number": model.steps[steps[-1]].number,
         "opens_at": opening_step(model, steps) - steps[0],
         "stages": {name: [stage.seating.width, stage.seating.height] for name, stage in stages.items()},
         "history": {
@@ -83,9 +84,10 @@ def _steps(
                 names[seat], changes["names"][seat] = state.name, history.name_of(seat, state.name)
         yield {
             "time": history.times[index],
+            "number": step.number,
             "caption": caption_of(step, model),
-            "is_minor": step.is_only_acknowledgements,
-            "sources": _sources(model, step) if with_sources else [],
+            "is_minor": step.is_only_acknowledgements and model.has_trace,
+            "sources": _sources(model, step) if with_sources and model.has_trace else [],
             "changes": changes,
         }
 

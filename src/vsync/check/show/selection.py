@@ -6,18 +6,20 @@ apart in the file.
 Spec: VSGroups.
 """
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Sequence
 from itertools import accumulate
 from typing import Final
 
 import attrs
 
-from vsync.check.show.mechanism import Mechanism, Note, Packet
+from vsync.check.narration import Names
+from vsync.check.show.mechanism import Entry, Mechanism, Note, Packet
 from vsync.check.show.model import Model
-from vsync.check.show.steps import Exclusion
+from vsync.check.show.naming import OF_NODES, given_names
+from vsync.check.show.steps import Exclusion, Stopped
 from vsync.errors import InputError
-from vsync.traces.format import SHUT_DOWN, Crashed, Header, Installed, JoinAsked, Marked, ServiceEvent, Stated
+from vsync.traces.format import SHUT_DOWN, Crashed, Header, Installed, JoinAsked, Left, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
 from vsync.traces.joined import JOINED
 from vsync.traces.record import Record, causally_sorted
@@ -52,29 +54,84 @@ def is_in_line_order(header: Header) -> bool:
     return header.source.partition(",")[0] in _SOURCES_IN_ORDER and JOINED not in header.configuration
 
 
-def without_shutdown(record: Record, header: Header, marked: Collection[int]) -> Record:
-    """Returns a run without the crashes by which a simulation was ended, except for those on `marked` lines."""
-    names = header.configuration.get(SHUT_DOWN)
-    if not isinstance(names, list):
-        return record
-    shutdown = {e.line for e in record.events if isinstance(e, Crashed) and e.process in names}.difference(marked)
-    return Record([event for event in record.events if event.line not in shutdown], record.fields)
+def as_it_ends(record: Record, header: Header, marked: Collection[int], stops: Collection[int] = ()) -> Record:
+    """Returns a run in which only those processes crash that fail. A trace calls every end of a process a crash.
+
+    Those on the lines `stops` merely stop, and the ends by which a simulation was shut down are left out. The events on
+    `marked` lines stay as they are.
+    """
+    shut_down = header.configuration.get(SHUT_DOWN)
+    if header.source.startswith(OF_NODES):
+        stops = _stops_at_nodes(record, may_be_shutdown=shut_down is None)
+    events: list[ServiceEvent] = []
+    for event in record.events:
+        if not isinstance(event, Crashed) or event.line in marked:
+            events.append(event)
+        elif not (isinstance(shut_down, list) and event.process in shut_down):
+            events.append(Stopped(line=event.line, process=event.process) if event.line in stops else event)
+    return Record(events, record.fields) if stops or shut_down else record
 
 
-def with_crashes(events: Sequence[ServiceEvent], record: Record, mechanism: Mechanism) -> list[ServiceEvent]:
-    """Returns the events of a group, and the crash of each process or site that is drawn with it.
+def _stops_at_nodes(record: Record, *, may_be_shutdown: bool) -> set[int]:
+    """Returns the lines of the ends of processes that had asked to leave all their groups.
+
+    If the trace `may_be_shutdown` without saying so, an end that no view ever shows is not taken for a crash either.
+    """
+    views: defaultdict[str, dict[str, int]] = defaultdict(dict)  # by process and group: the number of its last one
+    latest = Counter[str]()
+    for event in record.events:
+        if isinstance(event, Installed):
+            views[event.process][event.group] = event.view.id
+            latest[event.group] = max(latest[event.group], event.view.id)
+        elif isinstance(event, Left):
+            views[event.process].pop(event.group, None)
+
+    def is_orderly(end: Crashed) -> bool:
+        stays = {group: number for group, number in views[end.process].items() if group not in (end.leaving or ())}
+        return all(may_be_shutdown and latest[group] == number for group, number in stays.items())
+
+    ends = (event for event in record.events if isinstance(event, Crashed))
+    return {end.line for end in ends if (end.process in views or may_be_shutdown) and is_orderly(end)}
+
+
+def without_internal(record: Record, header: Header) -> Record:
+    """Returns a run without the groups and messages that the header calls internal."""
+    hidden = {identifier for identifier, name in given_names(header).items() if not name}
+    events = (e for e in record.events if hidden.isdisjoint((getattr(e, "group", None), getattr(e, "message", None))))
+    return Record(events, record.fields) if hidden else record
+
+
+def with_crashes(
+    events: Sequence[ServiceEvent], record: Record, mechanism: Mechanism, names: Names
+) -> list[ServiceEvent]:
+    """Returns the events of a group, and the end of each further process or site that is drawn with it.
 
     A site without a member takes part in the protocols, so it has a card. That must not outlive it.
     """
-    drawn = {event.process for event in events}
+    drawn = {names.of(event.process) for event in events}
     for entry in mechanism.entries:
         if isinstance(entry, Packet):
             drawn |= {entry.source, entry.to}
         elif isinstance(entry, Note):
             drawn.add(entry.process)
-    crashes = [event for event in record.events if isinstance(event, Crashed) and event.process in drawn]
-    by_line = {event.line: event for event in (*events, *crashes)}
-    return [by_line[line] for line in sorted(by_line)]
+    drawn -= {names.of(event.process) for event in events if event.kind == Crashed.kind}
+    ends = {names.of(e.process): e for e in reversed(record.events) if e.kind == Crashed.kind}
+    return sorted([*events, *(end for name, end in ends.items() if name in drawn)], key=lambda event: event.line)
+
+
+def on_lines_of(mechanism: Mechanism, processes: Iterable[str], names: Names) -> Mechanism:
+    """Returns a mechanism in which the packets, notes and states of each site are those of its first process."""
+    hosts = {names.of(each.rpartition(".")[0]): names.of(each) for each in reversed([*processes])}
+
+    def moved(entry: Entry) -> Entry:
+        if isinstance(entry, Packet):
+            return attrs.evolve(entry, source=hosts.get(entry.source, entry.source), to=hosts.get(entry.to, entry.to))
+        if isinstance(entry, Note):
+            return attrs.evolve(entry, process=hosts.get(entry.process, entry.process))
+        return entry
+
+    moves = [attrs.evolve(m, insides={hosts.get(p, p): each for p, each in m.insides.items()}) for m in mechanism.moves]
+    return attrs.evolve(mechanism, entries=[*map(moved, mechanism.entries)], moves=moves)
 
 
 def groups_of(record: Record) -> list[str]:
@@ -99,8 +156,9 @@ def of_group(record: Record, group: str | None) -> list[ServiceEvent]:
 
 def _placed(record: Record) -> dict[int, tuple[str, ...]]:
     """Returns for the line of each event the groups to which it belongs."""
-    places = Groups(named_groups(record.events))
-    return {event.line: places.place(event).groups for event in causally_sorted(record.events)}
+    events = [Crashed(line=e.line, process=e.process) if isinstance(e, Stopped) else e for e in record.events]
+    places = Groups(named_groups(events))
+    return {event.line: places.place(event).groups for event in causally_sorted(events)}
 
 
 def part_of(model: Model, part: Part) -> tuple[range, str]:
@@ -110,8 +168,10 @@ def part_of(model: Model, part: Part) -> tuple[range, str]:
         return range(count), ""
     if part.around is not None:
         around = part.around
-        middle = model.step_of[min(lines, key=lambda line: abs(line - around))]
-        return range(max(0, middle - STEPS_AROUND), min(count, middle + STEPS_AROUND + 1)), f"around line {around}"
+        drawn = [index for index, step in enumerate(model.steps) if step.items]
+        middle = drawn.index(model.step_of[min(lines, key=lambda line: abs(line - around))])
+        near = drawn[max(0, middle - STEPS_AROUND) : middle + STEPS_AROUND + 1]
+        return range(near[0], near[-1] + 1), f"around line {around}"
     chosen = [line for line in lines if (part.first or 0) <= line and (part.last is None or line <= part.last)]
     if not chosen:
         raise InputError(
@@ -124,10 +184,10 @@ def part_of(model: Model, part: Part) -> tuple[range, str]:
     return range(min(first, *steps), max(last, *steps) + 1), f"lines {chosen[0]} to {chosen[-1]}"
 
 
-def still_part_of(model: Model, part: Part) -> tuple[Collection[int], str]:
+def still_part_of(model: Model) -> tuple[Collection[int], str]:
     """Returns the steps for a picture without a slider, which cannot have all of a long run, and a note."""
-    if not part.whole or len(model.step_of) <= EVENTS_MAX:
-        return part_of(model, part)
+    if len(model.step_of) <= EVENTS_MAX:
+        return range(len(model.steps)), ""
     others = "--from, --to and --around choose other parts"
     if marked := [model.step_of[line] for line in model.marks if line in model.step_of]:
         near = {step + distance for step in marked for distance in range(-STEPS_AROUND_MARKED, STEPS_AROUND_MARKED + 1)}

@@ -47,7 +47,7 @@ class Spans:
 
     def _wanted(self, y: int, state: ProcessState) -> dict[str, str]:
         """Returns the kinds of spans that a process has now; a stripe with its message."""
-        if state.has_ended or state.status == "has left":
+        if state.is_gone:
             return {}
         spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}
         waiting = dict.fromkeys(each.message for each in state.inside.waiting)

@@ -2,18 +2,24 @@
 
 With a mechanism, a step is one input to one process and all that it causes. Without, it is one moment
 (`vsync.check.show.moments`), and a packet is made up for the way from each multicast to each of its deliveries.
+If a terminal can tell the run, too, the steps are its steps (`vsync.check.narration.steps`).
 """
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from itertools import zip_longest
+from typing import ClassVar
 
 import attrs
 
+from vsync.check.narration import Names
+from vsync.check.narration.steps import ToldStep
 from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Move, Note, Packet
 from vsync.check.show.moments import moments, moments_by_line
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
+from vsync.check.show.naming import renamed
+from vsync.traces.format import Crashed, Delivered, Installed, Left, ServiceEvent, View
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
 
@@ -33,6 +39,14 @@ class Exclusion:
     view: int
 
 
+@attrs.frozen(kw_only=True)
+class Stopped(Left):
+    """A process ends without failing. A trace calls that a crash, but it is drawn like leaving a group."""
+
+    kind: ClassVar[str] = "crash"
+    is_orderly: bool = True
+
+
 Item = ServiceEvent | Note | Sending | Packet | Exclusion
 
 
@@ -44,6 +58,8 @@ class Step:
     insides: Mapping[str, Inside] = attrs.field(factory=dict)
     held: frozenset[Link] = frozenset()
     caption: str = ""
+    number: int | None = None
+    """The number that it has in a terminal, if a terminal can tell the run."""
     end: int = 0
     """The index after its last entry in the mechanism."""
     flushing: dict[str, bool] = attrs.field(factory=dict)
@@ -58,7 +74,8 @@ class Step:
     def is_only_acknowledgements(self) -> bool:
         """Whether nothing is left of it when acknowledgements are hidden."""
         packets = (item.packet if isinstance(item, Sending) else item for item in self.items)
-        return bool(self.items) and all(isinstance(each, Packet) and each.is_acknowledgement for each in packets)
+        are_all = all(isinstance(each, Packet) and each.is_acknowledgement for each in packets)
+        return are_all and (bool(self.items) or self.number is not None)
 
 
 def process_of(item: Item) -> str:
@@ -78,7 +95,8 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
     last_held = mechanism.moves[-1].held if mechanism.moves else frozenset()
     steps: list[Step] = []
     start, unseen = 0, dict[str, Inside]()
-    for move in (*mechanism.moves, Move(end=len(entries), held=last_held)):
+    rest = Move(end=len(entries), held=last_held)
+    for move, number in zip_longest((*mechanism.moves, rest), mechanism.numbers):
         items: list[Item] = []
         for index in range(start, move.end):
             entry = entries[index]
@@ -89,7 +107,7 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
         start = move.end
         if items or move.caption:
             steps.append(Step(items=items, insides={**unseen, **move.insides}, held=move.held, end=move.end))
-            steps[-1].caption, unseen = move.caption, {}
+            steps[-1].caption, steps[-1].number, unseen = move.caption, number, {}
         elif steps:  # nothing of this move is drawn, but the state must still be right after the last step
             steps[-1].insides, steps[-1].held = {**steps[-1].insides, **move.insides}, move.held
         else:
@@ -98,28 +116,50 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
 
 
 def steps_of_events(
-    record: Record, events: Sequence[ServiceEvent], group: str | None, flushes: Sequence[Flush], *, in_line_order: bool
+    record: Record,
+    events: Sequence[ServiceEvent],
+    group: str | None,
+    flushes: Sequence[Flush],
+    *,
+    in_line_order: bool,
+    told: Sequence[ToldStep],
+    names: Names,
 ) -> list[Step]:
-    """Returns a step for each moment of these events, and one between two moments if flushes begin there."""
-    moment = moments_by_line(events, [each.begins for each in flushes]) if in_line_order else moments(record, events)
+    """Returns the steps that are `told`; or else one for each moment, and one between two if flushes begin there."""
+    steps: dict[float, Step] = {k: Step(items=[], caption=s.caption, number=s.number) for k, s in enumerate(told)}
+    starts = [step.line for step in told]
+
+    def step_with(line: int) -> int:
+        return max(0, bisect_right(starts, line) - 1)
+
+    if told:
+        moment = {event.line: step_with(event.line) for event in events}
+    elif in_line_order:
+        moment = moments_by_line(events, [each.begins for each in flushes])
+    else:
+        moment = moments(record, events)
     last_line = {event.process: event.line for event in events}
     at: defaultdict[int, list[Item]] = defaultdict(list)
     sendings: defaultdict[int, list[Item]] = defaultdict(list)
     for event in events:
-        if isinstance(event, Delivered):
-            for multicast in record.multicasts.get(key_of(event), ())[:1]:
-                # In a trace with a cycle, a delivery may come first. No arrow can point there.
-                is_earlier = moment.get(multicast.line, moment[event.line]) < moment[event.line]
-                if is_earlier and multicast.process != event.process:
-                    packet = _way(multicast, event)
-                    sendings[moment[multicast.line]].append(Sending(packet))
-                    at[moment[event.line]].append(packet)
-        at[moment[event.line]].append(event)
+        shown = renamed(event, names)
+        # If several multicasts have one name, a delivery may be that of any of them.
+        multicasts = record.multicasts.get(key_of(event), ()) if isinstance(event, Delivered) else ()
+        if isinstance(shown, Delivered) and len(multicasts) == 1:
+            # In a trace with a cycle, a delivery may come first. No arrow can point there.
+            is_earlier = moment.get(multicasts[0].line, moment[event.line]) < moment[event.line]
+            if is_earlier and (sender := names.of(multicasts[0].process)) != shown.process:
+                packet = _way(sender, multicasts[0].line, shown)
+                sendings[moment[packet.sent]].append(Sending(packet))
+                at[moment[event.line]].append(packet)
+        at[moment[event.line]].append(shown)
     for name, install in _exclusions(events, group).items():
         end = max(moment[install.line], moment[last_line[name]] + 1)
-        at[end].append(Exclusion(process=name, view=install.view.id))
-    steps: dict[float, Step] = {each: Step(items=[*at[each], *sendings.get(each, ())]) for each in at}
-    _add_flushes(steps, flushes, events, moment, in_line_order)
+        at[min(end, len(told) - 1) if told else end].append(Exclusion(process=names.of(name), view=install.view.id))
+    for each, items in at.items():
+        steps.setdefault(each, Step(items=[])).items = [*items, *sendings.get(each, ())]
+    if flushes:
+        _add_flushes(steps, flushes, events, moment, in_line_order, step_with if told else None, names)
     return [steps[each] for each in sorted(steps)]
 
 
@@ -129,45 +169,47 @@ def _add_flushes(
     events: Sequence[ServiceEvent],
     moment: Mapping[int, int],
     in_line_order: bool,
+    step_with: Callable[[int], int] | None,
+    names: Names,
 ) -> None:
-    """Lets each flush begin just before the next event, so that no earlier step shows it.
+    """Lets each flush begin in the step with its line, or else just before the next event.
 
     In logical time, that is the next event of its own process: the lines of the others say nothing about the order.
     """
-    if not flushes:
-        return
     lines_of: defaultdict[str, list[int]] = defaultdict(list)
     for event in events:
         lines_of[event.process].append(event.line)
     all_lines, after_all = sorted(moment), max(steps, default=0) + 1
 
     def next_moment(process: str, line: int) -> float:
+        if step_with:
+            return step_with(line)
         lines = all_lines if in_line_order else lines_of[process]
         index = bisect_left(lines, line)
         return moment[lines[index]] if index < len(lines) else after_all
 
     for flush in flushes:
-        begins = next_moment(flush.process, flush.begins)
+        begins, process = next_moment(flush.process, flush.begins), names.of(flush.process)
         ends = None if flush.ends is None else next_moment(flush.process, flush.ends)
         if begins == ends == after_all:  # it has come and gone after the last event that is drawn
             continue
-        step = steps.setdefault(begins - 0.5, Step(items=[]))
-        if not step.flushing.get(flush.process):
-            step.items.append(Note(process=flush.process, text="begins to flush", label=""))
-            step.flushing[flush.process] = True
+        step = steps.setdefault(begins if step_with else begins - 0.5, Step(items=[]))
+        if not step.flushing.get(process):
+            step.items.append(Note(process=process, text="begins to flush", label=""))
+            step.flushing[process] = True
         if ends is not None:
             step = steps.setdefault(ends, Step(items=[]))
-            step.flushing[flush.process] = False
+            step.flushing[process] = False
             if ends == after_all:
-                step.items.append(Note(process=flush.process, text="has flushed", label=""))
+                step.items.append(Note(process=process, text="has flushed", label=""))
 
 
-def _way(multicast: Multicasted, delivery: Delivered) -> Packet:
+def _way(sender: str, line: int, delivery: Delivered) -> Packet:
     return Packet(
-        source=multicast.process,
+        source=sender,
         to=delivery.process,
         label=delivery.message,
-        sent=multicast.line,
+        sent=line,
         fate="arrived",
         messages=(delivery.message,),
         has_message=True,
@@ -189,7 +231,7 @@ def _exclusions(events: Sequence[ServiceEvent], group: str | None) -> dict[str, 
             current[event.process, event.group] = event.view
         elif isinstance(event, Left):
             current.pop((event.process, event.group), None)
-    crashed = {event.process for event in events if isinstance(event, Crashed)}
+    crashed = {event.process for event in events if isinstance(event, Crashed | Stopped)}
     found: dict[str, Installed] = {}
     for name, before, install in dropped:
         last = current.get((name, install.group))

@@ -2,13 +2,14 @@
 
 - `simulate` makes one seeded run of the protocols (`vsync.sim`), checks it and writes its trace. Begin here.
 - `replay` repeats the run of a trace, and compares the two; `replay_recordings` repeats the recordings of real nodes.
-  `replay_moves` and `replay_inputs` put the steps of each into words, in the form that `replay_steps` defines.
-  `replay_navigation` finds where to stop and follows a reader's keys, and `replay_page` writes the page.
-  `replay_summary` says when each site of the recordings ran.
+  `replay_inputs` puts their steps into words, and `replay_summary` says when each of their nodes ran.
+  `replay_steps` prints a step of any run, and `replay_page` draws them all. `replay_navigation` finds where to stop
+  and follows a reader's keys.
 - `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_timeline` says
-  whose a journal is, and what its process did and saw. `journal_stops` stops the program at a line, in the debugger.
+  whose a journal is, and what its process did and saw. `journal_steps` makes one list of that. `journal_stops` stops
+  the program at a line, in the debugger.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
-- `scenario` runs written scenarios and checks their expectations. `scenario_timeline` formats what happened in one.
+- `scenario` runs written scenarios and checks their expectations.
 
 `campaigns` and `failures` are not commands. The first runs many seeds, for `vsync verify` and `vsync dev campaign`; the
 second reports the failing runs of the latter.

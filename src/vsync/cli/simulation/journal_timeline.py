@@ -1,22 +1,39 @@
 """What a journal says, in words: whose it is, and a timeline of the calls that its process made and of what it saw."""
 
+import argparse
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import attrs
 from rich.text import Text
 
-from vsync.check.narration import sentence_of
+from vsync.check.narration import Names, sentence_of
+from vsync.check.narration.names import node_name
+from vsync.check.narration.steps import Told, ToldStep
+from vsync.check.show.naming import renamed
+from vsync.check.show.steps import Stopped
 from vsync.cli.layout import counted
 from vsync.node.client.journal_format import ABOUT, VERSION, Entry, Sample
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
 from vsync.testing.players.made_calls import MadeCall, Place
 from vsync.testing.players.reader import Observer, Reader
-from vsync.tools.request_text import Call, body_text, describe_request, envelope_in, group_title, value_text
-from vsync.tools.rpc.envelopes import Answer, Answers, Ask
+from vsync.testing.timeline_text import PROCESS_ENDED
+from vsync.tools.request_text import (
+    CHARACTERS_MAX,
+    Call,
+    answers_in,
+    body_text,
+    describe_request,
+    envelope_in,
+    group_title,
+    reply_text,
+    value_text,
+)
+from vsync.tools.rpc.envelopes import Answer, Ask
+from vsync.traces.format import Delivered, Installed, Left, Marked, Multicasted, ServiceEvent, View
 from vsync.types import Address
 
 
@@ -46,14 +63,13 @@ class Contents:
     def time_of(self, seconds: float) -> str:
         """Return a time of this journal such that it can be compared with those of other nodes."""
         if self.began is None or self.is_simulated:
-            return f"{(self.began or 0) + seconds:10.3f} s"
+            return f"{(self.began or 0) + seconds:.3f} s"
         return datetime.fromtimestamp(self.began + seconds, UTC).strftime("%H:%M:%S.%f")[:-3]
 
     def heading(self) -> Iterator[Text]:
         """Yield two lines that tell this journal from the others."""
-        node = f"node {self.node} ({self.address})" if self.node else f"the node at {self.address}"
-        processes = f", as process {' and then '.join(self.processes)}" if self.processes else ""
-        yield Text.assemble((str(self.path), "bold"), f": {node}{processes}")
+        node = f"{node_name(self.node)} ({self.address})" if self.node else f"the node at {self.address}"
+        yield Text.assemble((str(self.path), "bold"), f": {node}")
         if self.began is None:
             began = f"A journal of a version before {VERSION}, with"
         elif self.is_simulated:
@@ -116,93 +132,129 @@ def contents_of(path: Path) -> Contents:
     )
 
 
-@attrs.frozen
-class Event:
-    """One line of a timeline. `place` is the line of the application that made a call."""
+class Moment(NamedTuple):
+    """The `source` of a journal's step: its time since the node was opened, and one that all journals share."""
 
     seconds: float
-    words: str
-    place: Place | None = None
-    is_call: bool = False
+    clock: float
 
 
 class Timeline(Observer):
-    """Puts the calls and notices of one journal into words, and passes each `Event` to a function."""
+    """Puts the calls and notices of one journal into words, and passes each step to a function, without a number."""
 
-    def __init__(self, reader: Reader, show: Callable[[Event], object], *, bodies: bool, internal: bool) -> None:
-        self._reader, self._show = reader, show
-        self._bodies, self._internal = bodies, internal
+    def __init__(
+        self, reader: Reader, contents: Contents, show: Callable[[ToldStep], object], arguments: argparse.Namespace
+    ) -> None:
+        self._reader, self._contents, self._show = reader, contents, show
+        self._bodies, self._internal = arguments.bodies, arguments.internal
+        self._names = Names(by_node=not arguments.addresses)
         self._own: set[Address] = set()  # the processes of this journal
+        self._latest: dict[int, Address] = {}  # the same, by the number of their spawn
         self._asked: dict[tuple[int, int], Call] = {}  # requests without an answer so far, by process and number
+
+    def step(
+        self, seconds: float, spawn: int, words: str, place: Place | None = None, text: str = "", **more: Any
+    ) -> ToldStep:
+        """Return a step in which a process does something. JSON has the `words`, and a reader the `text` if any."""
+        told = Told(f"{self._who(spawn)} {text or words}", self._who(spawn), (words,), **more)
+        time, moment = self._contents.time_of(seconds), Moment(seconds, (self._contents.began or 0) + seconds)
+        return ToldStep(sentences=(told,), words=words, time=time, place=str(place or ""), source=moment)
 
     def call_made(self, call: MadeCall) -> None:
         if call.is_internal and not self._internal:
             return
-        if isinstance(call.call, calls.Multicast) and not self._reader.opened:  # an old journal has nil for each body
-            self._show(Event(call.seconds, f"calls {call.text(with_bodies=False)}", call.place, is_call=True))
-            return
-        words = f"{call.verb} {call.text(with_bodies=self._bodies)}"
-        if isinstance(call.call, calls.Multicast) and isinstance(ask := envelope_in(call.call.bodies), Ask):
-            if call.local_reply is not None and self._bodies:
+        made, who = call.call, self._who(call.spawn)
+        is_old = isinstance(made, calls.Multicast) and not self._reader.opened  # an old journal has nil for each body
+        with_bodies = self._bodies and not is_old
+        words = f"{call.verb} {call.text(with_bodies=with_bodies)}"
+        named = attrs.evolve(
+            call, to=tuple(each if isinstance(each, str) else self._names.of(each) for each in call.to)
+        )
+        label = named.text(with_bodies=with_bodies, characters_max=None)
+        text = f"{call.verb} {label}"
+        drawn: ServiceEvent = Marked(line=0, process=who, label=label)
+        if isinstance(made, calls.Leave):
+            drawn = Left(line=0, process=who, group=group_title(made.group) or made.group)
+        elif isinstance(made, calls.Multicast):
+            ask = envelope_in(made.bodies)
+            if call.local_reply is None:
+                drawn = Multicasted(line=0, process=who, message=_identity(self._latest.get(call.spawn), made.bodies))
+                label = body_text(made.bodies, with_bodies=with_bodies, characters_max=None)
+            if isinstance(ask, Ask) and with_bodies and call.local_reply is not None:
                 words += f", which returns {describe_request(ask).result_text(call.local_reply)}"
-            elif ask.wants_replies and self._bodies:
+                text += f", which returns {describe_request(ask).result_text(call.local_reply, None)}"
+            elif isinstance(ask, Ask) and with_bodies and ask.wants_replies:
                 self._asked[call.spawn, ask.number] = describe_request(ask)
-        self._show(Event(call.seconds, words, call.place, is_call=True))
+        self._show(self.step(call.seconds, call.spawn, words, call.place, text, drawn=(drawn,), label=label))
 
     def notice_read(self, entry: Entry) -> None:
-        for words in self._words_for(entry):
-            self._show(Event(entry.seconds, words))
+        if isinstance(entry.what, calls.Ready):
+            self._own.add(entry.what.process)
+            self._latest[entry.spawn] = entry.what.process
+        who = self._who(entry.spawn)
 
-    def _words_for(self, entry: Entry) -> Iterator[str]:
+        def show(words: str, text: str = "", drawn: ServiceEvent | None = None, label: str = "") -> None:
+            drawn = drawn or Marked(line=0, process=who, label=label or text or words)
+            self._show(self.step(entry.seconds, entry.spawn, words, text=text, drawn=(drawn,), label=label))
+
         match entry.what:
             case calls.Ready(process):
-                self._own.add(process)
-                yield f"{'spawns' if entry.spawn else 'starts as'} process {process}"
+                show(f"{'spawns' if entry.spawn else 'starts as'} process {process}", "is ready")
             case calls.View(group, number, members) if self._internal or group_title(group):
-                view = {"id": number, "members": members}
-                told = sentence_of({"event": "install", "group": group_title(group) or group, "view": view})
-                yield f"{told.verb} {told.rest}"
+                view = View(id=number, members=tuple(map(str, members)))
+                install = Installed(line=0, process=who, group=group_title(group) or group, view=view)
+                shown = renamed(install, self._names)
+                show(f"installs {sentence_of(install).rest}", f"installs {sentence_of(shown).rest}", shown)
             case calls.Majority(heard):
-                yield "has a majority again" if heard else "has lost the majority"
+                show("has a majority again" if heard else "has lost the majority")
+            case calls.Excluded(reason) if reason == PROCESS_ENDED:
+                show(f"is excluded: {reason}", "stops", Stopped(line=0, process=who))
             case calls.Excluded(reason):
-                yield f"is excluded: {reason}"
-            case calls.Messages() as messages:
+                show(f"is excluded: {reason}", label="excluded")
+            case calls.Messages(sender=sender) as messages:
                 for body in bodies_in(messages.bodies):
-                    yield from self._delivery(messages, body, entry.spawn)
+                    for call, answer in self._replies(body, entry.spawn):
+                        words = f"gets {' to '.join(reply_text(call, answer, characters_max=CHARACTERS_MAX))}"
+                        if answer.what == "error":
+                            words = f"gets an error for {call.text()}: {Call('').result_text(bytes(answer.body))}"
+                        reply, request = reply_text(call, answer, is_named=True)
+                        show(words, f"gets {reply} to {request}", label=reply.partition(" ")[2])
+                    if self._internal or not self._is_internal(messages, body):
+                        label = body_text(body, with_bodies=self._bodies, characters_max=None)
+                        words = f"delivers {body_text(body, with_bodies=self._bodies)} from {sender}"
+                        delivery = Delivered(line=0, process=who, message=_identity(sender, body))
+                        show(words, f"delivers {label} from {self._names.of(sender)}", delivery, label)
 
-    def _delivery(self, messages: calls.Messages, body: bytes, spawn: int) -> Iterator[str]:
+    def _who(self, spawn: int) -> str:
+        return self._names.of(self._latest[spawn]) if spawn in self._latest else node_name(self._contents.node)
+
+    def _is_internal(self, messages: calls.Messages, body: bytes) -> bool:
         envelope = envelope_in(body)
-        if isinstance(envelope, Answer | Answers):
-            yield from self._results(envelope, spawn)
-        names = [self._reader.names[each] for each in messages.to if each in self._reader.names]
-        is_hidden = not all(map(group_title, names))
+        if not all(group_title(self._reader.names[each]) for each in messages.to if each in self._reader.names):
+            return True
         if isinstance(envelope, Ask):  # its own request is shown when it is made, and again with its result
-            is_hidden |= describe_request(envelope).is_internal or messages.sender in self._own
-        elif envelope:
-            is_hidden = True
-        if self._internal or not is_hidden:
-            yield f"delivers {body_text(body, with_bodies=self._bodies)} from {messages.sender}"
+            return describe_request(envelope).is_internal or messages.sender in self._own
+        return envelope is not None
 
-    def _results(self, answer: Answer | Answers, spawn: int) -> Iterator[str]:
+    def _replies(self, body: bytes, spawn: int) -> Iterator[tuple[Call, Answer]]:
         """Yield the first reply to each request of this process."""
-        if answer.caller not in self._own or (isinstance(answer, Answer) and answer.what == "null"):
-            return
-        replies = answer.bodies if isinstance(answer, Answers) else [answer.body]
-        for number, reply in enumerate(replies, answer.number):
-            if call := self._asked.pop((spawn, number), None):
-                if isinstance(answer, Answer) and answer.what == "error":
-                    yield f"gets an error for {call.text()}: {Call('').result_text(bytes(reply))}"
-                else:
-                    yield f"gets the reply {call.result_text(bytes(reply))} to {call.text()}"
+        for answer in answers_in(body):
+            if answer.caller in self._own and (call := self._asked.pop((spawn, answer.number), None)):
+                yield call, answer
 
 
-def recorded_events(path: Path, *, bodies: bool, internal: bool) -> Iterator[Event]:
-    """Yield the timeline of a journal as it was recorded, without running the application."""
-    reader, events = Reader(path, compares=False), list[Event]()
-    reader.observer = timeline = Timeline(reader, events.append, bodies=bodies, internal=internal)
+def _identity(sender: Address | None, body: bytes) -> str:
+    """Return what the multicast and the deliveries of a message have in common. Journals have no identifier for it."""
+    return f"{sender} {hash(bytes(body))}"
+
+
+def recorded_steps(contents: Contents, arguments: argparse.Namespace) -> Iterator[ToldStep]:
+    """Yield the steps of a journal as it was recorded, without running the application."""
+    reader, steps = Reader(contents.path, compares=False), list[ToldStep]()
+    reader.observer = timeline = Timeline(reader, contents, steps.append, arguments)
     for entry in reader:
         if isinstance(entry.what, calls.Call):
             for call in reader.made_calls(entry.what, entry.spawn, entry.seconds, []):
                 timeline.call_made(call)
-        yield from events
-        events.clear()
+        yield from steps
+        steps.clear()

@@ -13,35 +13,37 @@ service event that differs, if another version recorded the trace); `failure` (n
 the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
 `vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
 `unused` has a phrase for each cause of `--allow` that applies. For recordings, `moves` counts inputs, and `line` is the
-number of one in its `file`. Each step also has `events`, the sentences that `--step` shows. `stop` is null, or the step
-at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
+number of one in its `file`. Each step also has `events`, its events as sentences with addresses. `stop` is null, or the
+step at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
 """
 
 import argparse
 from collections import deque
 from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 import attrs
 from rich.text import Text
 
 from vsync.check.narration import sentence_of
+from vsync.check.narration.steps import ToldStep
 from vsync.check.unused import CUT_OFF, MISSING_LOGS
 from vsync.cli.layout import command, counted, suggested
-from vsync.cli.options import refuse_alone
+from vsync.cli.options import add_addresses, refuse_alone
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.replay_moves import TraceTeller, describe_step
 from vsync.cli.simulation.replay_navigation import Target, narrowed, show_steps, stop_as_json
-from vsync.cli.simulation.replay_page import check_name_of_page, write_page
-from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
+from vsync.cli.simulation.replay_page import check_name_of_page, draw_trace
+from vsync.cli.simulation.replay_steps import ActionFormatter
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
 from vsync.sim.campaign import REAL_NODES
 from vsync.sim.replaying.comparison import Difference
-from vsync.sim.replaying.replay import Replay, ReplayResult, Step
+from vsync.sim.replaying.move_words import describe_step
+from vsync.sim.replaying.replay import NoMoves, Replay, ReplayResult, Step
+from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header, TraceReader, open_trace
 
 DESCRIPTION = (
@@ -111,6 +113,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="also show the groups, requests and packets that only vsync itself uses, and the setup of a scenario",
     )
+    add_addresses(parser)
     parser.add_argument(
         "--actions", action="store_true", help="with --step, --until or recordings: include the protocol actions"
     )
@@ -127,9 +130,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    from vsync.cli.simulation.replay_recordings import replay_recordings
     from vsync.node.client.journal_format import head_of
     from vsync.node.site.recording_format import is_recording
 
+    check_name_of_page(arguments.page)
+    arguments.addresses |= arguments.actions or arguments.variables  # as the actions have them
     refuse_alone(arguments, "--step", ["--only"], why="it selects among the steps")
     if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
         arguments.file = str(saved)
@@ -142,22 +148,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return replay_journals(arguments, terminal)
     if has_journals:
         terminal.say(f"{arguments.file} also has journals. To run your program on those, add --main app.py.")
-    outcome = (_replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
+    outcome = (replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
     is_cut = outcome.fields.get("truncated")
     unused = outcome.fields.get("unused") or ({CUT_OFF: "the last line of the trace is cut off"} if is_cut else {})
     return concluded(outcome, unused, arguments.allow, terminal)
-
-
-def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    from vsync.cli.simulation.replay_recordings import replay_recordings
-
-    check_name_of_page(arguments.page)
-    with TemporaryDirectory() as folder:
-        trace = Path(folder, "run.jsonl") if arguments.page else None
-        outcome = replay_recordings(arguments, terminal, trace)
-        if trace:
-            write_page(str(trace), arguments.page, terminal, with_packets=False)
-    return outcome
 
 
 def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -166,8 +160,7 @@ def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.output:
         raise InputError(f"{arguments.file} is not a recording, so leave out --output")
     if arguments.page:
-        check_name_of_page(arguments.page)
-        write_page(arguments.file, arguments.page, terminal)
+        draw_trace(arguments.file, arguments, terminal)
     with open_trace(arguments.file) as reader:
         if arguments.program and CONFORM not in reader.header.configuration:
             raise InputError(f"{reader.name} is not a run of vsync conform, so leave out {command(*arguments.program)}")
@@ -186,8 +179,9 @@ def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         is_shown = arguments.step or arguments.until
         if reader.header.source == "vsync learn" and arguments.file != STANDARD_STREAM and not is_shown:
             return _replay_saved_run(arguments.file, terminal)
-        replay = Replay(reader)
-        shown = _tell(replay, reader, arguments, terminal)
+        steps = TraceSteps(reader, with_setup=arguments.internal, with_addresses=arguments.addresses)
+        replay = steps.replay if is_shown else Replay(reader)
+        shown = _tell(_told(steps, replay, reader, arguments), replay, reader, arguments, terminal)
     terminal.show(*_summary(replay, reader))
     if not is_shown and arguments.file != STANDARD_STREAM:
         stepping = command("vsync", "replay", "--step", arguments.file)
@@ -204,21 +198,45 @@ def _refuse_until(arguments: argparse.Namespace, what: str, remedy: str) -> None
         raise InputError(f"--until does not apply to {what}: {remedy}")
 
 
-def _tell(replay: Replay, reader: TraceReader, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
-    """Make all moves of a trace, and show those that the options ask for. Return the JSON fields about them."""
+def _told(steps: TraceSteps, replay: Replay, reader: TraceReader, arguments: argparse.Namespace) -> Iterator[ToldStep]:
+    """Make all moves of a trace, and yield its steps if anybody reads them. Without moves, each line is a step."""
     actions = ActionFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
-    teller = TraceTeller(replay, reader, actions, with_internal=arguments.internal)
+    try:
+        if replay is not steps.replay:
+            deque(replay, maxlen=0)
+            return
+        for step in steps:
+            details = (*actions.texts(step.source.recorded), *_notes(step.source, replay)) if step.source else ()
+            yield attrs.evolve(step, details=details)
+    except NoMoves as error:
+        for line in chain([error.first] if error.first else [], reader.objects()):
+            events, details = tuple(steps.events_in([line]).values()), tuple(actions.texts([line]))
+            if events or details:
+                yield ToldStep(sentences=events, line=line[0], details=details)
+        raise
+
+
+def _notes(step: Step, replay: Replay) -> Iterator[Text]:
+    if step.skipped:
+        yield Text(f"      ! skipped in the replay: {step.skipped}", style="yellow")
+    elif step.error:
+        yield Text(f"      ! the replay fails: {step.error}", style="bold red")
+    elif step.difference and replay.is_strict:  # another version departs only where an event differs
+        yield Text(f"      ! the replay first differs at line {step.difference.line}", style="yellow")
+
+
+def _tell(
+    steps: Iterator[ToldStep], replay: Replay, reader: TraceReader, arguments: argparse.Namespace, terminal: Terminal
+) -> dict[str, Any]:
+    """Show the steps that the options ask for. Return the JSON fields about them."""
     target = Target(arguments.until) if arguments.until else None
     fields: dict[str, Any] = {"stop": None}
 
     def up_to_the_target() -> Iterator[ToldStep]:
-        steps = teller.steps()
-        introduction: tuple[str, ...] = ()
         for step in steps:
-            introduction = step.introduction or introduction
             if target and (stop := target.reached_by(step)):
-                fields["stop"] = stop_as_json(stop, reader.name, stop.source.line if stop.source else stop.number)
-                yield stop if arguments.step else attrs.evolve(stop, introduction=introduction)
+                fields["stop"] = stop_as_json(stop, reader.name, stop.line)
+                yield stop
                 deque(steps, maxlen=0)  # the result is that of the whole trace
                 return
             if arguments.step or not (target or step.source):  # a trace without moves is always shown
@@ -323,8 +341,8 @@ def _step_as_json(told: ToldStep) -> dict[str, Any]:
     return {
         "line": step.line,
         "at_ms": step.at_ms,
-        "words": told.heading,
-        "events": told.sentences(),
+        "words": told.words,
+        "events": told.events_as_json(),
         "move": {name: value for name, value in step.fields.items() if name not in ("at_ms", "clock_ms")},
         "recorded": [fields for _, fields in step.recorded],
         "lines": [fields for _, fields in step.lines],

@@ -12,23 +12,25 @@ stopped). With `--step` it has `steps`. A step, a departure and a stop have `sec
 
 import argparse
 import contextlib
-import heapq
 import linecache
 import reprlib
 import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import FrameType
 from typing import Any, Final
 
 from rich.text import Text
 
+from vsync.check.narration.steps import ToldStep
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.simulation.journal_steps import JournalSteps, is_selected
 from vsync.cli.simulation.journal_stops import Debugger, LineWatch, is_quit
-from vsync.cli.simulation.journal_timeline import Contents, Event, Timeline, contents_of, recorded_events
+from vsync.cli.simulation.journal_timeline import Contents, Timeline, contents_of, recorded_steps
 from vsync.cli.simulation.replay_navigation import Target
+from vsync.cli.simulation.replay_steps import text_of
 from vsync.cli.simulation.user_main import imported_main
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -41,7 +43,7 @@ from vsync.testing.players.reader import Observer
 
 RESULTS: Final = ("exact", "stopped", "equivalent", "differs", "failed")
 """From the best to the worst."""
-NOT_FOR_JOURNALS: Final = ("actions", "variables", "page", "output")
+NOT_FOR_JOURNALS: Final = ("actions", "variables", "output")
 
 
 def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -51,14 +53,18 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
             raise InputError(f"--{option} does not apply to journals: leave it out, or replay the recordings")
     names = [arguments.file, *arguments.program]
     journals = sorted(map(contents_of, _journals_in(names)), key=lambda each: (each.node, each.began or 0))
+    steps = JournalSteps(arguments, terminal)
     if not arguments.main:
-        return _describe(journals, arguments, terminal)
+        return _describe(journals, steps, arguments, terminal)
     reports: list[dict[str, Any]] = []
+    # The steps of one journal are shown as they happen. Those of several are merged, so that a race can be seen.
+    are_merged, kept = bool(journals[1:] or steps.error) and not arguments.until, list[list[ToldStep]]()
     line = LineWatch.named_by(arguments.until or "")
     prints_to = sys.stderr if terminal.json else sys.stdout  # what the application prints is no part of the JSON
     for contents in journals:
         with contextlib.redirect_stdout(prints_to), imported_main(arguments.main) as main:
-            run = _Run(main, contents, line, arguments, terminal)
+            kept.append([])
+            run = _Run(main, contents, line, kept[-1].append if are_merged else steps.show, arguments, terminal)
             if reports:
                 terminal.show(Text())
             terminal.show(*contents.heading())
@@ -69,6 +75,9 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     is_wrong = result in ("differs", "failed")
     if arguments.until and not is_wrong and not any(report["stop"] for report in reports):
         raise InputError(line.why_not_reached() if line else _why_not_found(Target(arguments.until)))
+    if are_merged:
+        steps.show_merged(kept)
+    steps.draw()
     if not (arguments.step or arguments.until):
         typed = command("vsync", "replay", *names, "--main", arguments.main)
         next_steps = {
@@ -108,53 +117,44 @@ def _journals_in(names: list[str]) -> list[Path]:
     return [*{path.resolve(): path for path in paths if not goes_with_first(path)}.values()]
 
 
-# -- Without the application ----------------------------------------------------------------------
-
-
-def _describe(journals: list[Contents], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Say what the journals contain. With `--step`, show their timelines as one, in the order of time."""
+def _describe(
+    journals: list[Contents], steps: JournalSteps, arguments: argparse.Namespace, terminal: Terminal
+) -> Outcome:
+    """Say what the journals contain. With `--step`, show their steps as one list, in the order of time."""
     if arguments.until:
         raise InputError("--until stops in your program, so name that too, as in --main app.py")
-    reports = {each.path: each.as_json() for each in journals}
+    reports: list[dict[str, Any]] = [each.as_json() | ({"steps": []} if arguments.step else {}) for each in journals]
 
-    def events_of(contents: Contents) -> Iterator[tuple[Contents, Event]]:
-        for event in recorded_events(contents.path, bodies=arguments.bodies, internal=arguments.internal):
-            if _is_selected(event, arguments.only):
-                yield contents, event
+    def steps_of(contents: Contents, report: dict[str, Any]) -> Iterator[ToldStep]:
+        for step in recorded_steps(contents, arguments):
+            if arguments.step and terminal.json and is_selected(step, arguments.only):
+                report["steps"].append(_as_json(step))
+            yield step
 
-    for contents in journals:
+    for contents in journals if not (steps.error and arguments.step) else ():
         terminal.show(*contents.heading())
-    if arguments.step:
-        for report in reports.values():
-            report["steps"] = []
-        terminal.show(Text())
-        merged = heapq.merge(*map(events_of, journals), key=lambda pair: (pair[0].began or 0) + pair[1].seconds)
-        for contents, event in merged:
-            if terminal.json:
-                reports[contents.path]["steps"].append(_event_as_json(event))
-            terminal.show(_line_of(event, contents))
+    if arguments.step or arguments.page:
+        steps.show_merged(map(steps_of, journals, reports))
+    steps.draw()
     typed = command("vsync", "replay", arguments.file, *arguments.program)
+    fields = {"file": arguments.file, "result": None, "journals": reports}
+    if steps.error:
+        next_steps = {
+            f"{typed} --step --bodies --only KEY": "shows only the steps with a key or a name",
+            f"{typed} --step --bodies --main app.py": "adds the reads of members, and the line of each call",
+        }
+        terminal.show(Text(), suggested(next_steps, terminal.columns))
+        return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "failed"})
     next_steps = {f"{typed} --main app.py": "runs the main of your program on each journal"}
     if not arguments.step:
         next_steps[f"{typed} --step --bodies"] = "shows the recorded calls and events"
     terminal.show(Text(), Text("Nothing was replayed, because that needs your program.", "yellow"))
     terminal.show(suggested(next_steps, terminal.columns))
-    fields = {"file": arguments.file, "result": None, "journals": [*reports.values()]}
     return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error="a journal is replayed with its program: add --main")
 
 
-def _is_selected(event: Event, only: list[str] | None) -> bool:
-    return all(Target(words).is_in(event.words) for words in only or ())
-
-
-def _line_of(event: Event, contents: Contents) -> Text:
-    place = f"  at {event.place}" if event.place else ""
-    words = (event.words, "bold" if event.is_call else "")
-    return Text.assemble((contents.time_of(event.seconds), "dim"), f"  node {contents.node} ", words, (place, "cyan"))
-
-
-def _event_as_json(event: Event) -> dict[str, Any]:
-    return {"seconds": event.seconds, "words": event.words, "place": event.place and str(event.place)}
+def _as_json(step: ToldStep) -> dict[str, Any]:
+    return {"seconds": step.source.seconds, "words": step.words, "place": step.place or None}
 
 
 # -- With the application -------------------------------------------------------------------------
@@ -168,18 +168,19 @@ class _Run(Observer):
         main: Main[Any],
         contents: Contents,
         line: LineWatch | None,
+        show: Callable[[ToldStep], None],
         arguments: argparse.Namespace,
         terminal: Terminal,
     ) -> None:
         self.has_quit = False
-        self._line = line
+        self._line, self._show_step = line, show
         self._clean_up = contextlib.ExitStack()
         self._contents, self._arguments, self._terminal = contents, arguments, terminal
         self._replay = replay = JournalReplay(main, contents.path)
-        self._timeline = Timeline(replay.reader, self._show, bodies=arguments.bodies, internal=arguments.internal)
+        self._timeline = Timeline(replay.reader, contents, self._show, arguments)
         self._target = Target(arguments.until or "")
-        self._steps: list[Event] = []
-        self._stop: Event | None = None
+        self._steps: list[ToldStep] = []
+        self._stop: ToldStep | None = None
         self._output_error: OSError | None = None
         replay.reader.observer = self
 
@@ -206,42 +207,46 @@ class _Run(Observer):
             place = difference.actual and difference.actual.place and str(difference.actual.place)
             fields["difference"] = {"seconds": difference.seconds, "expected": expected, "came": came, "place": place}
         departure = None if result == "stopped" else self._departure()
-        fields["departure"] = departure and _event_as_json(departure)
-        fields["stop"] = self._stop and _event_as_json(self._stop)
-        return fields | ({"steps": [*map(_event_as_json, self._steps)]} if self._arguments.step else {})
+        fields["departure"] = departure and _as_json(self._timeline.step(departure[0], 0, *departure[1:]))
+        fields["stop"] = self._stop and _as_json(self._stop)
+        return fields | ({"steps": [*map(_as_json, self._steps)]} if self._arguments.step else {})
 
     def call_made(self, call: MadeCall) -> None:
-        if self._arguments.step:
+        if self._arguments.step or self._arguments.page:
             self._timeline.call_made(call)
         if self._arguments.until and self._is_target(call):
             self._stop_at(call)
 
     def notice_read(self, entry: Entry) -> None:
-        if self._arguments.step:
+        if self._arguments.step or self._arguments.page:
             self._timeline.notice_read(entry)
 
     def journal_ended(self) -> None:
         if self._target.words != "crash" or self._contents.end == "closed":
             return
-        self._stop = Event(self._contents.seconds, "is at the end of its journal")
-        self._print(_line_of(self._stop, self._contents))
+        self._stop = self._timeline.step(self._contents.seconds, 0, "is at the end of its journal")
+        self._print(text_of(self._stop))
         if self._replay.has_returned:
             self._print(Text("main has returned."))
         for frames in self._replay.player.waiting_tasks():
             self._print(Text(f"The task of {frames[-1].f_code.co_name} waits at:"), *_frames_with_variables(frames))
         self._replay.stop()
 
-    def _show(self, event: Event) -> None:
-        if not _is_selected(event, self._arguments.only):
-            return
-        if self._terminal.json:
-            self._steps.append(event)
-        self._print(_line_of(event, self._contents))
+    def _show(self, step: ToldStep) -> None:
+        if self._terminal.json and is_selected(step, self._arguments.only):
+            self._steps.append(step)
+        with self._printing():
+            self._show_step(step)
 
     def _print(self, *lines: Text) -> None:
+        with self._printing():
+            self._terminal.show(*lines)
+
+    @contextlib.contextmanager
+    def _printing(self) -> Iterator[None]:
         """Print from inside the application, which must not get the error of a closed pipe as that of its call."""
         try:
-            self._terminal.show(*lines)
+            yield
         except OSError as error:
             self._output_error = error
             self._replay.stop()
@@ -259,10 +264,10 @@ class _Run(Observer):
         return target.is_in(call.text(characters_max=None))
 
     def _stop_at(self, call: MadeCall) -> None:
-        self._stop = event = Event(call.seconds, f"{call.verb} {call.text()}", call.place, is_call=True)
+        self._stop = self._timeline.step(call.seconds, call.spawn, f"{call.verb} {call.text()}", call.place)
         frames = list(application_frames()) or self._replay.player.waiting_frames()
         if not self._arguments.step or not self._arguments.bodies:  # else this line has just been shown
-            self._print(_line_of(event, self._contents))
+            self._print(text_of(self._stop))
         if debugger := self._debugger_in(frames, "the next such call"):
             debugger.set_trace()
 
@@ -270,8 +275,8 @@ class _Run(Observer):
         if self._replay.player.is_over:  # the line runs only because the replay cancels the application
             return
         place = Place(frame.f_code.co_filename, frame.f_lineno)
-        self._stop = Event(self._replay.player.seconds, "reaches the line", place, is_call=True)
-        self._print(_line_of(self._stop, self._contents))
+        self._stop = self._timeline.step(self._replay.player.seconds, 0, "reaches the line", place)
+        self._print(text_of(self._stop))
         if debugger := self._debugger_in(list(application_frames()), "the next time that this line runs"):
             debugger.break_at(frame)
 
@@ -299,13 +304,13 @@ class _Run(Observer):
             show(Text("Stopped."))
             return "stopped"
         if departure := self._departure():
-            time = contents.time_of(departure.seconds).strip()
-            show(Text(f"The replay first departs from the journal at {time}: {departure.words}.", "yellow"))
-            show(*_source_of(departure.place) if departure.place else ())
+            seconds, words, timer = departure
+            show(Text(f"The replay first departs from the journal at {contents.time_of(seconds)}: {words}.", "yellow"))
+            show(*_source_of(timer) if timer else ())
         if difference := replay.reader.difference:
             expected, actual = difference.texts()
             place = difference.actual and difference.actual.place
-            show(Text(f"The first call that differs is at {contents.time_of(difference.seconds).strip()}:", "bold red"))
+            show(Text(f"The first call that differs is at {contents.time_of(difference.seconds)}:", "bold red"))
             show(Text(f"  in the journal: {expected}"), Text(f"  in the replay:  {actual}"))
             show(*_source_of(place) if place else ())
         if isinstance(failure, Diverged):
@@ -329,16 +334,16 @@ class _Run(Observer):
         show(Text(f"Replayed exactly: the application made every call as recorded.{returned}", "green"))
         return "exact"
 
-    def _departure(self) -> Event | None:
-        """Return how the replay has departed from the recorded run, if that was before any call differed."""
+    def _departure(self) -> tuple[float, str, Place | None] | None:
+        """Return when, how and where the replay has departed from the run, if that was before any call differed."""
         player, difference = self._replay.player, self._replay.reader.difference
         if player.departure is None:
             return None
         if player.other_timer:
-            return Event(player.departure, *player.other_timer)
+            return player.departure, *player.other_timer
         if difference and difference.seconds <= player.departure:
             return None
-        return Event(player.departure, "the application's tasks and timers do not run as recorded")
+        return player.departure, "the application's tasks and timers do not run as recorded", None
 
     def _causes(self) -> Iterator[Text]:
         """Say why the replay is not exact."""
@@ -347,7 +352,7 @@ class _Run(Observer):
             yield Text("This older journal lacks the bodies of calls, the order of tasks and the logs of services.")
             return
         if player.disturbance is not None:
-            time = self._contents.time_of(player.disturbance).strip()
+            time = self._contents.time_of(player.disturbance)
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
         if advice := self._replay.advice_on_versions():
             yield Text(advice)

@@ -11,7 +11,8 @@ from typing import Final
 import attrs
 from rich.text import Text
 
-from vsync.cli.simulation.replay_steps import ToldEvent, ToldStep, seconds_text
+from vsync.check.narration.steps import Told, ToldStep, seconds_text
+from vsync.cli.simulation.replay_steps import text_of
 from vsync.cli.terminal import Terminal
 
 PROMPT: Final = "Enter: next step, n/p: next/previous event, ?: help, q: the result > "
@@ -19,7 +20,7 @@ HELP: Final = """\
   Enter     the next step
   25        the next 25 steps
   n, p      the next or the previous event that a process sees
-  n WORDS   the next event of the process WORDS, or with these words: n 2.1.1, n installs view 4, n sold
+  n WORDS   the next event of the process WORDS, or with these words: n n2, n installs view 4, n sold
   n crash   the next crash
   n 1.5s    the first step at this time or later
   p WORDS   the same, backwards
@@ -82,11 +83,11 @@ class Target:
             return "nothing crashes in this run"
         return f"no event contains {self.words!r}: --step shows how events are written"
 
-    def matches(self, event: ToldEvent) -> bool:
+    def matches(self, event: Told) -> bool:
         """Return whether an event has the words, in any of its wordings."""
         if self.words == "crash" and event.is_crash:
             return True
-        return any(map(self.is_in, (event.text, *event.other_wordings)))
+        return any(map(self.is_in, (event.text, *event.wordings)))
 
 
 def narrowed(steps: Iterable[ToldStep], wanted: list[str] | None) -> Iterator[ToldStep]:
@@ -94,11 +95,10 @@ def narrowed(steps: Iterable[ToldStep], wanted: list[str] | None) -> Iterator[To
     targets = [Target(words) for words in wanted or ()]
     for step in steps:
         if targets:
-            events = tuple(
-                event if all(target.matches(event) for target in targets) else attrs.evolve(event, is_hidden=True)
-                for event in step.events
-            )
-            step = attrs.evolve(step, events=events, is_hidden=step.is_hidden or all(e.is_hidden for e in events))
+            unwanted = [event for event in step.events if not all(target.matches(event) for target in targets)]
+            sentences = [attrs.evolve(each, is_hidden=True) if each in unwanted else each for each in step.sentences]
+            step = attrs.evolve(step, sentences=tuple(sentences))
+            step = attrs.evolve(step, is_hidden=step.is_hidden or all(event.is_hidden for event in step.events))
         yield step
 
 
@@ -112,12 +112,12 @@ def show_steps(steps: Iterable[ToldStep], terminal: Terminal, *, may_ask: bool) 
     for step in steps:
         show_introduction(step, terminal)
         if not step.is_hidden:
-            terminal.show(step.text())
+            terminal.show(text_of(step))
 
 
 def stop_as_json(step: ToldStep, file: str, line: int) -> dict[str, object]:
     """Return the step at which ``--until`` has stopped, with its place in a file."""
-    return {"file": file, "line": line, "at_ms": step.at_ms, "words": step.heading, "events": step.sentences()}
+    return {"file": file, "line": line, "at_ms": step.at_ms, "words": step.words, "events": step.events_as_json()}
 
 
 def show_introduction(step: ToldStep, terminal: Terminal) -> None:
@@ -169,7 +169,7 @@ class _Reader:
             if (step := self._next()) is None:
                 return False
             self._behind.append(step)
-            self._terminal.show(step.text())
+            self._terminal.show(text_of(step))
         return True
 
     def _next(self) -> ToldStep | None:
@@ -188,7 +188,7 @@ class _Reader:
             passed.append(step)
             if self._is_wanted(step, target):
                 self._behind += passed
-                self._terminal.show(step.text())
+                self._terminal.show(text_of(step))
                 return
         self._terminal.show(Text(f"No later step has {_wanted(target)}.", style="yellow"))
         if len(passed) < HISTORY_STEPS_MAX:
@@ -207,7 +207,7 @@ class _Reader:
         place = places[-1] if target.at_ms is None else places[0]  # every step after a time has reached it, too
         while len(self._behind) > place + 1:
             self._ahead.appendleft(self._behind.pop())
-        self._terminal.show(self._behind[-1].text())
+        self._terminal.show(text_of(self._behind[-1]))
 
     def _is_wanted(self, step: ToldStep, target: Target) -> bool:
         seen = [event.process for event in step.events if not event.is_hidden]

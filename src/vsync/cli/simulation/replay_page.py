@@ -1,21 +1,22 @@
-"""The page of `vsync replay --page`, which `vsync show` draws from a trace."""
+"""The page of `vsync replay --page`. It has the steps that `--step` prints."""
 
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
 
+import attrs
 from rich.text import Text
 
-from vsync.check.narration.events import SITES
+from vsync.check.narration import Names
+from vsync.check.narration.steps import ToldStep
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-
-if TYPE_CHECKING:
-    from vsync.cli.simulation.replay_inputs import RecordingTeller
-
-Line = dict[str, Any]
+from vsync.traces.format import Installed, ServiceEvent
+from vsync.traces.record import Record
+from vsync.traces.writer import write_whole
 
 
 def check_name_of_page(page: str | None) -> None:
@@ -24,58 +25,35 @@ def check_name_of_page(page: str | None) -> None:
         raise InputError(f"{page}: the name of the page must end in .html")
 
 
-def write_page(file: str, page: str, terminal: Terminal, *, with_packets: bool = True) -> None:
+def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal) -> None:
     """Write the page of a trace: with the packets if the run can be repeated exactly, and else without."""
     from vsync.cli.traces import show
-    from vsync.sim.replaying.recorded_mechanism import NoPackets
 
     show.add_arguments(parser := argparse.ArgumentParser())
+    words = [f"--output={arguments.page}", *["--addresses"] * arguments.addresses, "--", file]
     try:
-        show.run(parser.parse_args([f"--output={page}", *["--packets"] * with_packets, "--", file]), terminal)
-    except NoPackets as problem:
+        show.run(parser.parse_args(["--packets", *words]), terminal)
+    except show.NoPackets as problem:
         terminal.show(Text(f"{problem.reason}: the page has only the events."))
-        show.run(parser.parse_args([f"--output={page}", "--", file]), terminal)
+        show.run(parser.parse_args(words), terminal)
 
 
-class PageLines:
-    """Rewrites the events of recordings for a page: with the names of groups and calls, and without what is internal.
+def draw_steps(
+    steps: Sequence[ToldStep], verdict: str, arguments: argparse.Namespace, terminal: Terminal, *, fails: bool = False
+) -> None:
+    """Write the page of an application's run. It has no more than the steps, so it has bodies only if they do."""
+    from vsync.check.show.model import Model
+    from vsync.check.show.page import Sheet, as_page
 
-    A page is made to be sent around. So it gets no protocol steps, which have bodies, and the teller gives it the
-    bodies of messages only if the user has asked for them.
-    """
-
-    def __init__(self, teller: RecordingTeller, *, with_internal: bool) -> None:
-        self._teller = teller
-        self._with_internal = with_internal
-        self._groups: dict[str, str] = {}  # their names on the page, by address
-
-    def of(self, lines: list[Line]) -> list[Line]:
-        """Return the lines for the page, from those of the input that the teller has told last."""
-        return [self._renamed(line) for line in lines if "event" in line and self._is_wanted(line)]
-
-    def _is_wanted(self, line: Line) -> bool:
-        if self._with_internal:
-            return True
-        if "message" in line:
-            return not self._teller.sent[line["message"]].is_internal
-        return line.get("group") not in self._teller.internal_groups
-
-    def _renamed(self, line: Line) -> Line:
-        renamed = {key: value for key, value in line.items() if key != "clock"}
-        if "group" in line:
-            renamed["group"] = self._group(line["group"])
-        for key in line.keys() & {"to", "leaving"}:
-            renamed[key] = [self._group(each) if each in self._teller.names.known else each for each in line[key]]
-        if name := line.get("message"):
-            text = self._teller.message_text(name)
-            renamed["message"] = text if text.startswith(name) else f"{text} [{name}]"  # equal calls stay apart
-        return renamed
-
-    def _group(self, address: str) -> str:
-        """A group that was created again has the old name, and views that count from 1. So it needs another name."""
-        if address not in self._groups:
-            name = self._teller.names.of(address)
-            taken = {SITES, *self._groups.values()}
-            candidates = (name if number == 1 else f"{name} ({number})" for number in count(1))
-            self._groups[address] = next(each for each in candidates if each not in taken)
-        return self._groups[address]
+    names, events, told, lines = Names(by_node=not arguments.addresses), list[ServiceEvent](), [], count(1)
+    for step in steps:
+        told.append(attrs.evolve(step, line=next(lines)))
+        for sentence in step.shown:
+            events += [attrs.evolve(event, line=next(lines)) for event in sentence.drawn]
+            names.known |= {event.message: sentence.label for event in sentence.drawn if hasattr(event, "message")}
+    groups = {event.group for event in events if isinstance(event, Installed)}
+    group = groups.pop() if len(groups) == 1 else None
+    model = Model(Record(events), events, group=group, told=told, names=names, has_trace=False)
+    sheet = Sheet(name=arguments.file, model=model, opens_at_end=fails)
+    write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict))
+    terminal.show(Text(f"{arguments.page}: the page is written. {verdict}"))

@@ -11,13 +11,15 @@ from typing import Any
 from rich.text import Text
 
 from vsync.actions import ActionTaken
+from vsync.check.checker import check_file
+from vsync.check.narration.steps import ToldStep
 from vsync.check.unused import ending_early, lost_events, missing_logs
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_inputs import RecordingTeller
 from vsync.cli.simulation.replay_navigation import Target, narrowed, show_steps, stop_as_json
-from vsync.cli.simulation.replay_page import PageLines
-from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
+from vsync.cli.simulation.replay_page import draw_steps, draw_trace
+from vsync.cli.simulation.replay_steps import ActionFormatter, text_of
 from vsync.cli.simulation.replay_summary import SiteSpans
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -56,6 +58,7 @@ class _Walk:
         faulty: The first input that raised an exception or had other effects than recorded, if any.
         has_omitted_bodies: Whether bodies have been left out of these lines.
         stop: The step that has reached the target, if any.
+        for_page: The steps so far, if they are to be drawn.
     """
 
     def __init__(self, paths: list[Path], arguments: argparse.Namespace) -> None:
@@ -64,19 +67,17 @@ class _Walk:
         actions = ActionFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
         with_events = self._needs_words or bool(arguments.output)
         self.replay = ClusterReplay(paths, with_events=with_events, with_actions=actions.is_on)
-        self.teller = RecordingTeller(
-            self.replay, actions, with_bodies=arguments.bodies, with_internal=arguments.internal
-        )
+        self.teller = RecordingTeller(self.replay, actions, arguments)
         self.target = Target(arguments.until) if arguments.until else None
         self.spans = SiteSpans(self.replay)
         self.inputs = self.lines = 0
         self.has_omitted_bodies = False
         self.faulty: ToldStep | None = None
         self.stop: ToldStep | None = None
+        self.for_page: list[ToldStep] = []
 
     def steps(self, write_trace: WriteLines, write_page: WriteLines) -> Iterator[ToldStep]:
         """Repeat the inputs, and yield them in words. If nobody will read them, only a faulty one is put into words."""
-        for_page = PageLines(self.teller, with_internal=self._arguments.internal)
         for replayed in self.replay:
             self.inputs += 1
             self.spans.note(replayed)
@@ -90,14 +91,16 @@ class _Walk:
             if not (self._needs_words or is_faulty):
                 write_trace(replayed.lines)
                 continue
-            step = self.teller.tell(replayed, self.inputs, first_line)
+            step = self.teller.tell(replayed, first_line)
             write_trace(self.teller.with_payloads(replayed.lines))
-            if self._arguments.page:
-                write_page(for_page.of(replayed.lines))
+            write_page([line for line in replayed.lines if "event" in line])
             if is_faulty and not self.faulty:
                 self.faulty = step = step.revealed()
             self.stop = self.target.reached_by(step) if self.target else None
-            yield self.stop or step
+            step = self.stop or step
+            if self._arguments.page and not step.is_hidden:
+                self.for_page.append(step)
+            yield step
             if self.stop:
                 return
 
@@ -108,14 +111,16 @@ class _Walk:
         return [line for site in self.replay.sites for line in site.gaps()]
 
 
-def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None) -> Outcome:
-    """Repeat the recordings that the arguments name. ``trace_for_page`` gets the events that ``--page`` draws."""
+def replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Repeat the recordings that the arguments name."""
     paths = recordings_in([arguments.file, *arguments.program])
-    try:
-        return _replay(paths, arguments, terminal, trace_for_page)
-    except _OnlyInternalError:
-        terminal.say(f"Only an internal event contains {arguments.until!r}, so here is the run with --internal.")
-        return _replay(paths, argparse.Namespace(**vars(arguments) | {"internal": True}), terminal, trace_for_page)
+    with tempfile.TemporaryDirectory() as folder:
+        trace = Path(folder, "run.jsonl") if arguments.page else None  # for the verdict on the page
+        try:
+            return _replay(paths, arguments, terminal, trace)
+        except _OnlyInternalError:
+            terminal.say(f"Only an internal event contains {arguments.until!r}, so here is the run with --internal.")
+            return _replay(paths, argparse.Namespace(**vars(arguments) | {"internal": True}), terminal, trace)
 
 
 def _replay(
@@ -134,7 +139,7 @@ def _replay(
             for step in steps:
                 if step is walk.stop or step is walk.faulty:
                     terminal.show(*(Text(line, "dim") for line in walk.teller.introduction(step.source)), Text())
-                    terminal.show(step.text())
+                    terminal.show(text_of(step))
         if walk.target and not (walk.stop or walk.faulty):
             if walk.target.is_in_hidden_event and not arguments.internal:
                 raise _OnlyInternalError
@@ -145,6 +150,10 @@ def _replay(
         terminal.say(f"An earlier, internal event also contains {arguments.until!r}. To stop there, add --internal.")
     if arguments.output and walk.has_omitted_bodies:
         terminal.say(f"The actions in {arguments.output} lack the bodies of messages. To include them, add --bodies.")
+    if trace_for_page and check_file(trace_for_page).violations:  # that page explains them
+        draw_trace(str(trace_for_page), arguments, terminal)
+    elif trace_for_page:
+        draw_steps(walk.for_page, "No guarantee is violated.", arguments, terminal, fails=bool(walk.faulty))
     ends = replay.early_ends()
     unused = lost_events(ends)
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose
@@ -188,7 +197,7 @@ def _fault(told: ToldStep, fields: dict[str, Any], terminal: Terminal) -> Outcom
     """Report the first input that raises an exception, or has other effects than recorded."""
     step: Replayed = told.source
     place = {"file": str(step.site.path), "line": step.number}
-    where = f"input {step.number} ({told.heading})"
+    where = f"input {step.number} ({told.words})"
     if step.error:
         how, sentence = "as" if step.is_as_recorded else "unlike", describe_error(step.error)
         terminal.show(Text(f"{step.site.path}: {where} fails, {how} in the recording: {sentence}", "bold red"))
@@ -214,8 +223,8 @@ def _without_bodies(line: dict[str, Any]) -> dict[str, Any]:
 
 def _step_as_json(step: ToldStep) -> dict[str, Any]:
     replayed: Replayed = step.source
-    fields = {"line": replayed.number, "file": str(replayed.site.path), "at_ms": step.at_ms, "words": step.heading}
-    return fields | {"events": step.sentences(), "lines": replayed.lines}
+    fields = {"line": replayed.number, "file": str(replayed.site.path), "at_ms": step.at_ms, "words": step.words}
+    return fields | {"events": step.events_as_json(), "lines": replayed.lines}
 
 
 @contextmanager

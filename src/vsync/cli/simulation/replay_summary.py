@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 import attrs
 
-from vsync.cli.simulation.replay_steps import seconds_text
+from vsync.check.narration.names import node_name
+from vsync.check.narration.steps import seconds_text
 from vsync.effects import Cease
 from vsync.node.site.replay import ClusterReplay, Replayed, SiteReplay
 from vsync.tools.request_text import group_title
@@ -40,16 +41,15 @@ class SiteSpans:
             span.has_crashed = any(process in each.view.members and each.address not in leaving for each in groups)
 
     def lines(self) -> Iterator[str]:
-        """Yield a line for each site of a finished replay, such as "site 3.3, node 3 restarted: from ... to ..."."""
+        """Yield a line for each site of a finished replay, such as "n3 restarts at ..., and ends at ..."."""
         for number, sites in enumerate(self._replay.runs.values(), 1):
             if len(self._replay.runs) > 1:
                 yield f"  run {number}:"
             for site in sorted(sites, key=lambda site: site.start.site):
                 if (span := self._spans.get(site)) and not site.start.is_witness:
-                    who = site.start.site
-                    began = f"node {who.site} restarts" if self._replay.is_restart(site) else f"node {who.site} starts"
+                    began = f"{node_name(site.start.site.site)} {'re' * self._replay.is_restart(site)}starts"
                     ended = f"{_ending(site, span)} at {seconds_text(span.last_ms)}"
-                    yield f"  site {who}: {began} at {seconds_text(span.first_ms)}, and {ended}"
+                    yield f"  {began} at {seconds_text(span.first_ms)}, and {ended}"
 
 
 def _ending(site: SiteReplay, span: _Span) -> str:

@@ -16,6 +16,7 @@ JSON: `scenarios`, a list of objects with `name`, `title`, `steps`, `events`, `e
 
 import argparse
 import difflib
+import io
 import itertools
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -29,13 +30,16 @@ from rich.text import Text
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import STYLES, Exit, Outcome
-from vsync.cli.simulation.scenario_timeline import timeline_of
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
+from vsync.sim.environment.moves import Arrive
 from vsync.sim.replaying.golden import golden_difference, golden_path
+from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
+from vsync.traces.format import TraceReader
+from vsync.traces.writer import encoded, header_fields
 
 DESCRIPTION = (
     "Run scenarios: scripted runs in which crashes and packet arrivals have an exact order. Each scenario states what "
@@ -215,13 +219,22 @@ def _details(report: ScenarioReport, columns: int, *, whole: bool) -> Iterator[T
     head += [Text(report.error, style="yellow")] if report.error else []
     head += [Text(), Text.assemble((f"{scenario.title}. ", "bold"), scenario.prose), Text()]
     tail = [Text(), suggested(_next_commands(report), columns)]
-    lines = timeline_of(report.result)
+    lines = [*_timeline(report.result)]
     free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*head, *tail))
     shown = lines if whole else _fitting(lines, columns, free_rows)
     yield from (*head, *shown)
     if len(shown) < len(lines):
         yield Text(f"  ... --all shows {counted(len(lines) - len(shown), 'more line')}", style="dim")
     yield from tail
+
+
+def _timeline(result: ScenarioResult) -> Iterator[Text]:
+    """Yield the steps of `vsync replay` in short: of the arrival of a packet, only what processes see."""
+    trace = b"".join(map(encoded, (header_fields(result.header), *result.lines)))
+    for step in TraceSteps(TraceReader(io.BytesIO(trace), result.scenario.title)) if result.lines else ():
+        sentences = step.events if step.source and isinstance(step.source.move, Arrive) else step.shown
+        if sentences and not step.is_hidden:
+            yield Text.assemble((f"{step.number:4}  ", "bold"), attrs.evolve(step, sentences=tuple(sentences)).caption)
 
 
 def _fitting(lines: Sequence[Text], columns: int, free_rows: int) -> Sequence[Text]:

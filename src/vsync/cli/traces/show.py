@@ -14,7 +14,10 @@ import argparse
 import contextlib
 import sys
 import tempfile
+from bisect import bisect
 from collections.abc import Collection, Iterator, Sequence
+from functools import partial
+from itertools import islice
 from pathlib import Path
 
 import attrs
@@ -24,26 +27,30 @@ from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
+from vsync.check.narration.steps import ToldStep
 from vsync.check.results import CheckResult, Status
 from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model
-from vsync.check.show.naming import names_in, renamed
+from vsync.check.show.naming import names_in
 from vsync.check.show.page import Sheet, as_page
 from vsync.check.show.selection import (
+    EVENTS_MAX,
     Part,
+    as_it_ends,
     groups_of,
     is_in_line_order,
     of_group,
+    on_lines_of,
     part_of,
     still_part_of,
     with_crashes,
+    without_internal,
     without_setup,
-    without_shutdown,
 )
 from vsync.check.show.svg import as_file
 from vsync.cli.layout import command, suggested
-from vsync.cli.options import add_check_options, check_options, output_file, positive, repeat_options
+from vsync.cli.options import add_addresses, add_check_options, check_options, output_file, positive, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.explain import explanations_of_a_log
@@ -69,6 +76,27 @@ SHEETS_MAX = 12
 """The maximum number of groups on a page, if no group is chosen."""
 
 
+class NoPackets(InputError):
+    """The packets of a trace cannot be found, so only its events can be drawn."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"{reason}. Leave out --packets to draw and play its events.")
+        self.reason = reason
+
+
+@attrs.define
+class _Run:
+    """A trace, and what else is known of its run. `stops` are the lines at which a process ends without failing."""
+
+    header: Header
+    record: Record
+    names: Names
+    flushes: Sequence[Flush]
+    told: Sequence[ToldStep] = ()
+    mechanism: Mechanism | None = None
+    stops: Collection[int] = ()
+
+
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("file", metavar="FILE", help="a trace, or a counterexample of Apalache (.itf.json)")
@@ -86,6 +114,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="draw packets and protocol steps of vsync scenario, learn, conform, or simulate without --nodes or "
         "--service-only",
     )
+    add_addresses(parser)
     add_check_options(parser)
 
 
@@ -100,23 +129,19 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         loaded = FileCheck(path, check_options(arguments, None, requested))
         record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
-        groups = _groups(record, arguments.group, found)
-        found = found or [*explanations_of_a_log(loaded.header, path)]
-        names = Names() if found else names_in(loaded.header, record)  # an explanation speaks of addresses
-        flushes = _flushes(path, names)
-        mechanisms = [
-            _mechanism(path, loaded.header, record, group, names) if arguments.packets else None for group in groups
-        ]
+        violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
+        part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
+        with_addresses = arguments.addresses or bool(found)  # an explanation speaks of addresses
+        shown_run = _read(path, loaded.header, record, part, with_addresses, with_packets=arguments.packets)
+    groups = _groups(shown_run.record, arguments.group, violations, shown_run.names)
     marked = [event.line for event in found[0].events] if found else []
-    record = renamed(without_shutdown(record, loaded.header, marked), names)
+    record = shown_run.record = as_it_ends(shown_run.record, loaded.header, marked, shown_run.stops)
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
-    part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
-    in_line_order = is_in_line_order(loaded.header)
-    sheets = [
-        _sheet(record, group, part, found, flushes, each, in_line_order)
-        for group, each in zip(groups, mechanisms, strict=True)
-    ]
+    is_still = str(output).endswith(".svg")
+    if is_still and len(record.events) > EVENTS_MAX:  # a part of a long run is chosen by its events
+        shown_run.told = ()
+    sheets = [_sheet(shown_run, group, part, found) for group in groups]
     failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
@@ -128,15 +153,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if is_itf and check_result.accepted:
         verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
     name, first = Path(arguments.file).name, sheets[0]
-    if str(output).endswith(".svg"):
-        steps, which = still_part_of(first.model, part)
-        title = f"{name}: {_note(first.model, steps, which) or verdict}"
+    steps: Collection[int] = first.steps or ()
+    if is_still:
+        steps, which = still_part_of(first.model) if part.whole else (steps, "")
+        title = f"{name}: {(_note(first.model, steps, which) if part.whole else first.note) or verdict}"
         text = as_file(first.model, title, next(iter(found), None), shown=steps)
     else:
-        steps, text = part_of(first.model, part)[0], as_page(sheets, name, verdict, found, failure)
+        text = as_page(sheets, name, verdict, found, failure)
     _write(output, text)
     shown = _events_in(first.model, steps)
-    terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_other_groups(groups, output)}."))
+    terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_other_groups(sheets, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if holds:
         show_unused(check_result.unused, terminal)
@@ -170,12 +196,12 @@ def _from_itf(file: Path | str) -> Iterator[Path]:
         yield path
 
 
-def _other_groups(groups: Sequence[str | None], output: Path | str) -> str:
+def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:
     """Return where the other groups are, if there are several."""
-    if not groups[1:]:
+    if not sheets[1:]:
         return ""
     others = "--group draws another" if str(output).endswith(".svg") else "the page has the others, too"
-    return f", those of {ALL_GROUPS if groups[0] is None else f'group {groups[0]}'}; {others}"
+    return f", those of {'group ' * (sheets[0].name != ALL_GROUPS)}{sheets[0].name}; {others}"
 
 
 def _explanations(record: Record, check_result: CheckResult, requested: str | None) -> list[Explanation]:
@@ -198,12 +224,15 @@ def _output(arguments: argparse.Namespace) -> Path | str:
     return output
 
 
-def _groups(record: Record, requested: str | None, found: Sequence[Explanation]) -> list[str | None]:
+def _groups(record: Record, requested: str | None, found: Sequence[Explanation], names: Names) -> list[str | None]:
     """Return the groups to be drawn, the most interesting first; None is all of them together."""
     groups = groups_of(record) or [DEFAULT_GROUP]
     if requested is not None:
+        requested = (
+            requested if requested in groups else next((g for g in groups if names.of(g) == requested), requested)
+        )
         if requested not in groups:
-            named = ", ".join(group for group in groups if group) or "none with a name"
+            named = ", ".join(names.of(group) for group in groups if group) or "none with a name"
             raise InputError(f"the trace has no group {requested}. Its groups: {named}.")
         return [requested]
     if len(groups) == 1:
@@ -214,9 +243,38 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation])
     return [first_of_all, *(group for group in ordered if group != first_of_all)]
 
 
-def _mechanism(path: Path, header: Header, record: Record, group: str | None, names: Names) -> Mechanism:
+def _read(path: Path, header: Header, record: Record, part: Part, with_addresses: bool, *, with_packets: bool) -> _Run:
+    """Return the run of a trace. If that has the moves of the simulator, it has the steps of `vsync replay`."""
+    with open_trace(path) as reader:
+        has_moves = any("move" in fields for _, fields in islice(reader.objects(), 1))
+    with open_trace(path) as reader:
+        run = _Run(header, record, Names() if with_addresses else names_in(header, record), flushes_in(reader))
+    if with_packets:
+        run.mechanism = _mechanism_beside(path, header, record)
+    why_not = f"{path} has no moves of the simulator"
+    if has_moves and not run.mechanism:
+        from vsync.sim.replaying.trace_steps import TraceSteps
+
+        with open_trace(path) as reader, contextlib.suppress(InputError):
+            steps = TraceSteps(reader, with_setup=not part.whole, with_addresses=with_addresses)
+            told = [step for step in steps if not step.is_hidden]
+            other = steps.replay.first_different or steps.replay.first_skipped or steps.replay.failed
+            if other:
+                why_not = f"{path}: line {other.line}: this version of vsync takes other steps than the trace has"
+            elif with_packets:
+                run.mechanism = steps.mechanism()
+            if not (other and steps.replay.is_strict):  # else the replay has stopped there
+                run.told, run.names, run.stops = told, steps.names, steps.stops
+    if with_packets and not run.mechanism:
+        raise NoPackets(f"{why_not}, so its packets are unknown")
+    if part.whole and not with_addresses:
+        run.record = without_internal(record, header)
+    return run
+
+
+def _mechanism_beside(path: Path, header: Header, record: Record) -> Mechanism | None:
+    """Return the packets of a run of `vsync conform`, or of a lesson."""
     from vsync.learn import pictures, saved_runs
-    from vsync.sim.replaying.recorded_mechanism import NoPackets, mechanism_of
 
     if CONFORM in header.configuration:
         from vsync.conform import evidence, packets
@@ -232,31 +290,35 @@ def _mechanism(path: Path, header: Header, record: Record, group: str | None, na
         if (run := saved_runs.repeated(path)) is None:
             raise NoPackets(f"{path}: the moves in its header do not give its events, so its packets are unknown")
         return pictures.mechanism_of(run)
-    return mechanism_of(path, [*dict.fromkeys(event.process for event in of_group(record, group))], names)
+    return None
 
 
-def _sheet(
-    record: Record,
-    group: str | None,
-    part: Part,
-    found: Sequence[Explanation],
-    flushes: Sequence[Flush],
-    mechanism: Mechanism | None,
-    in_line_order: bool,
-) -> Sheet:
+def _sheet(run: _Run, group: str | None, part: Part, found: Sequence[Explanation]) -> Sheet:
+    record, mechanism, setup = run.record, run.mechanism, ""
     events = of_group(record, group)
+    if mechanism and run.told:
+        mechanism = on_lines_of(mechanism, dict.fromkeys(event.process for event in events), run.names)
     marked = [event.line for event in found[0].events] if found else []
     missing = [line for line in marked if line not in {event.line for event in events}]
     if found and group == found[0].group:
         events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
-    mechanism, setup = without_setup(mechanism, events) if mechanism and part.whole else (mechanism, "")
     if mechanism:
-        events = with_crashes(events, record, mechanism)
-    model = Model(
-        record, events, group=group, marked=marked, flushes=flushes, in_line_order=in_line_order, mechanism=mechanism
-    )
+        mechanism, setup = without_setup(mechanism, events) if part.whole else (mechanism, "")
+        events = with_crashes(events, record, mechanism, run.names)
+    in_line_order = is_in_line_order(run.header)
+    model_of = partial(
+        Model, record, events, group=group, marked=marked, flushes=run.flushes, in_line_order=in_line_order,
+        mechanism=mechanism, names=run.names,
+    )  # fmt: skip
+    model = model_of(told=run.told if part.whole else ())
     steps, which = part_of(model, part)
-    name = ALL_GROUPS if group is None else group or "the group"
+    if run.told and not (mechanism or part.whole):  # the part is chosen by events, so it may begin or end within a step
+        lines = [event.line for step in steps for event in model.steps[step].events]
+        starts = [step.line for step in run.told]
+        cuts = [attrs.evolve(run.told[bisect(starts, line) - 1], line=line) for line in (lines[0], lines[-1] + 1)]
+        model = model_of(told=sorted([*run.told, *cuts], key=lambda step: step.line))
+        steps = range(model.step_of[lines[0]], model.step_of[lines[-1]] + 1)
+    name = ALL_GROUPS if group is None else run.names.of(group) or "the group"
     return Sheet(name=name, model=model, steps=steps, note=". ".join(filter(None, (_note(model, steps, which), setup))))
 
 
@@ -266,11 +328,6 @@ def _note(model: Model, steps: Collection[int], which: str) -> str:
 
 def _events_in(model: Model, steps: Collection[int]) -> int:
     return sum(len(model.steps[step].events) for step in steps)
-
-
-def _flushes(path: Path, names: Names) -> list[Flush]:
-    with open_trace(path) as reader:
-        return [attrs.evolve(flush, process=names.of(flush.process)) for flush in flushes_in(reader)]
 
 
 def _broken_rule(header: Header) -> str:

@@ -11,7 +11,6 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
 - ``recorder``: the lines and files of a trace, for ``vsync check``.
 - ``recording``: writes the trace, and the inputs as ``recording_format`` says. ``replay`` runs sites on them again.
-- ``arrivals``: notes which packets a site receives, so that a replay can name them.
 
 While the site runs:
 

@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 from vsync.effects import SendDatagram
 from vsync.errors import InputError
 from vsync.messages import Payload
-from vsync.node.site.arrivals import Arrivals
 from vsync.node.site.recorder import SiteTrace
 from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, end_entry, new_site, read
 from vsync.protocols.lease import LeaseMachine
+from vsync.site.arrivals import Arrivals
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import GAP
 from vsync.types import Address

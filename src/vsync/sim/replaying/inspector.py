@@ -27,7 +27,7 @@ class Inspector:
     ) -> None:
         self._name_of, self._texts, self._text_of = name_of, texts, text_of
 
-    def inside(self, site: Site) -> Inside:
+    def inside(self, site: Site, is_site_view: bool) -> Inside:
         """Return the state of a site. Messages that carry no multicast of a process are left out."""
         machine = site.multicasts
         own = [m for m in machine.received.values() if site.who in m.to and multicasts_in(m.payload)]
@@ -37,6 +37,7 @@ class Inspector:
             waiting=tuple(self._waiting(m, machine, queue) for m in (*queue, *(m for m in waiting if m not in queue))),
             rounds=tuple(self._rounds(site)),
             flushes_for=machine.known if 0 < machine.current < machine.known else 0,
+            is_site_view=is_site_view and 0 < machine.current < machine.known,
             unstable=tuple(self._name(m) for m in own if machine.has_delivered(m.id)),
             suspects=tuple(map(self._name_of, site.views.suspects)),
         )

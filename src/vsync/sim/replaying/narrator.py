@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from vsync import messages as packets
-from vsync.check.narration import Names, words_for
+from vsync.check.narration.packets import label_for
 from vsync.check.show.mechanism import Fate, Inside, Link, Mechanism, Move, Note, Packet, Topic
 from vsync.messages import Payload
 from vsync.messages.content import multicasts_in
@@ -15,15 +15,8 @@ from vsync.sim.environment.network import Channel, Network
 from vsync.sim.replaying.inspector import Inspector
 from vsync.sim.replaying.watched_links import SIGNS_OF_LIFE, WatchedLinks
 from vsync.sim.world import Line, World
-from vsync.types import Address, MessageId
+from vsync.types import Address
 
-_LABELS: Final[dict[type, str]] = {
-    packets.Commitment: "Commit", packets.Interrogation: "Take-over", packets.Accepted: "Vote",
-    packets.Response: "Promise",
-    packets.Delivered: "Ack", packets.GroupChanges: "Change", packets.JoinAsked: "Join", packets.JoinRequest: "Join",
-    packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
-    packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
-}  # fmt: skip
 _ACKNOWLEDGEMENTS: Final = (packets.Delivered, packets.Stability, packets.Acknowledgement, packets.BlockReceived)
 _TOPICS: Final[dict[type, Topic]] = {
     packets.Report: "voting", packets.Interrogation: "voting", packets.Response: "voting",
@@ -49,13 +42,14 @@ class Narrator:
         self._world, self._name_of, self._text_of = world, name_of, text_of
         self._in_flight: dict[tuple[Channel, int], list[Packet]] = {}  # by the identity of their payload
         self._texts: dict[str, str] = {}  # by the identifier of the message between sites
-        self._names, self._contents = Names(), dict[MessageId, str]()
         self._inspector = Inspector(name_of, self._texts, text_of)
         self._insides: dict[str, Inside] = {}
         self.others: dict[str, Inside] = {}
         """What the stage is to show of things that are no sites, such as a disk."""
         self.held: frozenset[Link] = frozenset()
         """The links that let nothing pass."""
+        self.is_site_view = True
+        """Whether the number of a flush's view may differ from the group's, so that a reader must know which it is."""
         self._sent: list[Packet] = []
         self.numbers: dict[str, int] = {}
         """The final number of each ABCAST that has one, by its name."""
@@ -63,6 +57,10 @@ class Narrator:
         """The index of the first entry of the current move."""
         world.network = _WatchedNetwork(self)
         self._links = WatchedLinks(world) if world.links else None
+
+    @property
+    def _view(self) -> str:
+        return "site view" if self.is_site_view else "view"
 
     def event(self, line: int) -> None:
         """Take the service event on this line."""
@@ -87,7 +85,7 @@ class Narrator:
             case "SiteViews!Commit":
                 note(f"decides: {', '.join(map(self._name_of, variables['replies']))} voted", "agreement", label="")
             case "Flush!Forward" if arguments["continuing"]:
-                note(f"flushes for view {arguments['view']['id']}", "flush", "stops sending", label="")
+                note(f"flushes for {self._view} {arguments['view']['id']}", "flush", "stops sending", label="")
             case "Flush!Confirm":
                 note("has every Flush", "flush", label="")
             case "Abcast!Order" if message := self._texts.get(arguments["m"]):
@@ -97,8 +95,8 @@ class Narrator:
                 self._note_number(self._name_of(line["site"]), message, f"{how}{final}")
                 self.numbers[message] = final
 
-    def move_ended(self) -> None:
-        """End a step of the viewer: note the state of each site, and which messages begin to wait."""
+    def move_ended(self) -> list[Packet]:
+        """End a step: note the state of each site, and which messages begin to wait. Return what it has sent."""
         if self._links:
             self._links.move_ended()
         entries = self.mechanism.entries
@@ -107,7 +105,8 @@ class Narrator:
         for packet in self._sent:  # it leaves from an entry of this move; after a multicast, from that
             is_multicast = packet.has_message and isinstance(entries[self.move_began], int)
             packet.sent = self.move_began if is_multicast else max(packet.sent, self.move_began)
-        insides = {self._name_of(who): self._inspector.inside(site) for who, site in self._world.sites.items()}
+        sites = self._world.sites.items()
+        insides = {self._name_of(who): self._inspector.inside(site, self.is_site_view) for who, site in sites}
         changed = {
             name: inside for name, inside in (insides | self.others).items() if inside != self._insides.get(name)
         }
@@ -120,7 +119,8 @@ class Narrator:
                     entries.append(Note(process=name, text=text, label=label, details=details, held_back=each.message))
         self._insides |= changed
         self.mechanism.moves.append(Move(end=len(entries), insides=changed, held=self.held))
-        self._sent, self.move_began = [], len(entries)
+        sent, self._sent, self.move_began = self._sent, [], len(entries)
+        return sent
 
     def in_flight(self) -> list[tuple[Channel, Packet]]:
         """Return the packets in flight, channel by channel."""
@@ -138,10 +138,10 @@ class Narrator:
             return
         carried = self._texts_in(messages_in(payload)) if is_packet(payload) else []
         source, to = map(self._name_of, channel)
-        label, step = self._label(payload, carried), len(self.mechanism.entries) - 1
+        label, step = label_for(payload, self._name_of, self._texts, self._view), len(self.mechanism.entries) - 1
         topic = _TOPICS.get(type(payload), "agreement")
         packet = Packet(source=source, to=to, label=label, sent=step, has_message=bool(carried), topic=topic)
-        packet.content, packet.is_acknowledgement = self._content(payload), isinstance(payload, _ACKNOWLEDGEMENTS)
+        packet.is_acknowledgement = isinstance(payload, _ACKNOWLEDGEMENTS)
         packet.messages = tuple(carried)
         if isinstance(payload, packets.NumberProposed | packets.NumberGiven) and str(payload.id) in self._texts:
             packet.messages = (self._texts[str(payload.id)],)
@@ -171,14 +171,6 @@ class Narrator:
         text, predicate = f"{message} gets {number}", f"gives {message} the final number {number}"
         self.mechanism.entries.append(Note(process=sender, text=text, label="", predicate=predicate, topic="agreement"))
 
-    def _content(self, payload: Payload) -> str:
-        """Return a packet in the words of a replay, for a reader who points at it."""
-        for address in (*self._world.sites, *self._world.processes()):
-            self._names.known.setdefault(str(address), self._name_of(address))
-        for m in messages_in(payload) if is_packet(payload) else ():
-            self._names.known |= {str(each.id): self._text_of(each) for each in multicasts_in(m.payload)}
-        return str(words_for(payload, self._names, self._contents))
-
     def _texts_in(self, messages: Iterable[packets.Message]) -> list[str]:
         found = []
         for m in messages:
@@ -186,24 +178,6 @@ class Narrator:
                 self._texts[str(m.id)] = ", ".join(texts)
             found += texts
         return found
-
-    def _label(self, payload: object, carried: list[str]) -> str:
-        match payload:
-            case packets.Data(message=m):
-                return ", ".join(self._texts_in([m])) or self._label(m.payload, [])
-            case packets.Flush(view=view):
-                return f"Flush for view {view}: {', '.join(carried) or 'empty'}"
-            case packets.Close():
-                return f"Close: {', '.join(carried)}".removesuffix(": ")
-            case packets.Ready(view=view):
-                return f"Ready for view {view}"
-            case packets.ViewProposal(proposal=proposal):
-                return f"Propose {', '.join(map(self._name_of, proposal.view.sites))}"
-            case packets.NumberProposed(id=id, number=number):
-                return f"propose {number} for {self._texts.get(str(id), 'it')}"
-            case packets.NumberGiven(id=id, number=number):
-                return f"final {number} for {self._texts.get(str(id), 'it')}"
-        return _LABELS.get(type(payload), type(payload).__name__)
 
 
 class _WatchedNetwork(Network):

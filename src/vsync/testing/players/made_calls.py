@@ -23,6 +23,7 @@ from vsync.tools.request_text import (
     describe_request,
     envelope_in,
     group_title,
+    reply_text,
     value_text,
 )
 from vsync.tools.rpc.envelopes import Answer, Ask
@@ -117,15 +118,10 @@ class MadeCall:
 
 def _reply_text(answer: Answer, request: Call, with_bodies: bool, characters_max: int | None) -> str:
     """Return words such as ``the reply 8 to total.add(7) from 2.1.1``."""
-    if not with_bodies:
-        reply = "a reply"
-    elif answer.what == "null":
-        reply = "a null reply"
-    elif answer.what == "error":
-        reply = f"the error {Call('').result_text(bytes(answer.body), characters_max)}"
-    else:
-        reply = f"the reply {request.result_text(bytes(answer.body), characters_max)}"
-    return f"{reply} to {request.text(with_bodies=with_bodies, characters_max=characters_max)} from {answer.caller}"
+    if with_bodies and answer.what != "null":
+        return f"{' to '.join(reply_text(request, answer, characters_max=characters_max))} from {answer.caller}"
+    call = request.text(with_bodies=with_bodies, characters_max=characters_max)
+    return f"a {'null ' * with_bodies}reply to {call} from {answer.caller}"
 
 
 class OtherTimer(NamedTuple):

@@ -22,8 +22,8 @@ from vsync.check.show.playback import CHUNK_STEPS, playback_of
 from vsync.check.show.svg import as_file
 from vsync.cli import main
 from vsync.locate import traces_directory
-from vsync.sim.replaying.recorded_mechanism import mechanism_of
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
+from vsync.sim.replaying.trace_steps import TraceSteps
+from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View, open_trace
 from vsync.traces.record import Record, key_of, record_of
 
 BAD = traces_directory() / "bad" / "weak_total_order" / "sequencer_lost_its_number.jsonl"
@@ -280,11 +280,18 @@ def test_a_recorded_flush_is_drawn_until_the_next_view() -> None:
     assert len(having(history_in(playback), "flush")) == 1
 
 
+def mechanism_of(path: Path) -> Mechanism:
+    with open_trace(path) as reader:
+        steps = TraceSteps(reader)
+        assert [*steps]
+        return steps.mechanism()
+
+
 def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     """Each arrival is an arrow, or part of a mark of agreement; the page says what a trace without moves lacks."""
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
     _, record = record_of(path := tmp_path / "run.jsonl")
-    mechanism = mechanism_of(path, [*record.of_process])
+    mechanism = mechanism_of(path)
     drawn = ET.fromstring(as_file(Model(record, record.events, group=None, mechanism=mechanism), "a run"))
     arrows = {arrow[1].get("d") + arrow[0].text for arrow in having(drawn, "arrived")}
     arrivals = path.read_text().count('"move":"arrive"')
@@ -304,7 +311,7 @@ def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
     """Whatever happens to datagrams, each `Flush` and `Ready` that a site has taken is an arrow to it, in order."""
     options = ["--seed", "3", "--sites", "3", "--processes", "3", "--links", "--loss", "10"]
     assert vsync("simulate", *options, "-o", tmp_path / "run.jsonl") == 0
-    mechanism = mechanism_of(path := tmp_path / "run.jsonl", [])
+    mechanism = mechanism_of(path := tmp_path / "run.jsonl")
     arrived = [step for step in mechanism.entries if isinstance(step, Packet) and step.fate == "arrived"]
     lines = [*map(json.loads, path.read_text().splitlines())]
     assert any(line.get("move") == "lose_datagram" for line in lines)
@@ -323,5 +330,5 @@ def test_a_replay_writes_the_page_with_packets_if_it_can(vsync, tmp_path: Path) 
     earlier = traces_directory() / "released" / "05239cf" / "join_during_a_flush.jsonl.gz"
     assert vsync("replay", earlier) == vsync("replay", earlier, "--page", page)
     assert "the page has only the events" in " ".join(vsync.out.split())
-    assert "receives" not in captions_in(page)
+    assert "Flush" not in words(history_in(playbacks_in(page)[0]))
     assert vsync("replay", earlier, "--page", tmp_path / "run.txt") == 2

@@ -35,7 +35,7 @@ def test_a_scenario_is_shown_in_its_order(vsync, tmp_path: Path) -> None:
     flushing = steps_that_say(playback, "beta", "flushing")
     assert steps_that_say(playback, "alpha", "hello")[0] < crash < delivers
     assert crash < flushing[0] < delivers <= flushing[-1]
-    assert "install view 4" in captions[flushing[-1] + 1]
+    assert "beta installs view 4" in captions[flushing[-1] + 1]
 
 
 @pytest.mark.parametrize("source", ["vsync simulate", "vsync node"])
@@ -53,7 +53,8 @@ def test_a_flush_is_shown_from_its_beginning_to_its_end(vsync, tmp_path: Path, s
     ]
     (trace := tmp_path / "run.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     playback, captions = page_of(vsync, trace, "--group", "g")
-    assert [captions[step] for step in steps_that_say(playback, "1.1.1", "flushing")] == ["1.1.1 begins to flush."]
+    name = "n1" if source == "vsync node" else "1.1.1"
+    assert [captions[step] for step in steps_that_say(playback, name, "flushing")] == [f"{name} begins to flush."]
 
 
 def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, tmp_path: Path) -> None:
@@ -61,7 +62,7 @@ def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, 
     vsync("simulate", *options, "-o", trace := tmp_path / "run.jsonl")
     playback, captions = page_of(vsync, trace, "--packets")
     cards = cards_at(playback)
-    assert ("crashed" in cards["1.1"], "crashed" in cards["4.1"]) == (True, True)
+    assert ("crashed" in cards["1.1"], "has stopped" in cards["4.1"]) == (True, True), "4.1 is excluded"
     assert "1.1 crashes" in [words for _, kind, words in playback["landmarks"] if kind == "failure"]
     assert "1.1 crashes" in captions[playback["opens_at"]]
 
@@ -86,9 +87,9 @@ def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeyp
         simulate(member, faults=faults, daemons=daemons)
     trace = tmp_path / "member.jsonl"
     playback, captions = page_of(vsync, trace)
-    assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["3.1.1"]
+    assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["n3"]
     assert "install view 4" in captions[playback["opens_at"]]
-    assert "1.1.1 crashes" not in Trace(trace)._repr_html_()
+    assert "n1 crashes" not in Trace(trace)._repr_html_()
     assert trace.read_text().count('"crash"') == 3, "the checker needs them all"
     assert vsync("check", trace) == 0
 

@@ -3,9 +3,10 @@
 const byId = id => document.getElementById(id);
 let viewer;
 
-function showSources({ sources }) {
+function showSources({ sources, caption }) {
+  byId("whole")?.replaceChildren(caption);
   const lines = sources.flatMap(([line, text]) => [part("dt", {}, `line ${line}`), part("dd", {}, text)]);
-  byId("sources").replaceChildren(...(lines.length ? lines : [part("dt", {}, "No multicast, delivery or view change.")]));
+  byId("sources")?.replaceChildren(...(lines.length ? lines : [part("dt", {}, "No multicast, delivery or view change.")]));
 }
 
 function openSheet(number) {

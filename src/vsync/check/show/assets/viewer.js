@@ -162,8 +162,9 @@ class Viewer {
     this.showTable(Object.values(whole("rows")));
     this.caption.textContent = this.caption.title = data.caption;
     this.slider.value = index;
-    this.slider.ariaValueText = `Step ${index + 1}. ${data.caption}`;
-    this.counter.textContent = `${(index + 1).toLocaleString("en")} / ${this.playback.count.toLocaleString("en")}`;
+    const number = data.number ?? index + 1, last = this.playback.last_number ?? this.playback.count;
+    this.slider.ariaValueText = `Step ${number}. ${data.caption}`;
+    this.counter.textContent = `${number.toLocaleString("en")} / ${last.toLocaleString("en")}`;
     this.onshow(data, this);
   }
 

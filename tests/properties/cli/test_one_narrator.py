@@ -1,0 +1,106 @@
+"""A terminal and a page have the same steps, with the same numbers and sentences, and the page draws what they say."""
+
+import asyncio
+import re
+
+import pytest
+
+from support.effort import sample
+from support.pictures import cards_at, history_in, playbacks_in, steps_in, text_of, words
+from vsync import tools
+from vsync.sim.scenario import bundled_scenarios
+from vsync.testing import simulate
+
+
+async def main(node):
+    stock = tools.Map(service := tools.Service(node, "shop"), "stock")
+    async with service:
+        await asyncio.sleep(0.2 + node.number / 100)
+        await stock.put("sold", [await stock.get("sold"), "1.1.1"][node.number % 2])
+        await stock.put("text", "long " * 50)
+        await asyncio.sleep(0.5 if node.number == 1 else 60)
+
+
+async def crash_and_restart(cluster):
+    await asyncio.sleep(0.4)
+    cluster.crash(3)
+    await asyncio.sleep(0.2)
+    cluster.start(3)
+
+
+@pytest.fixture(scope="module")
+def logs(tmp_path_factory):
+    """Node 1 finishes, node 3 crashes and comes back, and the end of the simulation stops the rest."""
+    folder = tmp_path_factory.mktemp("logs")
+    (folder / "journals").mkdir()
+    simulate(main, faults=crash_and_restart, seconds=1.2, record=folder / "recordings", journal=folder / "journals/j")
+    return folder
+
+
+def printed(output):
+    """Return each step of `--step` with its number, and its sentences as one paragraph."""
+    steps = []
+    for number, sentence in re.findall(
+        r"^( {0,3}\d+| {4})  (?:\d+\.\d+ s)? *(\S.*?)(?:   \(\S+(?: \d+)?\))?$", output, re.M
+    ):
+        if number.strip():
+            steps.append((int(number), []))
+        steps[-1][1].append(f"{sentence}.")
+    return [(number, " ".join(sentences)) for number, sentences in steps]
+
+
+def drawn(playback):
+    return [(step["number"], step["caption"]) for step in steps_in(playback)]
+
+
+def both(vsync, page, *arguments):
+    """Return the playback of a run, having checked that it has the steps of the terminal."""
+    vsync("replay", *arguments, "--step", "--page", page)
+    steps = printed(vsync.out.partition(f"\n{page}: the page")[0])
+    playback = playbacks_in(page)[0]
+    assert drawn(playback) == steps != []
+    assert playback["last_number"] == steps[-1][0]
+    return playback
+
+
+@pytest.mark.parametrize("name", sample([*bundled_scenarios()], "flush/handover"))
+def test_a_scenario(vsync, tmp_path, name):
+    """That holds for each sheet, with and without packets. The timeline has some of the same sentences."""
+    trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
+    assert vsync("scenario", name, "-o", trace) == 0
+    timeline = re.findall(r"^ {0,3}(\d+)  (.*)", vsync.out, re.MULTILINE)
+    steps = drawn(both(vsync, page, trace))
+    assert timeline
+    assert all(caption in dict(steps)[int(number)] for number, line in timeline for caption in line.split(". "))
+    with_packets = playbacks_in(page)
+    assert vsync("show", trace, "-o", page) == 0
+    for playback in (*with_packets, *playbacks_in(page)):
+        assert drawn(playback) == steps
+        crashed = {name for name, card in cards_at(playback).items() if "crashed" in card}
+        assert crashed <= {*re.findall(r"(\S+) crashes", " ".join(caption for _, caption in steps))}
+
+
+@pytest.mark.parametrize("options", sample(["", "--bodies", "--bodies --internal", "--addresses"], "--bodies"))
+@pytest.mark.parametrize("source", [["recordings"], ["journals"], ["journals", "--main", f"{__file__}:main"]])
+def test_an_application(vsync, logs, tmp_path, source, options):
+    """Arguments are there only with `--bodies`, and then whole, even if they look like an address."""
+    page = tmp_path / "run.html"
+    playback = both(vsync, page, logs / source[0], *source[1:], *options.split())
+    captions = " ".join(caption for _, caption in drawn(playback))
+    assert ("long " * 50 in captions, "sold" in text_of(page)) == ("--bodies" in options,) * 2
+    if options == "--bodies":
+        assert 'n3 calls stock.put("sold", "1.1.1")' in captions
+        assert 'stock.put("sold", "1.1.1")' in words(history_in(playback))
+        assert any(
+            'stock.put("sold", "1.1.1")' in cards_at(playback, k).get("n2", "") for k in range(playback["count"])
+        )
+        assert not re.search(r"\d\.\d", captions.replace('"1.1.1"', ""))
+
+
+def test_only_a_node_that_crashes_is_drawn_as_crashed_and_only_until_it_restarts(vsync, logs, tmp_path):
+    playback = both(vsync, tmp_path / "run.html", logs / "recordings")
+    captions = [caption for _, caption in drawn(playback)]
+    cards = [cards_at(playback, step) for step in range(len(captions))]
+    crashed = [(step, name) for step, each in enumerate(cards) for name, card in each.items() if "crashed" in card]
+    assert crashed == [(step, "n3") for step in range(captions.index("n3 crashes."), captions.index("n3 restarts."))]
+    assert all("has stopped" in card for card in cards[-1].values())
