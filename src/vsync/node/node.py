@@ -34,7 +34,7 @@ from vsync.node.site.recorder import NodeRecorder
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
-from vsync.node.values.settings import Settings
+from vsync.node.values.settings import Settings, normalized, split
 from vsync.types import Address
 
 if TYPE_CHECKING:
@@ -107,17 +107,24 @@ class Node:
 
     @property
     def number(self) -> int:
-        """The number of this node in its cluster, from 1. It is 0 while the node has not been added yet."""
+        """The number of this node in its cluster, from 1. It may be 0 until the node is ``ready``."""
         return self._about.number
 
     @property
     def address(self) -> str:
         """The ``host:port`` at which the other nodes reach this one."""
-        return self._about.nodes[self.number - 1] if self.number else self._about.status["address"]
+        about = self._about
+        own: str = normalized(about.status["address"])
+        # The list has another address until the cluster knows that the node has moved.
+        listed = about.nodes[about.number - 1] if about.number else own
+        return listed if listed and split(listed) == split(own) else own
 
     @property
     def cluster(self) -> tuple[str, ...]:
-        """The addresses of all nodes, in the order of their numbers. It changes when nodes are added or removed."""
+        """The addresses of all nodes, in the order of their numbers. It changes when nodes are added or removed.
+
+        Until the node is ``ready``, this is the list that it has stored, which is empty after a new disk.
+        """
         about = self._about
         return tuple(address for number, address in enumerate(about.nodes, 1) if number not in about.unlisted)
 

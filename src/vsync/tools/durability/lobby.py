@@ -33,7 +33,11 @@ class Lobby:
     async def wait(self) -> bool:
         """Wait until there is a group to join, or until this member is to restart it. Return whether it is."""
         node, machine, reported = self._node, self._driver.machine, None
-        if await node.lookup(self._name):
+        is_running = await node.lookup(self._name)  # it waits until the node has the list of nodes
+        if unlisted := (listing := self._driver.listing()).named - listing.listed:
+            event = "nodes= of Recovery names nodes that are not in the cluster, and do not count"
+            self._log.warning(event, group=self._name, nodes=sorted(unlisted))
+        if is_running:
             return False
         lobby, rounds = Service(node, LOBBY + self._name), count()
         lobby.entry(lambda request: machine.log, name="mark")

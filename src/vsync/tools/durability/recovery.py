@@ -102,7 +102,7 @@ class Recovery:
         service: The service, which must not have joined yet.
         directory: The directory of the log; by default the node's data directory.
         nodes: The addresses of all nodes that may ever have a member; by default the whole cluster. Only they
-            count as holders of the log.
+            count as holders of the log, and only while they are in the cluster.
         log_bytes: A checkpoint replaces the log when that is larger than this, and than the last checkpoint.
         discard: Items to delete if this member restarts the service from its log, and has no tool for them. Name them
             as the warning about them does. Other items without a tool are kept, until one is added again.
@@ -112,7 +112,7 @@ class Recovery:
         has_restarted: Whether this member created or restarted the group.
 
     Raises:
-        Refused: There is no directory, ``nodes`` is invalid, or the service has joined.
+        Refused: There is no directory, ``nodes`` lacks this node, or the service has joined.
         StorageError: From the block of the service: the log cannot be read or written, or is ahead of a running group.
     """
 
@@ -135,8 +135,9 @@ class Recovery:
                 whom = "this program a directory of its own, since it writes the log and its daemon does not"
             how = "directory= or VSYNC_DIRECTORY; directories=True in a simulation"
             raise Refused(f"no directory for the log: give {whom} ({how})")
-        if (own := service.node.address) not in self.nodes or not set(nodes) <= set(service.node.cluster):
-            raise Refused(f"nodes={sorted(nodes)} is invalid: list nodes of the cluster, including {own}")
+        # The others need not be in the cluster: they may be added later, or have been removed.
+        if nodes and (own := service.node.address) not in set(nodes):
+            raise Refused(f"nodes={sorted(nodes)} is invalid: list all nodes that may have a member, including {own}")
         self.path = log_path(directory, service.name)
         self.has_restarted = False
         self._writer = LogWriter(service, self._driver, log_bytes)
