@@ -81,7 +81,7 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
         assert await asyncio.to_thread(main, ["member", *words, "--key", str(hosts.key), "--json"]) == exit
         output, errors = capsys.readouterr()
         messages = unwrapped(errors)
-        assert ("Keep the data directory" in messages) == (words[0] in ("remove", "replace"))
+        assert ("Keep the data directory" in messages) == (exit == 1)
         assert ("may still happen" in messages and f"add {first[0]} to finish" in messages) == (exit == 1)
         return json.loads(output)
 

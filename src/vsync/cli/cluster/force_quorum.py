@@ -41,7 +41,7 @@ Updates and views that only the evicted nodes had are lost, even if they were ac
 
 Make sure that every other node, even one that was just joining, is stopped,
 or has been restarted without its old data directory.
-Start such nodes one at a time, and only while they can reach the nodes that continue.
+Start such nodes only while they can reach the nodes that continue.
 """
 
 

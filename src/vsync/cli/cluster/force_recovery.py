@@ -32,8 +32,12 @@ WARNING: Final = """\
 {service!r} would restart from the most recent log at: {nodes}
 
 Updates that only other logs have are lost, even if they were acknowledged.
-If another node may have a later log, start its member instead.
+{advice}
 """
+ADVICE: Final = "If another node may have a later log, start its member instead."
+AHEAD: Final = (
+    "The latest log was written at {nodes}, where no member runs. Unless it is lost, start that member instead."
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -48,7 +52,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     service = arguments.service
     with status.network_of(arguments) as network:
         waiting = asyncio.run(waiting_to_restart(arguments.address, service, network))
-        print(WARNING.format(service=service, nodes=", ".join(waiting.nodes)), file=sys.stderr)
+        advice = AHEAD.format(nodes=", ".join(waiting.ahead)) if waiting.ahead else ADVICE
+        print(WARNING.format(service=service, nodes=", ".join(waiting.nodes), advice=advice), file=sys.stderr)
         if not arguments.yes:
             confirm("Type yes to restart it: ")
         restarted = asyncio.run(force_restart(arguments.address, waiting, network))

@@ -7,6 +7,7 @@ Spec: SiteViewsNodes.
 
 import argparse
 import asyncio
+import contextlib
 from typing import Final
 
 import attrs
@@ -20,14 +21,15 @@ from vsync.node.creation import create_cluster
 from vsync.node.net.network import Network
 from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
 from vsync.node.operations.initialization import initialize
+from vsync.node.operations.operator_commands import unconfirmed_services
 from vsync.node.values.settings import normalized, split
 
 DESCRIPTION = (
     "Create a cluster, or list, add, remove or replace its nodes. ADDRESS can be any node. 'init' creates a cluster of "
-    "that node and those in its setting join, once: they must all be running, with empty data directories. 'add' takes "
-    "the address of the new node, 'remove' the address or number of a node, and 'replace' the old node and the new "
-    "address. A change that would cost the majority is refused. A new node votes only once it has a data directory and "
-    "its states."
+    "that node, those in its setting join and those with restored data, once: they must all be running, with empty or "
+    "restored data directories. 'add' takes the address of the new node, 'remove' the address or number of a node, and "
+    "'replace' the old node and the new address. A change that would cost the majority is refused. A new node votes "
+    "only once it has a data directory and its states. A removed node comes back only by 'add'."
 )
 EXIT_CODES = {
     0: "the cluster is created, the nodes are listed, or all running nodes have stored the change",
@@ -44,8 +46,8 @@ EXAMPLES = (
 _OPERANDS: Final = {"init": (), "list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
 _STATES: Final = {True: "running", False: "down", None: "unknown"}
 _KEEP_DIRECTORY: Final = (
-    "Keep the data directory of a removed node until all services work without it. "
-    "If it was down or unreachable, it may have the only copy of a service's latest log."
+    "Keep the data directory of the removed node: it may have the only copy of the latest log of {services}. "
+    "If that does not start without it, add the node again."
 )
 
 
@@ -78,12 +80,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             if terminal.json:
                 terminal.say(str(error))
             terminal.show(Text(str(error), style="red"))
-            _warn_after(arguments.action, terminal)
+            _warn_after(arguments.action, [], network, terminal)
             return Outcome(exit=Exit.VIOLATED, fields={"nodes": None})
-    width = max((len(node.address) for node in nodes), default=0)
-    for node in nodes:
-        terminal.show(Text(f"{node.number:>3}  {node.address:{width}}  {node.role:9}  {_STATES[node.running]}"))
-    _warn_after(arguments.action, terminal)
+        width = max((len(node.address) for node in nodes), default=0)
+        for node in nodes:
+            terminal.show(Text(f"{node.number:>3}  {node.address:{width}}  {node.role:9}  {_STATES[node.running]}"))
+        _warn_after(arguments.action, nodes, network, terminal)
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
 
 
@@ -98,9 +100,16 @@ def _write_directory(arguments: argparse.Namespace, terminal: Terminal) -> Outco
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node)]})
 
 
-def _warn_after(action: str, terminal: Terminal) -> None:
-    if action in ("remove", "replace"):  # also for a running node, which may have failed in the meantime
-        terminal.say(_KEEP_DIRECTORY, style="yellow")
+def _warn_after(action: str, nodes: list[NodeInfo], network: Network, terminal: Terminal) -> None:
+    """After a removal, warn unless one of the remaining ``nodes`` confirms that they have all data."""
+    if action not in ("remove", "replace"):
+        return
+    services = "a service"
+    if running := [node.address for node in nodes if node.running]:
+        with contextlib.suppress(InputError):
+            services = " or ".join(map(repr, asyncio.run(unconfirmed_services(running[0], network))))
+    if services:
+        terminal.say(_KEEP_DIRECTORY.format(services=services), style="yellow")
 
 
 def _check(arguments: argparse.Namespace) -> None:

@@ -85,6 +85,11 @@ class Roster:
         return max(self._restored_at, restored_at(self.cluster))
 
     @property
+    def is_restored(self) -> bool:
+        """Whether the node's data directory comes from a restore, and has not been in a cluster since."""
+        return bool(self._restored_at) and not self.has_run
+
+    @property
     def moved_from(self) -> str:
         """The address at which the list has this node, if it runs at another one."""
         # The number alone is not enough: it may have been given to another node, which a later version has added.

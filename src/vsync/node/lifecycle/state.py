@@ -176,7 +176,10 @@ class LifecycleState:
         if self.stored.counts or self.roster.listed.version or self.discovery.system:
             return "belongs to a cluster already. A node with a new disk needs no command: it joins by itself"
         if self.was_damaged:
-            return "has belonged to a cluster, as its damaged data directory shows. To start over, empty that"
+            return (
+                "has belonged to a cluster, as its damaged data directory shows. Keep that directory, whose logs "
+                "`vsync restore` may still read. To start over, give the node another one"
+            )
         if not self.settings.join:
             return "has the setting cluster. Start it with the setting join in its place"
         return ""

@@ -365,7 +365,7 @@ class Peers:
             old = "it" if restored < restored_at(self.hello.cluster) else "this node"
             return (
                 f"{old} belongs to the cluster from before a restore: to enter the restored one, "
-                f"{old} needs a new data directory"
+                f"{old} needs a new data directory. Keep the old one, which may have updates that were not restored"
             )
         if hello.cluster != self.hello.cluster:
             return (

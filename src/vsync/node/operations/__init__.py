@@ -6,7 +6,7 @@ receives them. The commands in ``vsync.cli.cluster`` add the arguments and the o
 
 - ``admin``: ``Admin``, which lists, adds, removes and replaces nodes (``vsync member``). The nodes decide, in
   ``vsync.node.supervision.node_changes``. Begin here.
-- ``initialization``: creates a cluster of running nodes with empty data directories (``vsync member init``).
+- ``initialization``: creates a cluster of running nodes with empty or restored directories (``vsync member init``).
 - ``force_quorum``: finds the survivors of a lost majority, and tells each to continue without the rest
   (``vsync force-quorum``). They do so in ``vsync.node.site.quorum_recovery``.
 - ``operator_commands``: excludes a process (``vsync evict``), and lets the waiting members of a logged service restart

@@ -15,7 +15,7 @@ from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.site.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
 from vsync.node.values.frames import ForceQuorum
-from vsync.node.values.watermark_names import has_logs
+from vsync.node.values.watermark_names import VIEW, has_logs, logged_services
 from vsync.types import Address
 
 
@@ -60,7 +60,8 @@ def _has_majority(status: dict[str, Any]) -> bool:
 async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
     """Ask a node which sites it has lost.
 
-    Raises ``InputError`` if it has a majority, or if one of the other nodes is reachable and runs a site.
+    Raises ``InputError`` if it has a majority, or if one of the other nodes is reachable, and runs a site or knows of
+    updates that the remaining nodes lack.
     """
     status = await status_of(address, network)
     lost = {site: at for site, at in status["sites"].items() if at in status["suspected"]}
@@ -83,4 +84,11 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
             f"forcing quorum could cause split brain, because a site is still running at {', '.join(running)}: "
             "repair the network between the nodes, or stop that node first"
         )
+    for other in (each for each in answers if isinstance(each, dict)):
+        known, its = status.get("watermarks", {}), other.get("watermarks", {})
+        if ahead := [name for name in logged_services(its) if its[VIEW + name] > known.get(VIEW + name, 0)]:
+            raise InputError(
+                f"forcing quorum would lose updates, because {other['address']} knows that {ahead[0]!r} has continued "
+                f"without {address}: repair the network between them. To give those updates up, stop that node first"
+            )
     return QuorumLoss(left, lost, absent)

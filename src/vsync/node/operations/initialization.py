@@ -4,12 +4,18 @@ It asks one node for its ``join``, and each node named there whether it is empty
 sends each the first list, and with it the permission to bootstrap. So the command is harmless when it is run again
 after a disk was lost: the other nodes either answer that they have a cluster, or do not answer.
 
+A node with restored data must be in the first list, or the others would serve empty services. It need not be in any
+``join``: after a cluster has grown, that setting still names the first nodes. So the command also asks the nodes that
+the others know of, because their own ``join`` names them, or because they have called with restored data.
+
 Spec: Creation (Permit).
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
+from collections.abc import Iterable
 from typing import Final
 
 from vsync.errors import InputError
@@ -21,40 +27,47 @@ from vsync.node.values.frames import Candidate, Create
 from vsync.node.values.settings import Settings, normalized
 
 POLL_SECONDS: Final = 0.1
+MUST_RUN: Final = "All nodes in the setting join must run before a cluster is created"
 
 
 class _NoAnswer(Exception):
-    """A node cannot be asked. It may not have started yet."""
+    """A node cannot be asked, or cannot tell yet. It may not have started."""
+
+    def __init__(self, problem: object, remedy: str = MUST_RUN) -> None:
+        super().__init__(problem)
+        self.remedy = remedy
 
 
 async def initialize(address: str, network: Network, timeout_seconds: float) -> list[NodeInfo]:
-    """Create a cluster of the node at ``address`` and the voters in its setting ``join``, and wait until it runs.
+    """Create a cluster of the node at ``address``, the voters in its ``join`` and those with restored data.
+
+    It returns when the cluster runs.
 
     Raises:
         InputError: A node is not empty, or has not answered in time. Nothing was changed.
         ChangeUnconfirmed: The nodes have their permissions, but the cluster has not started in time.
     """
     address = normalized(address)
-    request, problem = None, f"{address} does not answer"
+    request, problem = None, f"{address} does not answer. {MUST_RUN}"
     try:
         async with asyncio.timeout(timeout_seconds):
             while request is None:
                 try:
                     request = _first_list(await _candidates(address, network))
                 except _NoAnswer as error:
-                    problem = str(error)
+                    problem = f"{error}. {error.remedy}"
                     await asyncio.sleep(POLL_SECONDS)
             return await _start(request, network)
     except TimeoutError:
         if request is None:
-            raise InputError(f"{problem}. All nodes in the setting join must run before a cluster is created") from None
+            raise InputError(problem) from None
         raise ChangeUnconfirmed(
             f"the cluster has not started within {timeout_seconds:g} s, but may still: see `vsync status {address}`"
         ) from None
 
 
 async def _candidates(address: str, network: Network) -> list[Candidate]:
-    """Return the node at this address and those in its ``join``, or raise ``InputError`` if one is not empty."""
+    """Return the nodes of the new cluster, or raise ``InputError`` if one is not empty."""
     first = _empty(await _ask(address, Create(), network))
     addresses = []
     for contact in first.join:
@@ -67,7 +80,34 @@ async def _candidates(address: str, network: Network) -> list[Candidate]:
     for answer in answers:
         if isinstance(answer, _NoAnswer):
             raise answer
-    return list({candidate.address: candidate for candidate in (first, *others)}.values())
+    named = {candidate.address: candidate for candidate in (first, *others)}
+    if listening := [candidate.address for candidate in named.values() if candidate.is_listening]:
+        raise _NoAnswer(f"{listening[0]} has only just started", "Give the command a longer --timeout")
+    return [*named.values(), *await _restored_elsewhere(named, {address, *first.join, *addresses}, network)]
+
+
+async def _restored_elsewhere(named: dict[str, Candidate], asked: set[str], network: Network) -> list[Candidate]:
+    """Return the other nodes with restored data that the ``named`` ones know of, directly or through further nodes."""
+    found, latest = dict(named), [*named.values()]
+    while further := {each for node in latest for each in (*node.join, *node.restored_callers)} - {*asked, *found}:
+        addresses = await _resolved(further, network)
+        asked = {*asked, *further, *addresses}
+        latest = [each for each in await _ask_all(addresses, Create(), network) if isinstance(each, Candidate)]
+        found = {each.address: each for each in latest} | found
+    for node in found.values():
+        if silent := [caller for caller in node.restored_callers if caller not in found]:
+            remedy = "Start it. To create a cluster without that data, restart the other nodes while it is stopped"
+            raise _NoAnswer(f"{silent[0]} has restored data, but does not answer", remedy)
+    return [_empty(node) for node in found.values() if node.restored and node.address not in named]
+
+
+async def _resolved(contacts: Iterable[str], network: Network) -> list[str]:
+    """Return the addresses of those contacts that have any."""
+    addresses: list[str] = []
+    for contact in sorted(contacts):
+        with contextlib.suppress(OSError):
+            addresses += await network.addresses_of(contact)
+    return addresses
 
 
 def _empty(candidate: Candidate) -> Candidate:
@@ -81,12 +121,17 @@ def _first_list(candidates: list[Candidate]) -> Create:
     voters = [candidate for candidate in candidates if candidate.voting]
     if not voters:
         raise InputError("no cluster was created, because none of the nodes votes: turn the setting voting on")
+    # A restored node enters no cluster that is older than its restore.
+    latest = max(candidates, key=lambda candidate: candidate.restored)
+    if latest.restored and not any(voter.restored for voter in voters):
+        raise InputError(
+            f"no cluster was created, because only {latest.address} has the restored data, and it does not vote, so "
+            "the others would start without that data: turn its setting voting on, or restore at a voter"
+        )
     addresses = tuple(voter.address for voter in voters)
     machines = tuple(voter.machine for voter in voters)
     settings = Settings(address=addresses[0], cluster=addresses, machines=machines, insecure=True)
-    # A restored node enters no cluster that is older than its restore.
-    restored = max(candidate.restored for candidate in candidates)
-    return Create(f"{settings.digest}-{restored}" if restored else settings.digest, first_list(settings))
+    return Create(f"{settings.digest}-{latest.restored}" if latest.restored else settings.digest, first_list(settings))
 
 
 async def _start(request: Create, network: Network) -> list[NodeInfo]:

@@ -11,8 +11,8 @@ from vsync.errors import InputError
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.values.events import LOBBY
-from vsync.node.values.frames import Evict, RaiseWatermark
-from vsync.node.values.watermark_names import STARTS, forced_start
+from vsync.node.values.frames import Evict, Nodes, RaiseWatermark
+from vsync.node.values.watermark_names import STARTS, forced_start, logged_services
 from vsync.types import Address, Kind
 
 RESTART_SECONDS: Final = 10
@@ -45,12 +45,16 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
 
 @frozen
 class Lobby:
-    """The ``nodes`` whose members wait to restart a service, and the watermark and value that would allow it."""
+    """The ``nodes`` whose members wait to restart a service, and the watermark and value that would allow it.
+
+    ``ahead`` are the running nodes that have written its latest log, and have no member. They may have lost that log.
+    """
 
     service: str
     nodes: list[str]
     watermark: str
     start: int
+    ahead: tuple[str, ...] = ()
 
 
 async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
@@ -63,11 +67,14 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
         hint = f"these do: {', '.join(waiting)}" if waiting else "start its members first"
         raise InputError(f"no member waits to restart {service!r}: {hint}")
     members = [Address.parse(member) for member in lobby["members"]]
+    nodes = sorted(status["sites"][str(member.at)] for member in members)
+    latest = (await _latest_logs(address, status, network)).get(service, ())
     return Lobby(
         service,
-        sorted(status["sites"][str(member.at)] for member in members),
+        nodes,
         forced_start(service, status["system"], members),
         status["watermarks"].get(STARTS + service, 0) + 1,
+        tuple(node for node in latest if node not in nodes),
     )
 
 
@@ -88,6 +95,24 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
             return True
         await asyncio.sleep(POLL_SECONDS)
     return False
+
+
+async def unconfirmed_services(address: str, network: Network) -> list[str]:
+    """Return the logged services that are not known to run with their latest logs at the listed nodes.
+
+    A node that was removed may have the only copy of these. Raises ``InputError`` if this node does not answer.
+    """
+    status = await _status(address, network)
+    latest = await _latest_logs(address, status, network)
+    return [
+        name for name in logged_services(status["watermarks"]) if not (name in status["groups"] and latest.get(name))
+    ]
+
+
+async def _latest_logs(address: str, status: dict[str, Any], network: Network) -> dict[str, tuple[str, ...]]:
+    """Return the running nodes that have the latest log of each service. An older release names none."""
+    answer = (await answer_of(address, network, Nodes())).answer if "nodes" in status else None
+    return (answer and answer.latest_logs) or {}
 
 
 async def _status(address: str, network: Network) -> dict[str, Any]:

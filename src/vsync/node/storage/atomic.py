@@ -98,7 +98,7 @@ def _check_empty(directory: Path, *, was_killed: bool) -> None:
             f"{directory} has the files of a restore that was killed: delete these, and restore again: "
             + ", ".join(names)
         )
-    raise StorageError(f"{directory} is not an empty directory (it has {names[0]}): empty it, or name a new one")
+    raise StorageError(f"{directory} is not an empty directory (it has {names[0]}): name a new one")
 
 
 @contextlib.contextmanager

@@ -65,6 +65,11 @@ class DataGuard:
             self._record(self._machine(name, driver).promote(copies, waited))
         return True
 
+    def latest_logs(self) -> dict[str, tuple[str, ...]]:
+        """Return, for each logged service, the running nodes that have its latest log."""
+        services = {name: self._copies(name, ()) for name in logged_services(self._peers.hello.watermarks)}
+        return {name: tuple(sorted(copies.latest & copies.listed)) for name, copies in services.items()}
+
     def _needed(self, node: ListedNode, driver: Driver) -> list[str]:
         """Return the services whose states must be kept: the logged ones, and those that a joiner waits for."""
         hellos = {**self._peers.heard, self._roster.number: self._peers.hello}

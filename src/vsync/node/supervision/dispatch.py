@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -73,7 +74,9 @@ def _create(node: SiteSupervisor, request: Create) -> Candidate:
     if listed := request.nodes:
         node.handle(lambda: node.machine.permitted(request.cluster, listed))
         node.reconsider()
-    return Candidate(address, machine, settings.voting, settings.join, node.roster.last_restore, refusal)
+    restored, callers = node.roster.last_restore, tuple(sorted(node.changes.restored_callers))
+    is_listening = 1000 * asyncio.get_running_loop().time() - node.machine.started_ms < node.machine.listen_ms
+    return Candidate(address, machine, settings.voting, settings.join, restored, refusal, callers, is_listening)
 
 
 def _evict(node: SiteSupervisor, request: Evict) -> str:

@@ -3,6 +3,8 @@
 It asks its contacts for the list, and then to add it, or to change its address if it has moved with its data directory.
 From then on it is admitted like any node that has restarted (``vsync.node.lifecycle.discovery``).
 
+A node with restored data says so whenever it asks. That is how ``vsync member init`` finds it if no ``join`` names it.
+
 A host name stands for all its addresses. If the setting ``cluster`` is such a name and none of those nodes is in a
 cluster, they are the first list.
 """
@@ -26,10 +28,18 @@ from vsync.node.values.frames import Nodes, NodesAnswer
 from vsync.node.values.settings import normalized, split
 
 RETRY_SECONDS: Final = 0.25
+FOREIGN: Final = (
+    "correct the address. To enter that cluster, give this node another data directory, and keep the present one, "
+    "which may have the only copy of its data"
+)
+NOT_RESTORED: Final = (
+    "keep this directory, because that cluster lacks the restored data. To serve it, stop the other nodes, set their "
+    "directories aside, start them with new ones, and run `vsync member init` with the address of this node"
+)
 
 
 class Enrolment:
-    """The enrolment of one node. ``problem`` says why its last try has failed.
+    """The enrolment of one node.
 
     ``unanswered`` has the contacts from which its last complete try had no answer; all of them before that.
 
@@ -39,15 +49,27 @@ class Enrolment:
     def __init__(
         self, machine: LifecycleMachine, network: Network, handle: Callable[[Callable[[], list[Effect]]], None]
     ) -> None:
-        self.problem = ""
         self._machine = machine
         self._roster = roster = machine.roster
         self._settings = roster.settings
         self.unanswered = roster.settings.join
         self._network = network
         self._handle = handle
-        self._foreign: set[str] = set()  # the contacts that were reported
+        self._problems: dict[str, str] = {}  # why each contact was of no use when it was last asked
+        self._objection = ""  # why the cluster has not listed this node, although it runs
+        self._foreign: set[str] = set()  # the contacts that are in another cluster
         self._log = Log(roster.settings.address)
+
+    @property
+    def problem(self) -> str:
+        """Why the last try has failed. The order of the answers does not matter, or the log would report each try."""
+        contacts = sorted(self._problems, key=lambda contact: (contact not in self._foreign, contact))
+        return self._objection or next(map(self._problems.get, contacts), None) or ""
+
+    @property
+    def has_found_cluster(self) -> bool:
+        """Whether a cluster runs that does not take this node. Then nobody should be told to create one."""
+        return bool(self._objection or self._foreign)
 
     async def run(self, is_needed: Callable[[], bool]) -> None:
         """Ask the contacts whenever that ``is_needed``, until this is cancelled."""
@@ -60,6 +82,9 @@ class Enrolment:
         """Ask all contacts at once, and continue with the first that is ready, since others may never answer."""
         addresses, silent = await self._contacts()
         others = [address for address in addresses if split(address) != split(self._settings.address)]
+        self._problems = {each: problem for each, problem in self._problems.items() if each in (*others, *silent)}
+        if addresses and not others:
+            self._problems[""] = f"{', '.join(self._settings.contacts)} has no address but that of this node"
         asking = [asyncio.create_task(self._ask(address, Nodes())) for address in others]
         try:
             for next_answer in asyncio.as_completed(asking):
@@ -70,13 +95,12 @@ class Enrolment:
         finally:
             for task in asking:
                 task.cancel()
+        self._objection = ""
         self.unanswered = tuple(sorted(silent)) if self._settings.join else ()
         if self._settings.names_nodes and others and others != addresses:
             settings = replace(self._settings, cluster=(self._settings.address, *others), machines=())
             cluster = self._roster.name_for(settings.digest)
             self._handle(lambda: self._machine.first_list_found(cluster, first_list(settings)))
-        elif not others and addresses:
-            self.problem = f"{', '.join(self._settings.contacts)} has no address but that of this node"
 
     async def _contacts(self) -> tuple[list[str], list[str]]:
         """Return the addresses of the contacts, and the names that have none."""
@@ -86,43 +110,48 @@ class Enrolment:
             try:
                 addresses += await self._network.addresses_of(contact)
             except OSError as error:
-                self.problem = f"cannot reach a node at {contact}: {describe_error(error)}"
+                self._problems[contact] = f"cannot reach a node at {contact}: {describe_error(error)}"
                 unknown.append(contact)
         return list(dict.fromkeys(addresses)), unknown
 
     async def _enrol(self, address: str, answer: NodesAnswer) -> None:
         roster, settings = self._roster, self._settings
         was_listed = roster.cluster == answer.cluster and roster.number
-        if node_at(answer.nodes, own := normalized(settings.address)) or (was_listed and roster.is_removed):
-            self.problem = ""
+        if node_at(answer.nodes, settings.address) or (was_listed and roster.is_removed):
+            self._objection, self._problems = "", {}
         elif was_listed and self._machine.seen.has_logs and answer.nodes.version < roster.listed.version:
-            self.problem = f"{address} has an earlier list of nodes, and may be in a second cluster"
+            self._objection = "the nodes that run have an earlier list of nodes, and may be a second cluster"
         elif was_listed:
-            _, moved = await self._ask(address, Nodes("move", own, roster.number, settings.machine, settings.voting))
+            request = Nodes("move", number=roster.number, machine=settings.machine, voting=settings.voting)
+            _, moved = await self._ask(address, request)
             if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
                 why = f"cannot become the address of node {roster.number}, because {moved.refusal}"
                 self._handle(lambda: self._machine.refused(why))
         else:
-            await self._ask(address, Nodes("add", own, 0, settings.machine, settings.voting))
+            _, added = await self._ask(address, Nodes("add", machine=settings.machine, voting=settings.voting))
+            self._objection = f"the cluster refuses, because {added.refusal}" if added and added.refusal else ""
 
     async def _ask(self, address: str, request: Nodes) -> tuple[str, NodesAnswer | None]:
+        own, is_restored = normalized(self._settings.address), self._roster.is_restored
+        request = replace(request, address=own, from_node=True, is_restored=is_restored)
         try:
             answer = (await answer_of(address, self._network, request)).answer
         except InputError as error:
             causes = f"it {self._network.key_mismatch()}, or it runs an older release"
-            self.problem = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", causes)
+            self._problems[address] = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", causes)
             return address, None
         if answer is None or ((self._roster.has_run or answer.running) and not self._roster.may_enter(answer.cluster)):
-            self.problem = f"{address} is in another cluster than this node's data directory: correct the address"
+            remedy = NOT_RESTORED if is_restored else FOREIGN
+            self._problems[address] = f"{address} is in another cluster than this node's data directory: {remedy}"
             if address not in self._foreign:
                 self._foreign.add(address)
-                remedy = "to enter that cluster, start this node with an empty data directory"
                 self._log.warning("the setting join names another cluster", contact=address, remedy=remedy)
             return address, None
         if answer.running or answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes):
             self._handle(lambda: self._machine.list_learned(answer.cluster, answer.nodes, runs=bool(answer.running)))
-        if answer.refusal:
-            self.problem = f"{address} refuses, because {answer.refusal}"
-        elif not answer.running:
-            self.problem = f"{address} is not ready"
+        self._foreign.discard(address)
+        if answer.running:
+            self._problems.pop(address, None)
+        else:
+            self._problems[address] = f"{address} is not ready"
         return address, answer

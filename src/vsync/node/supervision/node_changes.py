@@ -6,6 +6,9 @@ has overtaken is checked again against the new list.
 A running node decides its own removal, because only it can hold back its members' acknowledgements meanwhile. The
 others pass such a request on to it.
 
+A removed node whose data directory is gone looks like a new one, and would add itself as soon as systemd restarts it.
+So the cluster remembers its address, in a watermark, and only an operator can add that again.
+
 Spec: SiteViewsNodes (Relist), Lifecycle (MayRelist), NodeRemoval, Durability (Remove, Promote).
 """
 
@@ -28,11 +31,14 @@ from vsync.node.site.recorder import NodeRecorder
 from vsync.node.site.site_services import SiteServices
 from vsync.node.supervision.data_guard import DataGuard
 from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
-from vsync.node.values.settings import is_loopback, split
+from vsync.node.values.settings import is_loopback, normalized, split
 from vsync.node.values.sick_members import HUNG_SECONDS
+from vsync.node.values.watermark_names import REMOVED_NODE
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
+REMOVED_MAX: Final = 256
+"""How many removed addresses are remembered. Watermarks are never deleted, and are a part of each ``Hello``."""
 PASS_ON_SECONDS: Final = 3
 """How long a node waits for another one to answer a request. The operator waits longer."""
 REPEAT_MS: Final = 10_000
@@ -113,9 +119,16 @@ def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int], ans
 
 
 class NodeChanges:
-    """Serves the requests about the list of nodes, and promotes this node if it is a learner."""
+    """Serves the requests about the list of nodes, and promotes this node if it is a learner.
 
-    def __init__(self, roster: Roster, peers: Peers, recorder: NodeRecorder | None = None) -> None:
+    ``restored_callers`` are the nodes that have asked for the list, and whose last request has shown restored data.
+    """
+
+    def __init__(
+        self, roster: Roster, peers: Peers, raise_watermark: Callable[[str, int], None], recorder: NodeRecorder | None
+    ) -> None:
+        self.restored_callers: set[str] = set()
+        self._raise_watermark = raise_watermark
         self._data = DataGuard(roster, peers, recorder)
         self._roster = roster
         self._peers = peers
@@ -129,6 +142,8 @@ class NodeChanges:
         def send(answer: NodesAnswer) -> None:
             connection.send(replace(request, answer=answer))
 
+        if request.from_node:
+            (self.restored_callers.add if request.is_restored else self.restored_callers.discard)(request.address)
         answer = NodesAnswer(roster.cluster, roster.listed)
         if not services or not (driver := services.driver).check_activity() or not (view := driver.site.agreed_view()):
             return send(answer)
@@ -146,7 +161,8 @@ class NodeChanges:
             services.start(self._pass_on(request, replace(answer, running=running), send))
         else:
             is_done = is_reached and driver.site.installed_view().id == view.id  # so all sites have stored it
-            send(NodesAnswer(roster.cluster, roster.listed, running, is_done))
+            logs = self._data.latest_logs() if request.action == "list" else None
+            send(NodesAnswer(roster.cluster, roster.listed, running, is_done, latest_logs=logs))
 
     def tick(self, driver: Driver | None) -> None:
         """Ask for a vote if this node is a learner that has its states. Called once a second."""
@@ -197,6 +213,8 @@ class NodeChanges:
             wanted = self._without(node, request, services, in_view, running)
         elif node:
             return True
+        elif request.from_node and request.action == "add" and REMOVED_NODE + request.address in self._watermarks:
+            raise InputError(f"{request.address} was removed. To bring it back, run `vsync member add`")
         else:
             self._check_key(request.address)
             if request.action == "add":
@@ -235,7 +253,17 @@ class NodeChanges:
             raise _NotYet(f"{node.address} does not answer, but is still in the view")
         if node.role == "voter":
             self._await_answers(numbers_of(wanted, "voter"), self._answering(request, services), running)
+        self._remember_removal(node.address)
         return wanted
+
+    @property
+    def _watermarks(self) -> Collection[str]:
+        return self._peers.hello.watermarks
+
+    def _remember_removal(self, address: str) -> None:
+        """The other nodes hear this before the new list. It has no effect as long as the node is listed."""
+        if sum(name.startswith(REMOVED_NODE) for name in self._watermarks) < REMOVED_MAX:
+            self._raise_watermark(REMOVED_NODE + normalized(address), 1)
 
     def _await_answers(self, voters: frozenset[int], answering: set[int], running: Collection[int]) -> None:
         """Wait for a majority of the next list, or all of it that runs. Once it is proposed, a restart needs them."""
@@ -285,9 +313,11 @@ class NodeChanges:
         """Refuse while a node of the view may be unable to read a list. A node that is down can be upgraded later."""
         last = self._peers.last
         others = [number for number in in_view if number in self._peers.others and not self._roster.listed.version]
-        if old := [n for n in others if n not in last or last[n].versions[1] < NODES_VERSION]:
+        if old := [n for n in others if n in last and last[n].versions[1] < NODES_VERSION]:
             names = ", ".join(map(self._roster.address_of, old))
             raise InputError(f"the list of nodes cannot change until all nodes support that: upgrade {names}")
+        if unheard := [n for n in others if n not in last]:  # the first view after a restart has the absent nodes too
+            raise _NotYet(f"there is no answer from {', '.join(map(self._roster.address_of, unheard))}")
 
 
 def _ask_for(listed: NodeList, driver: Driver) -> None:

@@ -16,19 +16,20 @@ from vsync.node.lifecycle.roster import Roster, numbers_of
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
 from vsync.node.storage.persistent_state import FILE
+from vsync.node.supervision.enrolment import Enrolment
 from vsync.node.values.frames import NODES_VERSION
 from vsync.node.values.settings import Settings
 from vsync.types import SITE_MAX, Address
 
 
-def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, enrolment_problem: str) -> str:
+def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, enrolment: Enrolment) -> str:
     """Return what the node waits for; empty if it can serve its processes."""
     settings, discovery = machine.settings, machine.discovery
     if machine.is_stopping:
         return "nothing: it is stopping"
     if not machine.roster.me:
-        cause = enrolment_problem or _unlisted(machine.roster)
-        if not machine.refusal_to_create():
+        cause = enrolment.problem or _unlisted(machine.roster)
+        if not (machine.refusal_to_create() or enrolment.has_found_cluster):
             cause += f". If the cluster does not exist yet, {_init(settings)}"
         return f"an entry in the list of nodes: {cause}"
     if driver and driver.site.has_directory():

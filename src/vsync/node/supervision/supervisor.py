@@ -83,7 +83,7 @@ class SiteSupervisor:
         self.send_datagram = self.peers.send_datagram
         self.storage = PersistentState(self.machine, self.latencies["disk_seconds"])
         self.watermarks = Watermarks(self.storage, self.peers, self.steps)
-        self.changes = NodeChanges(self.roster, self.peers, self.steps)
+        self.changes = NodeChanges(self.roster, self.peers, self.raise_watermark, self.steps)
         self._enrolment = Enrolment(self.machine, network, self.handle)
         self.witnesses = Witnesses(self.machine, self.peers, self._recorder, self._store_witness)
         self.driver: Driver | None = None
@@ -209,7 +209,7 @@ class SiteSupervisor:
 
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
-        cause = readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment.problem)
+        cause = readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment)
         return cause and (readiness.slow_disk(self.storage.recent_write_seconds, self.machine) or cause)
 
     def tick(self) -> None:

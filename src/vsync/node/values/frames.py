@@ -289,7 +289,9 @@ class RaiseWatermark(_Frame, frozen=True):
 class NodesAnswer(msgspec.Struct, frozen=True):
     """A node's list, and the nodes that are ``running`` in its view; none if it is not ready.
 
-    A ``delay`` is the reason why the node has not asked for the change yet.
+    A ``delay`` is the reason why the node has not asked for the change yet. A node that is ready answers a request for
+    the list with ``latest_logs``: for each logged service, the running nodes whose logs have all acknowledged updates.
+    An older release does not.
     """
 
     cluster: str
@@ -298,6 +300,7 @@ class NodesAnswer(msgspec.Struct, frozen=True):
     is_done: bool = False
     refusal: str = ""
     delay: str = ""
+    latest_logs: dict[str, tuple[str, ...]] | None = None
 
 
 class Nodes(_Frame, frozen=True):
@@ -305,6 +308,9 @@ class Nodes(_Frame, frozen=True):
 
     ``number`` is the node to move there, or the number that a new one should get. A ``successor`` is going to replace
     the node that is removed. The request is echoed with the ``answer``.
+
+    It comes ``from_node`` if the node at ``address`` sends it itself, and not an operator. That node also says whether
+    it ``is_restored``.
     """
 
     action: Literal["list", "add", "remove", "move"] = "list"
@@ -314,10 +320,16 @@ class Nodes(_Frame, frozen=True):
     voting: bool = True
     successor: str = ""
     answer: NodesAnswer | None = None
+    from_node: bool = False
+    is_restored: bool = False
 
 
 class Candidate(msgspec.Struct, frozen=True):
-    """A node's settings, when its data directory was ``restored``, and why it cannot be in a new cluster, if so."""
+    """A node's settings, when its data directory was ``restored``, and why it cannot be in a new cluster, if so.
+
+    ``restored_callers`` are the nodes with restored data that have asked it for the list. While it ``is_listening``, it
+    has started so recently that such a call may still come.
+    """
 
     address: str
     machine: str
@@ -325,6 +337,8 @@ class Candidate(msgspec.Struct, frozen=True):
     join: tuple[str, ...]
     restored: int
     refusal: str
+    restored_callers: tuple[str, ...] = ()
+    is_listening: bool = False
 
 
 class Create(_Frame, frozen=True):

@@ -33,6 +33,9 @@ RESTORED: Final = "restored at"
 ERA: Final = "era of "
 """The prefix of a watermark with the era that a restore has set for a service. Logs of earlier ones are foreign."""
 
+REMOVED_NODE: Final = "removed node "
+"""The prefix of a watermark that says that the node at an address was to be removed, and must not add itself again."""
+
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
 VALUE_MAX: Final = 1 << 62

@@ -27,7 +27,16 @@ from vsync.node.storage.file_locks import LOCK_SUFFIX
 from vsync.node.storage.integrity import lacks_its_wal
 from vsync.node.storage.scratch_copy import reading, scratch_copy
 from vsync.node.values.eras import next_era
-from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
+from vsync.node.values.watermark_names import (
+    ERA,
+    REMOVED_NODE,
+    RESTORED,
+    STARTS,
+    TOKENS,
+    VALUE_MAX,
+    VIEW,
+    logged_services,
+)
 from vsync.tools.durability.backups import Contents
 from vsync.tools.logs.backup_format import BackupReader
 from vsync.tools.logs.file_thread import FileThread, off_loop
@@ -116,6 +125,7 @@ async def restore(
         if not accept_loss:
             _check_not_behind(marks, listed)
         watermarks = _greatest(source.watermarks for source in listed)
+        watermarks = {name: value for name, value in watermarks.items() if not name.startswith(REMOVED_NODE)}
         watermarks[TOKENS] = max(min_token, *(_tokens_after(source) for source in listed))
         watermarks[RESTORED] = max(time.time_ns() // 1000, watermarks.get(RESTORED, 0) + 1)
         for name, mark in marks.items():
