@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from io import BytesIO
 from pathlib import Path
 from unittest import mock
@@ -25,10 +25,10 @@ def with_flipped_bit(files: Mapping[str, bytes], at: float) -> dict[str, bytes]:
     return {}
 
 
-async def restore_by_clock(backup: Path, directory: Path, microseconds: int) -> None:
+async def restore_by_clock(sources: Sequence[Path], directory: Path, microseconds: int) -> None:
     """Restore with a simulated wall clock. No other task sees it, because in virtual time a restore never waits."""
     with mock.patch("time.time_ns", return_value=1000 * microseconds):
-        await restore(backup, directory)
+        await restore(sources, directory)
 
 
 def _current_frames(wal: bytes) -> bytes:

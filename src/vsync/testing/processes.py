@@ -77,6 +77,7 @@ class NodeProcesses(Hosts):
         self._joins = dict.fromkeys(self.numbers, self._first)  # by host: the setting, unless it is one of the first
         self._new_hosts = count(nodes + 1)
         self._non_voters: set[int] = set()  # by host
+        self._asked_first = 0  # the node to which the operator sends a change of the list
         self._folder = folder
         self._overruled: list[set[Path]] = []  # for each forced quorum, the logs that the other nodes had by then
         self._backup_file = folder / "cluster.backup"

@@ -12,11 +12,14 @@ from vsync.node.lifecycle import discovery, majority_restart
 from vsync.node.lifecycle.giving_way import GivingWay
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.state import LifecycleState
+from vsync.node.operations import initialization
 from vsync.node.site.quorum_recovery import QuorumRecovery
 from vsync.node.site.site_services import SiteServices
 from vsync.node.storage import integrity
 from vsync.node.storage.database import DamagedError
 from vsync.node.storage.headroom import Budget
+from vsync.node.supervision.data_guard import DataGuard
+from vsync.node.supervision.node_changes import NodeChanges
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery, sickness
@@ -32,6 +35,7 @@ MUTANTS: dict[str, Mutant] = {}
 LOST: Final = "serves, but has lost"
 WAITS: Final = "no write succeeds"
 TWO_LEADERS: Final = "leads, and so does"
+PROCEDURE: Final = "A procedure goes wrong"
 
 
 def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
@@ -201,3 +205,25 @@ def forced_quorum_keeps_the_era(plant: Planting) -> None:
 def revisions_ignore_the_era(plant: Planting) -> None:
     """After a restore, revisions continue from those of the backup."""
     plant.setattr(Member, "begin_era", lambda self, era: None)
+
+
+@_mutant(PROCEDURE, LOST)
+def init_asks_only_join(plant: Planting) -> None:
+    """``vsync member init`` does not look for restored data at nodes that were added."""
+
+    async def none(*arguments: object) -> list[object]:
+        return []
+
+    plant.setattr(initialization, "_restored_elsewhere", none)
+
+
+@_mutant(PROCEDURE, "has added itself again")
+def removal_is_forgotten(plant: Planting) -> None:
+    """A removed node with an empty data directory counts as a new one."""
+    plant.setattr(NodeChanges, "_remember_removal", lambda self, address: None)
+
+
+@_mutant(PROCEDURE, LOST)
+def recovery_is_forced_beside_the_latest_log(plant: Planting) -> None:
+    """``vsync force-recovery`` does not look at the nodes without a member."""
+    plant.setattr(DataGuard, "latest_logs", lambda self: {})

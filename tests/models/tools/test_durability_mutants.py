@@ -3,7 +3,8 @@
 import pytest
 
 from vsync_dev.machines.durability import DurabilitySearch
-from vsync_dev.machines.durability_mutants import MUTANTS
+from vsync_dev.machines.durability_mutants import MUTANTS, PROCEDURE
+from vsync_dev.machines.durability_procedures import ProcedureSearch
 
 PROGRAMS = {
     "counts_only_the_view": [
@@ -64,11 +65,15 @@ PROGRAMS = {
         "state.lose_disk(node=3)",
     ],
     "revisions_ignore_the_era": ["state.back_up(then=0.02)", "state.stop(nodes=[2, 1])", "state.restore(then=3)"],
+    "init_asks_only_join": ["state.reseed(sizes=(1, 2))", "state.restore_anywhere(place=1, at=0)"],
+    "removal_is_forgotten": ["state.reseed(sizes=(2, 2))", "state.shrink()"],
+    "recovery_is_forced_beside_the_latest_log": ["state.reseed(daemons=True)", "state.lose_latest_logs(is_hasty=True)"],
 }
 
 
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_shrunk_program_fails_without_the_fix(name: str) -> None:
     mutant = MUTANTS[name]
-    with mutant.applied(), pytest.raises(AssertionError, match=mutant.killer), DurabilitySearch() as state:
+    search = ProcedureSearch if mutant.machine == PROCEDURE else DurabilitySearch
+    with mutant.applied(), pytest.raises(AssertionError, match=mutant.killer), search() as state:
         exec("\n".join(PROGRAMS[name]), {"state": state})
