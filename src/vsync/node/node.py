@@ -94,7 +94,8 @@ class Node:
                 through = Embedded(settings, through, owns_unit=through is None and bool(settings.services))
         # Only a process with an embedded site shares the logical clock by which the steps of all nodes are ordered.
         self._step_recorder: NodeRecorder | None = getattr(through, "step_recorder", None)
-        self._access: calls.Access = Journal(Recorder(settings), through) if settings.journal else through
+        self._recorder = Recorder(settings) if settings.journal else None
+        self._access: calls.Access = Journal(self._recorder, through) if self._recorder else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told

@@ -18,6 +18,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from vsync.errors import InputError
+from vsync.node.client.inputs import OWNER
 from vsync.node.node import Node
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
@@ -205,6 +206,8 @@ class NodesMachine(RuleBasedStateMachine):
         __tracebackhide__ = True
 
         async def reporting() -> T:
+            if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open:
+                OWNER.set(recorder)  # so that the journal has the reads of this call
             try:
                 return await function()
             except kinds() as error:

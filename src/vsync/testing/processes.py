@@ -345,6 +345,8 @@ class NodeProcesses(Hosts):
             plug = Plug(self._wires, settings.address)
             self.sites[number] = Embedded(settings, plug)
             node = Node(settings, self._timeline.watched(self.sites[number], number))
+        if self._journals and node._recorder:
+            node._recorder.records_reads = True
         self.nodes[number] = node
         self.results.pop(number, None)
         self._launch(number, "application", _Running(VirtualProcess(), (plug,), node.abort, stopping), serve)

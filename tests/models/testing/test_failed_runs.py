@@ -18,7 +18,7 @@ from hypothesis.stateful import rule
 
 from vsync import InputError, tools
 from vsync.cli import main as command
-from vsync.testing import SteppedCluster, failed_runs, search, simulate
+from vsync.testing import SteppedCluster, failed_runs, replay, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
 AT_ONCE = 1e-9
@@ -277,9 +277,35 @@ def test_a_failure_has_only_own_frames_and_one_command_that_shows_the_calls(fail
     capsys.readouterr()
     command(shlex.split(typed))
     shown = capsys.readouterr().out
+    assert shown.count('accounts.get("ada"), which returns None') == 2
     assert 'accounts.put("ada", 1)' in shown
     assert 'accounts.put("ada", 2)' in shown
     assert not [path for path in saved.iterdir() if 'put("ada"' in path.read_text()]
+
+
+def test_the_saved_journals_replay_the_failure_with_the_program() -> None:
+    with pytest.raises(AssertionError, match="a deposit is lost"):
+        search(bank, nodes=2)
+    journals = sorted(Path("saved-journals").glob("*/*.journal"))
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught:
+        replay(bank, journals[0])
+    assert not hasattr(caught.value, "__notes__"), "no call differs"
+
+
+def test_the_command_shows_a_read_in_a_call_of_a_machine(capsys) -> None:
+    class Reading(Counting):
+        async def main(self, node) -> None:
+            self.stock = tools.Map(service := tools.Service(node, "shop"), "stock")
+            async with service:
+                await service.serve()
+
+        def at_end(self) -> None:
+            assert self.call(1, lambda: self.stock.get("pears")).result(), "no pears"
+
+    with pytest.raises(AssertionError, match="no pears") as caught, Reading():
+        pass
+    command(shlex.split(note_of(caught.value, "The whole timeline").rpartition("vsync ")[2]))
+    assert 'stock.get("pears"), which returns None' in capsys.readouterr().out
 
 
 def test_a_failure_that_does_not_come_again_is_reported_as_not_shrunk() -> None:

@@ -26,7 +26,7 @@ from msgspec.structs import asdict
 from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
-from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, TASK, Entry, redacted
+from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, READ, TASK, Entry, redacted
 from vsync.node.host.log import Log
 from vsync.node.storage.append_file import AppendFile, Rotation
 from vsync.node.values import calls
@@ -55,6 +55,7 @@ class Recorder:
 
     def __init__(self, settings: Settings) -> None:
         self.is_open = False
+        self.records_reads = False  # for a journal that is read without its program
         self.spawns = count(1)
         self.path = path = Path(settings.journal)
         self._settings = settings
@@ -186,7 +187,9 @@ class Recorder:
         return value
 
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
-        """Record nothing: a replay has the same replica."""
+        """Record a read only on request: a replay has the same replica."""
+        if self.records_reads:
+            self.write(entries.Sample(READ, 0, (entry, query, reply)))
 
     # -- The site and the disk ------------------------------------------------------------------
 

@@ -37,6 +37,8 @@ PIECE_BYTES: Final = 1 << 24
 
 CLOCK, ABOUT, TASK = "clock", "about", "task"
 """The names of the samples of the loop's clock, of the node's description, and of the hash of a new task."""
+READ: Final = "read"
+"""The name of a sample that only readers need: the entry, query and reply of a read from a member's own replica."""
 
 ERRORS: Final[dict[str, type[BaseException]]] = {
     "cancelled": asyncio.CancelledError,

@@ -22,8 +22,6 @@ from types import FrameType
 from typing import Any, Final, NamedTuple, TypeVar
 from weakref import WeakKeyDictionary, ref
 
-from msgspec import Raw
-
 from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
@@ -31,7 +29,6 @@ from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, TASK, Entry, 
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of, encoded
 from vsync.testing.players.made_calls import (
-    MadeCall,
     OtherTimer,
     Place,
     application_frames,
@@ -41,7 +38,6 @@ from vsync.testing.players.made_calls import (
 from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import TolerantPlayer
 from vsync.testing.virtual_loop import VirtualLoop
-from vsync.tools.rpc.envelopes import Ask
 
 LAST_STEPS_MAX: Final = 10_000
 """How many steps run after the last entry of a killed process. A task may never stop yielding and running again."""
@@ -341,8 +337,7 @@ class ExactPlayer:
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
         """Tell the observer of a read that needs no call."""
         if not self.is_over:
-            request = calls.Multicast((), "cbcast", encoded(Ask(0, entry, "cbcast", False, Raw(query))))
-            self.reader.observer.call_made(MadeCall(request, 0, self.seconds, place=self.place(), local_reply=reply))
+            self.reader.note_read(entry, query, reply, self.seconds, self.place())
 
     def describe_node(self, about: calls.About) -> None:
         """Replace the description of the node."""

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from msgspec import Raw
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node.client.journal_format import Closed, Entry, Opened, entries_of, redacted
+from vsync.node.client.journal_format import READ, Closed, Entry, Opened, Sample, entries_of, redacted
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in, encoded
 from vsync.testing.players.made_calls import Difference, MadeCall, Place
@@ -59,7 +60,8 @@ class Reader:
     def __init__(self, path: Path, *, compares: bool = True) -> None:
         self.path = path
         self.observer = Observer()
-        self._entries = entries_of(path)
+        # An application that is replayed makes its reads itself.
+        self._entries = (each for each in entries_of(path) if not (compares and _is_read(each)))
         first = next(self._entries, None)
         match first and first.what:
             case Opened() as opened:
@@ -103,11 +105,18 @@ class Reader:
                 self.names[address] = self._lookups.pop((entry.spawn, id))
             case calls.Messages():
                 self._note_requests(what)
+            case Sample(name, _, [str() as read, bytes() as query, bytes() as reply]) if name == READ:
+                self.note_read(read, query, reply, entry.seconds, None)
         if isinstance(what, calls.Notice):
             self.observer.notice_read(entry)
         elif isinstance(what, calls.Call):
             self._compare(self._expected, what, entry.spawn, entry.seconds, [])
         return entry
+
+    def note_read(self, entry: str, query: bytes, reply: bytes, seconds: float, place: Place | None) -> None:
+        """Tell the observer of a read that a member has answered from its own replica, as if it were a call."""
+        request = calls.Multicast((), "cbcast", encoded(Ask(0, entry, "cbcast", False, Raw(query))))
+        self.observer.call_made(MadeCall(request, 0, seconds, place=place, local_reply=reply))
 
     def made_calls(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> list[MadeCall]:
         """Describe a call, or each body and reply of a batch. ``places`` has the line of each body, or is empty."""
@@ -192,6 +201,10 @@ class Reader:
                     self.difference = Difference(expected, actual)
                     self._expected.pop(None, None)
                     self._actual.pop(None, None)
+
+
+def _is_read(entry: Entry) -> bool:
+    return type(entry.what) is Sample and entry.what.name == READ
 
 
 def _take_first(waiting: dict[_Subject, deque[MadeCall]], subject: _Subject) -> MadeCall:
