@@ -110,7 +110,7 @@ class MachineSearch:
 
     def _pass_on(self, output: object) -> None:
         """Hypothesis takes an early end for an error, and offers a seed that reproduces that."""
-        if "adding @seed(" not in str(output) or not (self._progress.stopped_by or self._report.run):
+        if "@seed(" not in str(output) or not (self._progress.stopped_by or self._report.run):
             self._print(output)
 
     def _search(self) -> None:

@@ -31,7 +31,7 @@ from vsync.testing.cluster import Cluster
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
 from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
-from vsync.testing.service_states import comparable, described_request, differing_part
+from vsync.testing.service_states import comparable, described_request, differing_part, name_of
 from vsync.testing.simulation import Simulated, Simulation, simulate
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.tools.members.member import Member
@@ -305,7 +305,7 @@ class _WatchedGroup(Group):
         vars(self).update(vars(group))
         self._state, self._comparison = transferable(state, group.name), comparison
         self._service = state if isinstance(state, Member) and isinstance(self._state, ServiceState) else None
-        self.trail = Trail(str(self.me), [], differing_part if self._service else None)
+        self.trail = Trail(name_of(self.me), [], differing_part if self._service else None)
         self.current_event = "joins"
         self.has_read = False
         self.is_merged = False  # whether its last event was read through ``Node.events``
@@ -342,10 +342,11 @@ class _WatchedGroup(Group):
             self.read_in_view, self.current_event = 0, f"reads view {event.number}"
             self._has_own_state &= event.rank > 0
         elif isinstance(event, Message) and isinstance(event.body, Ask):
-            self.current_event = f"{described_request(event.body)} from {event.sender}"
+            self.current_event = f"{described_request(event.body)} from {name_of(event.sender)}"
             self.read_in_view += hash(f"request {event.body.number} of {event.sender}")
+        elif isinstance(event, Message):
+            self.current_event = f"reads {brief(event.body)} of {name_of(event.sender)}"
+            self.read_in_view += hash(f"{brief(event.body)} of {event.sender}")
         else:
-            self.current_event = (
-                f"reads {brief(event.body)} of {event.sender}" if isinstance(event, Message) else brief(event)
-            )
+            self.current_event = brief(event)
             self.read_in_view += hash(self.current_event)

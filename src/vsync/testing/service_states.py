@@ -5,18 +5,25 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
+from vsync.check.narration import Names
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.testing.states import ReplicasDiffer, brief
 from vsync.tools.members.member import Member
 from vsync.tools.members.replica import CHECKPOINT, ITEM
 from vsync.tools.rpc.envelopes import Ask
 from vsync.tools.rpc.replies import Replies
+from vsync.types import Address
 
 RESULT_CHARACTERS: Final = 200
 ADVICE: Final = (
     "Check that checkpoint() and restore() cover every field, and that update() is deterministic. "
     "Simulated nodes share class attributes and globals, so create mutable state in __init__."
 )
+
+
+def name_of(process: Address) -> str:
+    """Return what the timeline of a run calls a process."""
+    return Names(by_node=True).of(process)
 
 
 def described_request(ask: Ask) -> str:
@@ -56,7 +63,7 @@ def different_results(item: str, change: object, replies: Replies) -> ReplicasDi
     """
     if len({_unordered(body) for body in replies.bodies}) == 1:
         return None
-    results = [f"  {sender} returned {brief(body, RESULT_CHARACTERS)}" for body, sender in replies]
+    results = [f"  {name_of(sender)} returned {brief(body, RESULT_CHARACTERS)}" for body, sender in replies]
     problem = f"the replicas of the item {item!r} gave different results for update({brief(change)}):"
     return ReplicasDiffer("\n".join([problem, *results, ADVICE]))
 

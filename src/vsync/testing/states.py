@@ -20,7 +20,7 @@ class ReplicasDiffer(AssertionError):
     Also raised if an update of a ``tools.Replicated`` item gives different results at two members.
 
     Attributes:
-        table: Rows of two cells, one for each member: first their addresses, then each event with the resulting state.
+        table: Rows of two cells, one for each member: first their names, then each event with the resulting state.
     """
 
     def __init__(self, sentence: str = "", table: tuple[tuple[str, str], ...] = ()) -> None:

@@ -67,6 +67,7 @@ def test_simulate_reports_different_results(daemons):
     first, *results, advice = str(caught.value).splitlines()
     assert first == "the replicas of the item 'tickets' gave different results for update('Ann'):"
     assert len({line.partition(" returned ")[2] for line in results}) > 1
+    assert {line.split()[0] for line in results} == {"n1", "n2", "n3"}
     assert "checkpoint()" in advice
 
 
@@ -109,7 +110,7 @@ def test_different_checkpoints_are_shown_with_the_item_and_the_change():
     with pytest.raises(ReplicasDiffer, match="differ in the checkpoint of the item 'tickets'") as caught:
         search(application(Uneven), faults=0)
     text = str(caught.value)
-    assert "update tickets('Ann') from " in text
+    assert "update tickets('Ann') from n" in text
     assert text.count(" has [b'") == 2
     assert "Ask(" not in text
     assert "\\x" not in text

@@ -141,7 +141,7 @@ def _describe(
     if steps.error:
         next_steps = {
             f"{typed} --step --bodies --only KEY": "shows only the steps with a key or a name",
-            f"{typed} --step --bodies --main app.py": "adds the reads of members, and the line of each call",
+            f"{typed} --step --bodies --main app.py": "adds the line of each call",
         }
         terminal.show(Text(), suggested(next_steps, terminal.columns))
         return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "failed"})
