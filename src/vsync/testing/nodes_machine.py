@@ -206,7 +206,7 @@ class NodesMachine(RuleBasedStateMachine):
         __tracebackhide__ = True
 
         async def reporting() -> T:
-            if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open:
+            if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open and recorder.records_reads:
                 OWNER.set(recorder)  # so that the journal has the reads of this call
             try:
                 return await function()

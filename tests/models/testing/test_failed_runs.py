@@ -319,6 +319,22 @@ def test_a_failure_that_does_not_come_again_is_reported_as_not_shrunk() -> None:
         search(fails_once, seconds=0)
 
 
+def test_shrinking_does_not_exchange_one_failure_in_a_task_group_for_another(monkeypatch) -> None:
+    """Without a fault, the application fails later and elsewhere. The frames of the group's error are its own, too."""
+
+    async def fails_at_last(node) -> None:
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(fails_after_a_restart(node))
+            await asyncio.sleep(1.9)
+            raise ValueError("another mistake")
+
+    monkeypatch.setattr(failed_runs, "SECONDS_MAX", 0)
+    with pytest.raises(ExceptionGroup, match="Shrinking ended after 0 s") as caught:
+        search(fails_at_last)
+    (error,) = caught.value.exceptions
+    assert [frame.name for frame in traceback.extract_tb(error.__traceback__)] == ["fails_after_a_restart"]
+
+
 def test_a_fault_that_is_never_awaited_fails_the_run() -> None:
     async def faults(cluster) -> None:
         cluster.crash(1)
