@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from functools import partial
+from typing import Final
 
 from vsync.conform import protocol
 from vsync.conform.levels import Settings
@@ -13,34 +15,54 @@ from vsync.conform.run.engine import START_FACTOR, TOO_BUSY, Engine
 from vsync.conform.run.groups import Run
 from vsync.conform.run.steps import BadNode, Step
 
+_START_POLL_MS: Final = 20
+
 
 class RealTime(Engine):
-    """A run of a program with timers of its own, whose nodes may write at any time.
+    """A run of a program with timers of its own. The clock is the real one, and nodes may write at any time.
 
-    The clock is the real one, but it stands still while the harness waits for a node to start, or is late with its
-    work. No packet travels then. If the clock caught up afterwards, the next waits would be over at once, and a group
-    would be blamed for a lack of progress without having had the time.
+    Once the first nodes are ready, the harness never blocks on one. A JVM that joins takes seconds to start, and the
+    others would time out if their packets waited for it. Its start counts as a fault, so the patience begins after it.
     """
 
     def __init__(self, nodes: Processes, settings: Settings, scenario: Scenario) -> None:
         super().__init__(nodes, settings, scenario)
         self._processes = nodes
-        self._began: float | None = None  # the real time at which the clock would have shown 0
+        self._began: float | None = None
+        self._starting: dict[str, float] = {}  # by when each has to write init_ok
 
     def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
         node = self._processes.running[name]
         node.send(line)
         outputs: list[Output] = []
-        seconds = self.settings.step_seconds * START_FACTOR
-        sent = time.monotonic()
-        while is_init and protocol.InitOk() not in outputs:
-            if (left := sent + seconds - time.monotonic()) <= 0:
-                raise Misbehaviour(f"did not write init_ok within {seconds:g} s", is_costly=True)
-            outputs += map(node.read, node.lines(left))
-            node.check_step_size()
-        if is_init and self._began:
-            self._began += time.monotonic() - sent
+        if is_init:
+            self._starting[name] = time.monotonic() + self.settings.step_seconds * START_FACTOR
+            if self._began:
+                self._watch_start(name, line)
+            while not self._began and protocol.InitOk() not in outputs:
+                outputs += map(node.read, node.lines(self._seconds_to_start(name)))
+                node.check_step_size()
         return outputs
+
+    def _seconds_to_start(self, name: str) -> float:
+        if (left := self._starting[name] - time.monotonic()) <= 0:
+            seconds = self.settings.step_seconds * START_FACTOR
+            raise Misbehaviour(f"did not write init_ok within {seconds:g} s", is_costly=True)
+        return left
+
+    def _watch_start(self, name: str, init: bytes) -> None:
+        if name in self._starting and self.is_running(name):
+            try:
+                self._seconds_to_start(name)
+            except Misbehaviour as cause:
+                raise BadNode(name, init, cause) from None
+            self._faults_until_ms = max(self._faults_until_ms, self.now_ms + 2 * _START_POLL_MS)
+            self._at(self.now_ms + _START_POLL_MS, partial(self._watch_start, name, init))
+
+    def _took(self, step: Step) -> None:
+        if protocol.InitOk() in step.outputs:
+            self._starting.pop(step.node, None)
+        super()._took(step)
 
     def _next(self, end_ms: int) -> bool:
         if self.has_failed:
@@ -52,7 +74,6 @@ class RealTime(Engine):
         self._processes.wait_for_output(running, max(0.0, self._began + due_ms / 1000 - time.monotonic()))
         clock_ms = int((time.monotonic() - self._began) * 1000)
         self._set_time(max(self.now_ms, min(due_ms, clock_ms)))
-        self._began += max(0, clock_ms - self.now_ms) / 1000
         for name in running:
             node = self._processes.running[name]
             try:
