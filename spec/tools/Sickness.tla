@@ -1,23 +1,22 @@
 ------------------------------ MODULE Sickness -------------------------------
 (****************************************************************************)
-(* An update of a logged service waits for all members (Recovery), so the   *)
-(* worst member would set the pace. This module is the rule by which a sick *)
-(* member leaves, and returns. It decides only who is a member: which data  *)
-(* survives does not depend on it.                                          *)
+(* An update of a logged service waits for all members (Recovery), and a    *)
+(* new group for all nodes of the view, so the worst would set the pace.    *)
+(* This module is the rule by which a sick member or node stays out, and    *)
+(* for how long. Which data survives does not depend on it.                 *)
 (*                                                                          *)
 (* A member whose writes lag asks the others to vouch for themselves, and   *)
 (* leaves if more than half of the holders do. One vouches only if its own  *)
-(* writes are fast, and have been for a while. A node that is away returns  *)
-(* after a probation that grows with each departure, or at once when it is  *)
-(* needed.                                                                  *)
+(* writes are fast, and have been for a while. A node with a slow disk is   *)
+(* excluded from the view. Whoever is out returns after a probation that    *)
+(* grows with each departure, or at once when it is needed.                 *)
 (*                                                                          *)
 (* Disks are slow or fast here. The code compares times, has an exception   *)
 (* for a disk that hangs where no majority could remain, and lets a member  *)
 (* with a full disk leave like one that crashes. A process that hangs       *)
 (* counts as slow, and its daemon asks and leaves for it.                   *)
 (*                                                                          *)
-(* Python: src/vsync/tools/durability/sickness.py,                          *)
-(* src/vsync/node/server/hangs.py                                           *)
+(* Python: src/vsync/node/durability/sickness.py                            *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 
@@ -28,22 +27,31 @@ CONSTANTS
 VARIABLES
     slow,          \* the nodes whose disks are slow
     wereAlike,     \* whether the disks have only been slow all together
-    phase,         \* of each node: "member", "asking", "left" by this rule, or "crashed"
+    outside,       \* the nodes that are out of the view
+    phase,         \* of each node's member: "member", "asking", "left" by this rule, or "crashed"
     lagging,       \* the members whose last writes were slow
     wary,          \* the members that remember a slow write
     vouchers,      \* who has vouched to each member that asks
-    strikes,       \* the departures of each node, as the members count them
-    well           \* for how long each node that is away has been well
+    strikes,       \* the record of each subject: its departures,
+    named,         \* and whether it has a cause, which the status shows
+    well           \* for how long each subject that is out has been well
 
 disks    == <<slow, wereAlike>>
 writes   == <<lagging, wary>>
-absences == <<strikes, well>>
+record   == <<strikes, named>>
+absences == <<outside, record, well>>
 vars     == <<disks, phase, writes, vouchers, absences>>
+
+(* The rule has two subjects at each holder: the node, and its member.      *)
+Node(p)   == <<p, "node">>
+Member(p) == <<p, "member">>
+Subject   == Holder \X {"node", "member"}
 
 SicknessTypeOK ==
     /\ slow \subseteq Holder /\ wereAlike \in BOOLEAN /\ lagging \subseteq wary /\ wary \subseteq Holder
     /\ phase \in [Holder -> {"member", "asking", "left", "crashed"}] /\ vouchers \in [Holder -> SUBSET Holder]
-    /\ strikes \in [Holder -> 0 .. StrikesMax] /\ well \in [Holder -> Nat]
+    /\ outside \subseteq {p \in Holder : phase[p] \in {"left", "crashed"}}
+    /\ strikes \in [Subject -> 0 .. StrikesMax] /\ named = {s \in Subject : strikes[s] > 0} /\ well \in [Subject -> Nat]
 
 (****************************************************************************)
 (* Decisions                                                                *)
@@ -51,7 +59,11 @@ SicknessTypeOK ==
 Members       == {p \in Holder : phase[p] \in {"member", "asking"}}
 IsMajority(S) == 2 * Cardinality(S) > Cardinality(Holder)
 AreEnough(S)  == IsMajority(S)
-Probation(n)  == n
+Probation(s)  == strikes[s]
+Forgiven(n)   == 0
+
+(* The subjects that try to return. A member cannot before its node has.    *)
+Waiting == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ (Members \cup outside)}
 
 (* A member that asks may be about to leave. The write that a member makes  *)
 (* for the question shows whether its disk is slow now.                     *)
@@ -62,20 +74,21 @@ MayVouch(q)  == IsSettled(q) /\ IsWell(q)
 (* A node with a slow disk is no help against a member that lags, and one   *)
 (* with a fast disk is.                                                     *)
 IsNeeded(p)  == ~ IsMajority(IF p \in slow THEN Members ELSE Members \ lagging)
-MayReturn(p) == IsNeeded(p) \/ (p \notin slow /\ well[p] >= Probation(strikes[p]))
+MayReturn(s) == IsNeeded(s[1]) \/ (s[1] \notin slow /\ well[s] >= Probation(s))
 
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
 SicknessInit ==
     /\ slow = {} /\ wereAlike = TRUE /\ phase = [p \in Holder |-> "member"] /\ lagging = {} /\ wary = {}
-    /\ vouchers = [p \in Holder |-> {}] /\ strikes = [p \in Holder |-> 0] /\ well = strikes
+    /\ vouchers = [p \in Holder |-> {}] /\ outside = {}
+    /\ strikes = [s \in Subject |-> 0] /\ named = {} /\ well = strikes
 
 (* The disks of the nodes S are slow from now on, and all others fast.      *)
 Throttle(S) ==
     /\ slow' = S /\ wereAlike' = (wereAlike /\ S \in {{}, Holder})
-    /\ well' = [p \in Holder |-> IF p \in S THEN 0 ELSE well[p]]
-    /\ UNCHANGED <<phase, writes, vouchers, strikes>>
+    /\ well' = [s \in Subject |-> IF s[1] \in S THEN 0 ELSE well[s]]
+    /\ UNCHANGED <<outside, phase, writes, vouchers, record>>
 
 (* The writes of member p are slow. An update goes to all logs, so every    *)
 (* slow member notices.                                                     *)
@@ -106,15 +119,20 @@ Vouch(q, p) ==
     /\ vouchers' = [vouchers EXCEPT ![p] = @ \cup {q}]
     /\ UNCHANGED <<disks, phase, writes, absences>>
 
-(* The members count a departure, and the process forgets what it knew.     *)
-Strike(p, how) ==
+(* A departure of subject s goes on its record.                             *)
+Strike(s) ==
+    /\ strikes' = [strikes EXCEPT ![s] = IF @ < StrikesMax THEN @ + 1 ELSE @] /\ named' = named \cup {s}
+
+(* Member p departs, and its process forgets what it knew.                  *)
+Depart(p, how) ==
     /\ phase' = [phase EXCEPT ![p] = how] /\ vouchers' = [vouchers EXCEPT ![p] = {}]
     /\ lagging' = lagging \ {p} /\ wary' = wary \ {p}
-    /\ strikes' = [strikes EXCEPT ![p] = IF @ < StrikesMax THEN @ + 1 ELSE @]
-    /\ well' = [well EXCEPT ![p] = 0] /\ UNCHANGED disks
+    /\ Strike(Member(p)) /\ UNCHANGED <<slow, outside, well>>
 
 (* Member p leaves, since it still lags, and enough members have vouched.   *)
-Leave(p) == phase[p] = "asking" /\ p \in lagging /\ AreEnough(vouchers[p]) /\ Strike(p, "left")
+Leave(p) ==
+    /\ phase[p] = "asking" /\ p \in lagging /\ AreEnough(vouchers[p])
+    /\ Depart(p, "left") /\ UNCHANGED wereAlike
 
 (* Member p stays, since too few have vouched in time, or it has caught up. *)
 Stay(p) ==
@@ -123,18 +141,29 @@ Stay(p) ==
     /\ UNCHANGED <<disks, writes, absences>>
 
 (* The process at node p crashes, and starts again.                         *)
-Crash(p) == p \in Members /\ Strike(p, "crashed")
+Crash(p) == p \in Members /\ Depart(p, "crashed") /\ wereAlike' = FALSE
 
-(* Node p is away, and has been well for another unit of time.              *)
-Recover(p) ==
-    /\ p \notin Members \cup slow /\ well[p] < StrikesMax /\ well' = [well EXCEPT ![p] = @ + 1]
-    /\ UNCHANGED <<disks, phase, writes, vouchers, strikes>>
+(* Node p blocks while it stores a vote, and so drops out of the view. If   *)
+(* it had a member, that has crashed first.                                 *)
+Exclude(p) ==
+    /\ p \in slow /\ Member(p) \in Waiting /\ outside' = outside \cup {p} /\ Strike(Node(p))
+    /\ UNCHANGED <<disks, phase, writes, vouchers, well>>
 
-(* Node p has a member again.                                               *)
-Return(p) ==
-    /\ p \notin Members /\ MayReturn(p)
-    /\ phase' = [phase EXCEPT ![p] = "member"] /\ well' = [well EXCEPT ![p] = 0]
-    /\ UNCHANGED <<disks, writes, vouchers, strikes>>
+(* Subject s is out, and has been well for another unit of time.            *)
+Recover(s) ==
+    /\ s \in Waiting /\ s[1] \notin slow /\ well[s] < StrikesMax /\ well' = [well EXCEPT ![s] = @ + 1]
+    /\ UNCHANGED <<disks, outside, phase, writes, vouchers, record>>
+
+(* Subject s is back: a node in the view, or a member in its service.       *)
+Return(s) ==
+    /\ s \in Waiting /\ MayReturn(s) /\ well' = [well EXCEPT ![s] = 0] /\ outside' = outside \ {s[1]}
+    /\ phase' = IF s = Member(s[1]) THEN [phase EXCEPT ![s[1]] = "member"] ELSE phase
+    /\ UNCHANGED <<disks, writes, vouchers, record>>
+
+(* The record of subject s has become old, and is dropped as a whole.       *)
+Forgive(s) ==
+    /\ strikes' = [strikes EXCEPT ![s] = Forgiven(@)] /\ named' = named \ {s}
+    /\ UNCHANGED <<disks, outside, phase, writes, vouchers, well>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)
@@ -146,33 +175,38 @@ MajorityRemainsInv == IsMajority({p \in Holder : phase[p] # "left"})
 
 (* Alike Stay. If the disks are only ever slow together, and no process     *)
 (* crashes, nobody leaves.                                                  *)
-AlikeStayInv == (wereAlike /\ \A p \in Holder : strikes[p] = 0 \/ phase[p] = "left") => \A p \in Holder : phase[p] # "left"
+AlikeStayInv == wereAlike => \A p \in Holder : phase[p] # "left"
 
 (* Only Sick Leaves. The rule sends away only a member whose last writes    *)
-(* were slow.                                                               *)
-OnlySickLeavesProp == [][\A p \in Members : phase'[p] = "left" => p \in lagging]_vars
+(* were slow, and only a node whose disk is slow.                           *)
+OnlySickLeavesProp ==
+    [][(\A p \in Members : phase'[p] = "left" => p \in lagging) /\ outside' \ outside \subseteq slow]_vars
 
 (* No Leave if All Slow. While all disks are slow, no member gets the right *)
 (* to leave, also if they have become slow one after the other.             *)
 NoLeaveIfAllSlowProp ==
     [][slow = Holder => \A p \in Holder : IsMajority(vouchers'[p]) => IsMajority(vouchers[p])]_vars
 
-(* Slow Stays Away. A node whose disk is slow returns only if the members   *)
-(* are no majority.                                                         *)
-SlowStaysAwayProp == [][\A p \in slow \ Members : p \in Members' => ~ IsMajority(Members)]_vars
+Out == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ Members}
 
-(* Growing Delay. While a majority keeps pace, a node returns only after it *)
-(* has been well for as many units of time as it has had departures.        *)
-GrowingDelayProp ==
-    [][\A p \in Holder \ Members : p \in Members' /\ IsMajority(Members \ lagging) => well[p] >= strikes[p]]_vars
+(* Slow Stays Away. A node or a member whose disk is slow returns only if   *)
+(* the members are no majority.                                             *)
+SlowStaysAwayProp == [][\A s \in Out \ Out' : s[1] \in slow => ~ IsMajority(Members)]_vars
+
+(* Growing Delay. While a majority keeps pace, a subject returns only after *)
+(* it has been well for as many units of time as it has strikes.            *)
+GrowingDelayProp == [][\A s \in Out \ Out' : IsMajority(Members \ lagging) => well[s] >= strikes[s]]_vars
 
 (* Probation Restarts. Each departure lengthens the next probation, up to   *)
 (* the limit, and no time counts towards it that came before the departure, *)
 (* or before the disk was last slow.                                        *)
 ProbationRestartsProp ==
-    [][\A p \in Holder :
-        /\ p \in Members \ Members' => well'[p] = 0 /\ (strikes'[p] > strikes[p] \/ strikes'[p] = StrikesMax)
-        /\ p \in slow' => well'[p] = 0]_vars
+    [][\A s \in Subject :
+        /\ s \in Out' \ Out => well'[s] = 0 /\ (strikes'[s] > strikes[s] \/ strikes'[s] = StrikesMax)
+        /\ s[1] \in slow' => well'[s] = 0]_vars
+
+(* Says Why. Whoever has to wait has a slow disk, or a cause on its record. *)
+SaysWhyInv == \A s \in Waiting : MayReturn(s) \/ s[1] \in slow \/ s \in named
 
 (****************************************************************************)
 (* Progress: a step that is due can be taken, and has its effect            *)
@@ -188,17 +222,22 @@ SickLeavesInv ==
                     \/ \E q \in Holder \ vouchers[p] : Vouch(q, p) /\ q \in vouchers'[p]
                     \/ Leave(p) /\ phase'[p] = "left"
 
-Away         == {p \in Holder : phase[p] \in {"left", "crashed"}}
-CanReturn(p) == ENABLED (Return(p) /\ phase'[p] = "member")
+CanReturn(s) == ENABLED (Return(s) /\ s \notin Out')
+FirstOut(p)  == IF p \in outside THEN Node(p) ELSE Member(p)
+Away         == {FirstOut(p) : p \in {q \in Holder : phase[q] \in {"left", "crashed"}}}
 
-(* Needed Returns. While the members are no majority, nothing keeps a node  *)
-(* away. One with a fast disk also returns to replace a member that lags.   *)
+(* Needed Returns. While the members are no majority, nothing keeps a       *)
+(* subject away. One with a fast disk also returns to replace a member that *)
+(* lags.                                                                    *)
 NeededReturnsInv ==
-    \A p \in Away : ~ IsMajority(Members) \/ (p \notin slow /\ ~ IsMajority(Members \ lagging)) => CanReturn(p)
+    \A s \in Away : ~ IsMajority(Members) \/ (s[1] \notin slow /\ ~ IsMajority(Members \ lagging)) => CanReturn(s)
 
-(* Well Returns. A node with a fast disk can return, or gets on with its    *)
-(* probation.                                                               *)
-WellReturnsInv == \A p \in Away \ slow : CanReturn(p) \/ ENABLED (Recover(p) /\ well'[p] > well[p])
+(* Well Returns. A subject with a fast disk gets on with its probation, and *)
+(* can return when it has served its own. So a node never waits for the     *)
+(* crashes of its member.                                                   *)
+WellReturnsInv ==
+    \A s \in Away : s[1] \notin slow =>
+        IF well[s] >= strikes[s] THEN CanReturn(s) ELSE ENABLED (Recover(s) /\ well'[s] > well[s])
 
 (* Members Settle. When all disks are fast again, each member gets back to  *)
 (* where it can vouch.                                                      *)
@@ -214,13 +253,14 @@ MembersSettleInv ==
 SicknessNext ==
     \/ \E S \in SUBSET Holder : Throttle(S)
     \/ \E p \in Holder :
-        \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p) \/ Crash(p) \/ Recover(p) \/ Return(p)
+        \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p) \/ Crash(p) \/ Exclude(p)
         \/ \E q \in Holder : Vouch(q, p)
+    \/ \E s \in Subject : Recover(s) \/ Return(s) \/ Forgive(s)
 
 SicknessSpec == SicknessInit /\ [][SicknessNext]_vars
 
 THEOREM SicknessSpec =>
-    /\ [](MajorityRemainsInv /\ AlikeStayInv)
+    /\ [](MajorityRemainsInv /\ AlikeStayInv /\ SaysWhyInv)
     /\ OnlySickLeavesProp /\ NoLeaveIfAllSlowProp /\ SlowStaysAwayProp /\ GrowingDelayProp /\ ProbationRestartsProp
     /\ [](SickLeavesInv /\ NeededReturnsInv /\ WellReturnsInv /\ MembersSettleInv)
 =============================================================================

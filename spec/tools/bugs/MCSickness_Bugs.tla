@@ -21,5 +21,14 @@ WaitsForAll(S) == S = Holder
 IsNeverNeeded(p) == FALSE
 
 (* The probation does not grow.                                             *)
-StaysShort(n) == 1
+StaysShort(s) == 1
+
+(* Only members have a probation.                                           *)
+NodeReturnsAtOnce(s) == s = Node(s[1]) \/ IsNeeded(s[1]) \/ (s[1] \notin slow /\ well[s] >= Probation(s))
+
+(* A node also serves the probation of its member.                          *)
+BlamesTheNode(s) == strikes[s] + (IF s = Node(s[1]) THEN strikes[Member(s[1])] ELSE 0)
+
+(* The cause is forgotten, and the strikes are not.                         *)
+KeepsStrikes(n) == n
 =============================================================================

@@ -1,29 +1,36 @@
 ----------------------------- MODULE MCSickness ------------------------------
 (****************************************************************************)
-(* Bounds for model checking Sickness: the environment throttles disks and  *)
-(* crashes processes only up to a number of departures.                     *)
+(* Bounds for model checking Sickness: the environment throttles disks,     *)
+(* crashes processes and excludes nodes only up to a number of departures.  *)
+(* Records are forgiven only after those, when all disks are fast again.    *)
 (****************************************************************************)
 EXTENDS Sickness, TLC
 
 CONSTANT DeparturesMax
 
-RECURSIVE Departures(_)
-Departures(S) == IF S = {} THEN 0 ELSE LET p == CHOOSE q \in S : TRUE IN strikes[p] + Departures(S \ {p})
+VARIABLE departures
 
-MayFail == Departures(Holder) < DeparturesMax
+MayFail       == departures < DeparturesMax
+MayForgive(s) == ~ MayFail /\ slow \cup wary = {} /\ s \in Waiting
 
-Next ==
+Step ==
     \/ \E S \in SUBSET Holder : MayFail /\ Throttle(S)
+    \/ outside # {} /\ Throttle({})
     \/ \E p \in Holder :
-        \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p) \/ Recover(p) \/ Return(p)
-        \/ MayFail /\ Crash(p)
+        \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p)
+        \/ MayFail /\ (Crash(p) \/ Exclude(p))
         \/ \E q \in Holder : Vouch(q, p)
+    \/ \E s \in Subject : Recover(s) \/ Return(s) \/ (MayForgive(s) /\ Forgive(s))
+
+Next == Step /\ departures' = IF MayFail /\ Out' \ Out # {} THEN departures + 1 ELSE departures
 
 Symmetry == Permutations(Holder)
 
-Spec == SicknessInit /\ [][Next]_vars
+Spec == SicknessInit /\ departures = 0 /\ [][Next]_<<vars, departures>>
 
 SometimesLeftInv == \A p \in Holder : phase[p] # "left"
 
-SometimesSlowNodeNeededInv == ~ \E p \in slow : phase[p] = "left" /\ ENABLED Return(p)
+SometimesSlowNodeNeededInv == ~ \E p \in slow : phase[p] = "left" /\ ENABLED Return(Member(p))
+
+SometimesNodeStaysOutInv == \A p \in outside : MayReturn(Node(p))
 =============================================================================

@@ -15,8 +15,12 @@ Do(x) ==
       [] x[1] = "Leave" -> Leave(x[2])
       [] x[1] = "Stay" -> Stay(x[2])
       [] x[1] = "Crash" -> Crash(x[2])
-      [] x[1] = "Recover" -> Recover(x[2])
-      [] x[1] = "Return" -> Return(x[2])
+      [] x[1] = "Exclude" -> Exclude(x[2])
+      [] x[1] = "Recover" -> Recover(Member(x[2]))
+      [] x[1] = "Return" -> Return(Member(x[2]))
+      [] x[1] = "Forgive" -> Forgive(Member(x[2]))
+      [] x[1] = "NodeRecovers" -> Recover(Node(x[2]))
+      [] x[1] = "NodeReturns" -> Return(Node(x[2]))
 
 Slow(S)        == <<<<"Throttle", S>>>>
 By(action, p)  == <<<<action, p>>>>
@@ -24,9 +28,11 @@ Asks(p)        == By("Lag", p) \o By("Ask", p)
 Vouches(p)     == IF p = 1 THEN <<<<"Vouch", 2, 1>>, <<"Vouch", 3, 1>>>> ELSE <<<<"Vouch", 1, 2>>, <<"Vouch", 3, 2>>>>
 GetsAway(p)    == Vouches(p) \o By("Leave", p)
 Heals(p)       == Slow({}) \o By("CatchUp", p) \o By("Forget", p)
+Restarts(p)    == By("Crash", p) \o By("Recover", p) \o By("Return", p)
 FirstMayLeave  == Slow({1}) \o Asks(1) \o Vouches(1)
 FirstLeaves    == FirstMayLeave \o By("Leave", 1)
 FirstIsBack    == FirstLeaves \o Slow({}) \o By("Recover", 1) \o By("Return", 1)
+FirstIsOutside == FirstLeaves \o By("Exclude", 1)
 OthersForget   == By("Forget", 2) \o By("Forget", 3)
 Burst          == Slow(Holder) \o Asks(1)
 
@@ -58,6 +64,17 @@ Scripts ==
      SlowBesideLagging   |-> FirstLeaves \o Slow({1, 2}) \o By("Lag", 2) \o By("Return", 1),
      FastBesideLagging   |-> FirstLeaves \o Slow({2}) \o By("Lag", 2) \o By("Return", 1),
      NeededWhileSlow     |-> FirstLeaves \o By("Crash", 2) \o By("Return", 1),
+     NodeStaysOut        |-> FirstIsOutside \o By("NodeReturns", 1),
+     NodeIsNeeded        |-> FirstIsOutside \o By("Crash", 2) \o By("NodeReturns", 1) \o By("Return", 1),
+     NodeBeforeMember    |-> FirstIsOutside \o Slow({}) \o By("NodeRecovers", 1) \o By("NodeReturns", 1)
+                                \o By("Recover", 1) \o By("Return", 1),
+     MemberBeforeNode    |-> FirstIsOutside \o By("Crash", 2) \o By("Return", 1),
+     FastNodeIsExcluded  |-> By("Crash", 1) \o By("Exclude", 1),
+     NodeLeavesItsMember |-> Slow({1}) \o By("Exclude", 1),
+     RecoversAsMember    |-> By("Recover", 1) \o By("Crash", 1),
+     CrashesAfterBurst   |-> Burst \o Slow({}) \o Restarts(2) \o Restarts(3) \o GetsAway(1),
+     IsForgiven          |-> FirstLeaves \o Slow({}) \o By("Forgive", 1) \o By("Return", 1),
+     SlowAndForgiven     |-> FirstLeaves \o By("Forgive", 1) \o By("Return", 1),
      Flaps               |-> FirstIsBack \o By("Crash", 1) \o By("Recover", 1) \o By("Recover", 1)
                                 \o By("Return", 1) \o By("Crash", 1)]
 
