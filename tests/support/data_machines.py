@@ -17,9 +17,9 @@ from hypothesis.stateful import invariant, precondition, rule
 import vsync
 from support.busy_holders import BusyHolders
 from vsync import tools
+from vsync.node.durability.sickness import PROBATION_SECONDS_MAX
 from vsync.node.running import served
 from vsync.testing.nodes_machine import NodesMachine
-from vsync.tools.durability.sickness import PROBATION_SECONDS_MAX
 from vsync.tools.rpc.background import in_background
 
 NODES = st.sampled_from([1, 2, 3])

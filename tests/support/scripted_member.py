@@ -126,7 +126,7 @@ class World:
         self.calls, self.answers, self._held = defaultdict(list), {}, {}
         self.path, self.disk, self.task = log_path(directory, "s"), Disk(self), None
         self.group_mark, self.is_running, self.waiting = GROUP, True, {B: Mark(), C: Mark()}
-        self.first_view, self.recovery = (B, C, A), None
+        self.first_view, self.running_at, self.recovery = (B, C, A), [B], None
         self.watermarks = {VIEW + "s": position(GROUP), STARTS + "s": 1}
         self.budget, self.fits, self.is_paused, self.is_serving = AMPLE, True, False, False
         self.status, self.entries, self.shown, self.unanswered, self.replied = {}, {}, [], [], []
@@ -230,7 +230,7 @@ class World:
 
     def _make_node(self, directory) -> None:
         async def lookup(name: str) -> list:
-            return [B] if self.is_running else []
+            return self.running_at if self.is_running else []
 
         async def process():
             return self.member.process

@@ -31,6 +31,7 @@ from attrs import Factory, define
 from vsync.check.checker import check_file
 from vsync.errors import EngineError
 from vsync.jobs.runner import run_seeds
+from vsync.node.durability.sickness import PROBATION_SECONDS_MAX
 from vsync.node.net.keys import write_key
 from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Fault, Workload
@@ -38,7 +39,6 @@ from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.disks import with_flipped_bit
 from vsync.testing.local import LocalCluster
-from vsync.tools.durability.sickness import PROBATION_SECONDS_MAX
 from vsync_dev.live import faults_member, faulty_disk
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.proxies import Proxies

@@ -1,8 +1,9 @@
 """Measures the rule for a sick member on three real processes: ``python -m vsync_dev.live.sick SCENARIO``.
 
-Node 2 puts all the time. ``slow`` and ``hung`` give node 3 such a disk, and ``crashes`` kills it every two seconds. In
-``bursts`` all disks are slow at the same times, and in ``overload`` other processes compete for every processor: then
-no member may leave. It prints what it has measured, and exits with 1 if that misses its target.
+Node 2 puts all the time, and opens new sessions. ``slow`` and ``hung`` give node 3 such a disk, and ``crashes`` kills
+it every two seconds. In ``bursts`` all disks are slow at the same times, and in ``overload`` other processes compete
+for every processor: then no member may leave. It prints what it has measured, and exits with 1 if that misses its
+target.
 
 Spec: Sickness.
 """
@@ -50,6 +51,8 @@ class Experiment:
         # On loopback, a refused connection would prove a crash at once. Between hosts, its lease has to expire.
         self.cluster = LocalCluster(program, 3, directory=str(folder / "{number}"), trust_refusals="false")
         self.puts: list[tuple[float, float]] = []  # when each began, and how long it took
+        self.sessions: list[tuple[float, float]] = []  # the same for new sessions, each with one put
+        self.view = 0  # the number of the client's site view
         self.departures: list[str] = []  # by the rule, each with its reason
         self.joins = 0
 
@@ -60,6 +63,9 @@ class Experiment:
             match json.loads(line):
                 case ["put", began, seconds]:
                     self.puts.append((began, seconds))
+                case ["session", began, seconds, view]:
+                    self.sessions.append((began, seconds))
+                    self.view = view
                 case ["left", reason]:
                     self.departures.append(f"node {number}: {reason}")
                 case ["joined"]:
@@ -73,14 +79,17 @@ class Experiment:
     async def sick_disk(self, state: str, seconds: float) -> tuple[bool, str]:
         """Measure the time until the last stall has ended, and the median of the second after the target."""
         usual, began = statistics.median(took for _, took in self.puts), time.monotonic()
+        first_view = self.view
         self.set_disks(state, VICTIM)
         await asyncio.sleep(seconds)
-        stalls = [at + took - began for at, took in self.puts if at + took > began and took > STALL_SECONDS]
+        calls = self.puts + self.sessions
+        stalls = [at + took - began for at, took in calls if took > STALL_SECONDS and at + took > began]
         due = began + RECOVERY_SECONDS_MAX
         if not (later := [took for at, took in self.puts if due <= at < due + 1]):
             return False, f"no put has begun in the second after {RECOVERY_SECONDS_MAX} s"
         back, median = max(stalls, default=0), statistics.median(later)
         text = f"stalls end after {back:.2f} s; the median is then {1000 * median:.1f} ms, before {1000 * usual:.1f} ms"
+        text += f"; {len(stalls)} stalls of puts and sessions, {self.view - first_view} changes of the view"
         return back <= RECOVERY_SECONDS_MAX and median <= 1.5 * usual, text
 
     async def crashes(self, seconds: float) -> tuple[bool, str]:
@@ -171,6 +180,15 @@ def _be_member(in_flight: int) -> None:
             _say("put", began, time.monotonic() - began)
             await asyncio.sleep(0.02 if in_flight == 1 else 0)
 
+    async def open_sessions(node: vsync.Node, table: tools.Map[bytes]) -> None:
+        while True:
+            began = time.monotonic()
+            with contextlib.suppress(tools.CallFailed):
+                async with tools.Session(node):
+                    await table.put("session", b"")
+            _say("session", began, time.monotonic() - began, node.status()["view"])
+            await asyncio.sleep(0.3)
+
     async def main(node: vsync.Node) -> None:
         service = tools.Service(node, "kv")
         table = tools.Map(service, "table", bytes)
@@ -179,6 +197,8 @@ def _be_member(in_flight: int) -> None:
             _say("joined")
             for key in range(in_flight if node.number == CLIENT else 0):
                 tasks.create_task(put_all_the_time(table, str(key)))
+            if node.number == CLIENT:
+                tasks.create_task(open_sessions(node, table))
             await service.serve()
 
     end_with_the_parent()

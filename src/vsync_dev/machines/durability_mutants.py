@@ -8,6 +8,7 @@ from unittest import mock
 
 from vsync.node.durability import restarts
 from vsync.node.durability.holders import Listing
+from vsync.node.durability.sickness import Lag, Record, SicknessMachine
 from vsync.node.lifecycle import discovery, majority_restart
 from vsync.node.lifecycle.giving_way import GivingWay
 from vsync.node.lifecycle.machine import LifecycleMachine
@@ -22,9 +23,9 @@ from vsync.node.supervision.data_guard import DataGuard
 from vsync.node.supervision.node_changes import NodeChanges
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
-from vsync.tools.durability import lobby, recovery, sickness
+from vsync.tools.durability import lobby, recovery
 from vsync.tools.durability.log_reuse import LogReuse
-from vsync.tools.durability.sickness import SicknessMachine
+from vsync.tools.durability.waiting_clients import WaitingClients
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
 from vsync.tools.members.read_gate import ReadGate
@@ -85,25 +86,25 @@ def restart_needs_the_last_view(plant: Planting) -> None:
 @_mutant("A majority runs, and waits", WAITS)
 def disk_has_no_deadline(plant: Planting) -> None:
     """A member whose disk hangs stays in its group."""
-    plant.setattr(SicknessMachine, "ticked", lambda *_: [])
+    plant.setattr(Lag, "ticked", lambda *_: None)
 
 
 @_mutant("The worst member sets the pace", WAITS)
 def slow_member_stays(plant: Planting) -> None:
     """A member leaves only if one write takes ten seconds."""
-    plant.setattr(SicknessMachine, "is_lagging", property(lambda self: self._is_hung))
+    plant.setattr(SicknessMachine, "ask", lambda self: self.lag.seconds if self.is_hung else 0)
 
 
 @_mutant("The worst member sets the pace", WAITS)
 def flapping_member_returns_at_once(plant: Planting) -> None:
     """There is no probation."""
-    plant.setattr(sickness, "probation_seconds", lambda strikes: 0)
+    plant.setattr(Record, "probation_seconds", 0)
 
 
 @_mutant("The worst member sets the pace", WAITS)
 def flapping_client_calls_at_once(plant: Planting) -> None:
     """A client at a node in a crash loop is not on probation."""
-    plant.setattr(SicknessMachine, "clients_must_wait", lambda self, node: False)
+    plant.setattr(WaitingClients, "_must_wait", lambda self, node: False)
 
 
 @_mutant("A majority runs, and waits", WAITS)

@@ -140,30 +140,11 @@ def test_a_site_ends_if_it_is_in_the_way_for_two_seconds_and_misses_the_link_its
     assert outside.hello().links.is_fit, "it had no site to end"
 
 
-SLOW = Health(has_slow_disk=True)
-
-
-def test_a_node_is_too_slow_if_it_has_not_served_for_a_while_and_a_majority_has_fast_disks():
-    way, fast = GivingWay(4, 18), by_number(member(1), member(3))
-
-    def is_too_slow(*runs):
-        for count, health, serves in runs:
-            ticks(way, count, health, serves=serves)
-        return way.is_too_slow(fast, FIRST)
-
-    assert not is_too_slow((3, SLOW, False), (1, SLOW, True), (3, SLOW, False))
-    assert not is_too_slow((1, Health(), False), (3, SLOW, False))
-    assert is_too_slow((1, SLOW, False))
-    slow, unlinked = member(3, sick=(("kv", "slow_disk"),)), member(3, links=Links(unreached=(1,)))
-    for third in (slow, unlinked, hello(3, durable=True, generation=0), member(4)):
-        assert not way.is_too_slow(by_number(member(1), third), FIRST)
-
-
 @pytest.mark.parametrize("has_logs", [True, False])
 def test_a_site_that_is_too_slow_ends_once_and_only_for_a_logged_service(has_logs):
     machine, ends = running(), []
     for second in range(1, 7):
-        effects = see(machine, member(2), member(3), logs=has_logs).health_checked(SLOW)
+        effects = see(machine, member(2), member(3), logs=has_logs).health_checked(Health(is_too_slow=second >= 4))
         ends += [second for effect in effects if isinstance(effect, EndSite)]
     assert ends == [4] * has_logs
 

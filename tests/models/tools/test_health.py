@@ -12,12 +12,10 @@ from support.scripted_member import NODES, A, B, C, Request, failing, replies, s
 from vsync import Excluded, Refused
 from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
-from vsync.node.values.sick_members import Hang, SickMember, Vouch
+from vsync.node.values.sick_members import Hang, SickMember, Standing, Vouch
 from vsync.testing import block
 from vsync.tools.durability import health
 from vsync.tools.durability.health import SICK, STANDING, VOUCH
-from vsync.tools.durability.log_space import NoRoomError
-from vsync.tools.durability.sickness import Standing
 from vsync.tools.rpc.replies import CallFailed
 from vsync.types import Address
 
@@ -67,17 +65,15 @@ async def test_a_slow_member_that_stays_only_because_it_is_needed_shows_that_unt
 
 
 @scripted
-async def test_a_slow_member_that_has_nothing_to_write_finds_out_when_its_disk_is_repaired(world):
-    """It tries rarely, since an update would have to wait behind the try. A healthy member never does."""
+async def test_a_slow_member_that_has_nothing_to_write_is_soon_no_longer_named(world):
+    """Its disk may have been repaired, and nobody waits for it."""
     await world.start()
     world.answers[VOUCH] = lambda seconds: replies({B: True})
     await write_slowly(world, 0.3, 6)
-    world.calls.clear()
-    await world.settle(10)
-    assert (len(world.shown), len(world.calls["transaction"])) == (1, 1)
-    world.disk.seconds = 0
-    await world.settle(12)
-    assert (len(world.shown), len(world.calls["transaction"])) == (0, 2)
+    await world.settle(5)
+    assert len(world.shown) == 1
+    await world.settle(5)
+    assert world.shown == []
 
 
 @scripted
@@ -118,20 +114,19 @@ async def test_disk_seconds_max_counts_one_write_and_allows_for_a_copy(world):
     assert "disk_seconds_max is 0.5" in str(world.calls["exclude"])
 
 
-@pytest.mark.parametrize("case", ["beside others", "alone", "another disk", "no room"])
+@pytest.mark.parametrize("case", ["beside others", "alone", "another disk"])
 @scripted
 async def test_a_member_whose_disk_is_full_leaves_if_others_go_on(world, case):
-    """If no write has failed, it pauses first, since nothing would keep it from joining again at once."""
+    """It pauses first, since nothing would keep one that is needed from joining again at once."""
     await world.start()
-    errors = {"another disk": DiskFullError("elsewhere"), "no room": NoRoomError(str(world.path))}
-    world.answers["doubts"] = failing(errors.get(case, DiskFullError(str(world.path))))
-    world.is_running = case != "alone"
+    world.answers["doubts"] = failing(DiskFullError("elsewhere" if case == "another disk" else str(world.path)))
+    world.is_running, leaves = case != "alone", case == "beside others"
     world.install(*((A,) if case == "alone" else (A, B)))
     await world.settle(1.9)
-    assert world.shown == [shown("a", "full_disk")] * (case == "no room")
+    assert world.shown == [shown("a", "full_disk")] * leaves
     await world.settle(0.2)
-    assert isinstance(world.error(), Excluded) == (case in ("beside others", "no room"))
-    assert world.calls[SICK] == [("full_disk",)] * (case in ("beside others", "no room"))
+    assert isinstance(world.error(), Excluded) == leaves
+    assert world.calls[SICK] == [("full_disk",)] * leaves
 
 
 # -- Vouching -----------------------------------------------------------------------------------
@@ -215,6 +210,7 @@ async def test_a_process_that_its_daemon_has_excluded_is_shown_as_hung(world):
 
 def standings(world, *causes: str, strikes: int = 3) -> None:
     """The first member's answer comes with a failed call, since another has not answered."""
+    world.running_at = [B, C]
     answers = {
         each: Standing(NODES, ("b", "c"), 0.001, False, strikes, cause)
         for each, cause in zip((B, C), causes, strict=True)
@@ -222,19 +218,42 @@ def standings(world, *causes: str, strikes: int = 3) -> None:
     world.answers[STANDING] = failing(CallFailed("", replies(answers)), then=lambda body: replies(answers))
 
 
-@pytest.mark.parametrize(("causes", "is_shown"), [(("", ""), True), (("", "slow_disk"), False)])
 @scripted
-async def test_a_node_on_probation_says_why_once_and_shows_it_unless_the_members_do(world, causes, is_shown):
-    standings(world, *causes)
+async def test_a_member_on_probation_says_why_once_and_is_named_until_it_joins(world):
+    """The worst that one of the members knows counts."""
+    standings(world, "", "slow_disk")
     world.disk.seconds = 0.2
     await world.start()
     await world.settle(3)
-    assert (world.calls["join"], world.shown) == ([], [shown("a", "slow_disk")] * is_shown)
     world.disk.seconds = 0
     await world.settle(1.5)
-    assert (world.calls["join"], world.shown) == ([], [])
+    assert (world.calls["join"], world.shown) == ([], [shown("a", "slow_disk")])
     await world.settle(1.5)
-    assert (world.is_serving, [each["cause"] for each in world.warnings()]) == (True, ["slow_disk"])
+    assert (world.is_serving, world.shown, [each["cause"] for each in world.warnings()]) == (True, [], ["slow_disk"])
+
+
+@scripted
+async def test_strikes_without_a_cause_keep_nobody_out(world):
+    """Members of 0.4.0 forget only the cause."""
+    standings(world, "", "", strikes=9)
+    await world.start()
+    assert world.is_serving
+
+
+@pytest.mark.parametrize(
+    ("members", "seconds", "joins"), [("silent", 0.2, False), ("silent", 0, True), ("older", 0.2, True)]
+)
+@scripted
+async def test_a_slow_member_does_not_get_in_because_the_others_are_too_busy_to_answer(world, members, seconds, joins):
+    """Those of an older release never answer, and may be just as slow."""
+    world.running_at, world.disk.seconds = [B, C], seconds
+    if members == "silent":
+        world.hold(STANDING)
+    else:
+        world.answers[STANDING] = failing(CallFailed("", replies({}, errors={B: "unknown", C: "unknown"})))
+    await world.start()
+    await world.settle(6)
+    assert (len(world.calls["join"]), world.shown) == (joins, [shown("a", "slow_disk")] * (not joins))
 
 
 @pytest.mark.parametrize(
@@ -245,6 +264,7 @@ async def test_a_node_that_has_left_for_a_full_disk_returns_only_with_room(world
     monkeypatch.setattr(health, "has_room_for_a_log", lambda path: has_room)
     standings(world, cause, cause, strikes=0)
     await world.start()
+    await world.settle(3)
     assert len(world.calls["join"]) == joins
 
 
@@ -269,27 +289,17 @@ async def test_a_node_whose_disk_hangs_before_it_joins_is_shown_after_the_time_t
     assert (world.shown, world.is_serving) == ([], True)
 
 
-@pytest.mark.parametrize("has_left_for_it", [False, True])
 @scripted
-async def test_a_node_whose_disk_hangs_is_shown_until_its_log_is_closed(world, has_left_for_it):
-    """If the member has left for that disk, there is no doubt, and so no delay."""
+async def test_a_node_whose_disk_hangs_is_shown_until_its_log_is_closed(world):
     await world.start()
     world.hold("disk")
-    if has_left_for_it:
-        world.answers[VOUCH] = lambda seconds: replies({B: True, C: True})
-        world.update(b"")
-        await world.settle(2)
     await world.stop()
     await world.settle(9)
-    assert world.shown == [shown("a", "slow_disk")] * has_left_for_it
+    assert world.shown == []
     await world.settle(2)
     assert world.shown == [shown("a", "slow_disk")]
     await world.release("disk")
     assert (world.shown, world.task.done()) == ([], True)
-    world.hold("disk")
-    await world.start()
-    assert world.shown == []
-    await world.release("disk")
 
 
 @scripted
@@ -350,7 +360,7 @@ async def test_a_client_at_a_flapping_node_waits_until_that_has_stayed_up_for_it
     await world.settle(1.5)
     second = first_call(world, Address(3, 6))
     assert not first.answers
-    await world.settle(0.6)
+    await world.settle(0.75)
     assert (crashed.answers, first.answers, second.answers) == ([], [{}], [{}])
     crashed = first_call(world, Address(3, 7))
     world.status["sites"] = {}
@@ -426,16 +436,11 @@ async def test_a_slow_node_does_not_join_a_service_that_has_restarted_while_it_w
     assert (len(world.calls["lobby"]), world.calls["join"]) == (1, [])
 
 
-@pytest.mark.parametrize(("failure_seconds", "expected"), [(0.5, 1), (3, 3)])
 @scripted
-async def test_a_member_that_rejoins_starts_a_new_record_and_may_lag_for_a_second_at_least(
-    world, failure_seconds, expected
-):
-    world.service.node.settings.failure_seconds = failure_seconds
+async def test_a_member_may_lag_for_failure_seconds(world):
+    world.node.settings.failure_seconds = 3
     await world.start()
-    await world.stop()
-    before = world.recovery._health._machine
-    for forget in world.member.on_rejoin:
-        forget()
-    after = world.recovery._health._machine
-    assert (after is before, after._lag_seconds) == (False, expected)
+    await write_slowly(world, 0.3, 9)
+    assert not world.calls[VOUCH]
+    await write_slowly(world, 0.3, 3)
+    assert world.calls[VOUCH]

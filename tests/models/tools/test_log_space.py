@@ -12,11 +12,12 @@ import pytest
 from support.scripted_member import GROUP, NODES, A, B, C, Request, World, failing, replies
 from support.virtual_time import virtual_within
 from vsync.node.durability.holders import Listing
+from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import Budget
 from vsync.node.values.events import NO_SPACE_FOR
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability import log_space
-from vsync.tools.durability.log_space import HAS_ROOM, KNOWS_ALARMS, REPORT, LogSpace, NoRoomError
+from vsync.tools.durability.log_space import HAS_ROOM, KNOWS_ALARMS, REPORT, LogSpace
 from vsync.tools.rpc.replies import Unanswered
 
 MIB = 1 << 20
@@ -343,7 +344,7 @@ async def test_a_member_leaves_if_something_else_has_filled_its_disk_and_most_ot
 ):
     world.budget, world.answers[HAS_ROOM] = disk, lambda body: replies(room)
     await begin(world)
-    assert isinstance(world.error(), NoRoomError) == leaves
+    assert isinstance(world.error(), DiskFullError) == leaves
     assert set(world.calls[HAS_ROOM]) <= {(disk.headroom,)}
 
 

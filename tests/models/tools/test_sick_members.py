@@ -7,10 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from support import effort
 from vsync import Excluded, tools
 from vsync.cli.cluster.status import _rows
+from vsync.node.durability.sickness import MEMORY_SECONDS
 from vsync.node.host.metrics import open_metrics
-from vsync.node.values.sick_members import MEMORY_SECONDS
 from vsync.testing import block, simulate
 from vsync.tools.durability import health
 
@@ -90,7 +91,7 @@ def play(faults, *, is_idle=False, checkpoint_seconds=0, **settings):
         await faults(cluster, scene)
         cluster.crash(*cluster.numbers)
 
-    simulate(scene.main, faults=run, directories=True, seconds=300, trust_refusals=False, **settings)
+    simulate(scene.main, faults=run, directories=True, seconds=400, trust_refusals=False, **settings)
 
 
 FAULTS = {
@@ -339,7 +340,7 @@ def test_a_node_that_starts_on_a_bad_disk_is_named(fault, caplog):
 def test_a_member_whose_disk_hangs_is_still_named_after_the_others_have_restarted():
     async def faults(cluster, scene):
         cluster.hang_disk(1)
-        await asyncio.sleep(3)
+        await asyncio.sleep(7)
         for number in (2, 3):
             cluster.crash(number, only="application")
             await asyncio.sleep(0.5)
@@ -377,6 +378,82 @@ def test_a_node_with_a_sick_member_gives_way_to_the_one_that_it_does_not_reach_a
         assert "the recovery of its member of 'kv'" in cluster.sites[1].status()["waits_for"]
 
     play(faults, is_idle=True, daemons=cause == "hung")
+
+
+# -- A node whose disk is slow ----------------------------------------------------------------------
+
+
+def view_at(cluster, number):
+    return cluster.sites[number].status()["view"]
+
+
+@pytest.mark.parametrize("seconds", effort.sample([20, 300], 20))
+def test_a_node_with_a_slow_disk_stays_out_so_that_new_sessions_keep_their_pace(seconds):
+    """It says why, also while its disk has to prove itself, and then returns."""
+
+    async def put_in_a_new_session(scene):
+        async with asyncio.timeout(0.25), tools.Session(scene.services[2].node):
+            await scene.tables[2].put("key", 1)
+
+    async def faults(cluster, scene):
+        before, began = view_at(cluster, 2), now()
+        cluster.slow_disk(3, 2)
+        await cluster.run_at(2, scene.tables[2].put("key", 1))
+        await asyncio.sleep(began + 3 - now())
+        while now() < began + seconds:
+            await cluster.run_at(2, put_in_a_new_session(scene))
+            await asyncio.sleep(0.7)
+        assert (view_at(cluster, 2) - before, named(cluster, 2)) == (1, {3: "slow_disk"})
+        cluster.repair_disk(3)
+        told = set()
+        while scene.members != [1, 2, 3]:
+            told.add(cluster.sites[3].status()["waits_for"][:25])
+            await asyncio.sleep(0.5)
+        assert {"a faster disk: storing a ", "a faster disk: it is fast"} <= told
+        assert now() < began + seconds + 9
+
+    play(faults, is_idle=True)
+
+
+@pytest.mark.parametrize("part", ["application", None])
+def test_a_node_with_a_slow_disk_returns_when_a_majority_needs_it(part):
+    """Either the service or the view lacks it. From outside, the node sees that only in the status of another."""
+
+    async def faults(cluster, scene):
+        cluster.slow_disk(3, 1.2)
+        await cluster.run_at(2, scene.tables[2].put("key", 1))
+        cluster.crash(3)
+        cluster.start(3)
+        await asyncio.sleep(12)
+        assert SICK not in cluster.sites[2].status()["sites"].values()
+        cluster.crash(1, only=part)
+        async with asyncio.timeout(30):
+            while SICK not in cluster.sites[2].status()["sites"].values():
+                await asyncio.sleep(0.25)
+
+    play(faults, is_idle=True, daemons=True)
+
+
+def test_a_node_stays_out_only_for_a_disk_that_is_slower_than_the_others():
+    """Neither a member that keeps crashing, nor a disk that is as slow as all, keeps it from the view."""
+
+    async def faults(cluster, scene):
+        for _ in range(5):
+            cluster.crash(3)
+            await asyncio.sleep(1.2)
+            cluster.start(3)
+            await asyncio.sleep(0.8)
+            assert cluster.sites[3].status()["has_majority"]
+        assert named(cluster, 3) == {3: "flapping"}
+        for number in cluster.numbers:
+            cluster.slow_disk(number, 0.15)
+        cluster.crash(3)
+        await asyncio.sleep(5)
+        cluster.start(3)
+        await asyncio.sleep(5)
+        assert cluster.sites[3].status()["has_majority"]
+
+    play(faults, is_idle=True, lease_seconds=0.12)
 
 
 # -- A process that hangs at a daemon -------------------------------------------------------------

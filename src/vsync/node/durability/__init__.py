@@ -17,4 +17,5 @@ Begin with ``marks``, and then read ``machine``.
 - ``restarts``: whether a log suffices to restart a service, and the number and era of that start.
 - ``joins``: what becomes of the log of a joiner that has more than the running group.
 - ``list_changes``: whether the removal or the promotion of a node would endanger the data.
+- ``sickness``: a machine of its own, ``SicknessMachine``: which member or node stays out, and for how long.
 """

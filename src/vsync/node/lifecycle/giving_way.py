@@ -10,10 +10,6 @@ majorities alike, and each node of the best one sees it, so these agree. Two maj
 agreed. A node that reaches only a part of the agreed majority is *in the way*: it ends its site, and takes no part in
 joins and restarts until the majority serves or chooses again.
 
-A node whose disk is too slow can be in the way, too. If it is the oldest of the view, it admits the others, and stores
-several votes for each. They give up before it is done, and try again for ever. So it ends its site if it has been
-unable to serve for a while, and a majority could do without it.
-
 Nothing here matters for safety, since a site may end at any time, and any announcement may be ignored.
 
 Nodes do not take turns at evicting each other. Nobody chooses while the view serves, and of two majorities that are
@@ -55,13 +51,13 @@ class Health:
         unreached: The nodes with which it lacks a working connection in either direction.
         is_short: A logged service waits for more members, or for a sick one that is needed.
         lacks_member: It has no healthy member for such a service. Without a site: it could not have one.
-        has_slow_disk: Storing a vote has recently taken longer than a lease lasts.
+        is_too_slow: It has to leave because of its disk (``vsync.node.durability.sickness``).
     """
 
     unreached: tuple[int, ...] = ()
     is_short: bool = False
     lacks_member: bool = False
-    has_slow_disk: bool = False
+    is_too_slow: bool = False
 
 
 def links_of(hello: Hello) -> Links:
@@ -132,14 +128,6 @@ def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tup
     return tuple(sorted(set.union(*unreached) - set.intersection(*unreached)))
 
 
-def has_fast_majority(heard: Hellos, listed: NodeList) -> bool:
-    """Whether a majority of the voters among these nodes reach each other, and report no slow disks."""
-    voters = numbers_of(listed, "voter")
-    able = [hello for hello in heard.values() if hello.number in voters and can_take_part(hello)]
-    fast = frozenset(hello.number for hello in able if "slow_disk" not in dict(hello.sick).values())
-    return any(majorities(fast, heard, len(voters)))
-
-
 class GivingWay:
     """What one node announces about its links, and whether it has to give way. It counts time in calls of ``tick``.
 
@@ -157,14 +145,12 @@ class GivingWay:
         self._stalled_seconds = 0  # it has not served
         self._lacking_seconds = 0  # it has had no healthy member for a service that needs one
         self._in_the_way_seconds = 0  # another node has named it as being in the way
-        self._slow_seconds = 0  # it has had a slow disk, and has not served
         self._rest_seconds = 0.0  # how much longer it counts as unfit
         self._times_given_way = 0  # how often it has given way since it last showed that it is fit
 
     def tick(self, own: Hello, heard: Hellos, listed: NodeList, health: Health, *, serves: bool) -> None:
         """Renew ``links``. The node ``serves`` if it has a lease, in a working view with a majority of the voters."""
         self._count(health, serves=serves and not health.is_short)
-        self._slow_seconds = self._slow_seconds + 1 if health.has_slow_disk and not serves else 0
         is_fit = self._rest_seconds <= 0 and self._lacking_seconds < self._patience_seconds
         self.links = Links(unreached=health.unreached, is_fit=is_fit)
         # Choosing at once would evict nodes for a failure that an ordinary view change is about to handle.
@@ -196,10 +182,6 @@ class GivingWay:
     def is_due(self) -> bool:
         """Whether the node has been in the way for long enough to end its site."""
         return self._in_the_way_seconds >= CONFIRMATIONS
-
-    def is_too_slow(self, heard: Hellos, listed: NodeList) -> bool:
-        """Whether the node has to end its site because of its disk. If all disks are slow, that would not help."""
-        return self._slow_seconds >= self._patience_seconds and has_fast_majority(heard, listed)
 
     def give_way(self) -> None:
         """Note that the node ends its site for a majority.  Spec: GivingWay!GiveWay."""

@@ -137,7 +137,7 @@ class LifecycleMachine(LifecycleState):
             return []
         self.way.tick(self.hello(), self.seen.heard, self.roster.listed, health, serves=self.serves())
         # Only for a logged service: without one, the end of this site might lose the only copy of a state.
-        if self.discovery.site and self.is_bound and self.way.is_too_slow(self.seen.heard, self.roster.listed):
+        if self.discovery.site and self.is_bound and health.is_too_slow:
             return self._restart("its disk is too slow, and the other nodes can serve without it", has_waited=True)
         # A site that the others need for their majority stays, or they could not decide a view without it.
         if not (self.discovery.site and self.way.is_due and self.can_be_spared()):

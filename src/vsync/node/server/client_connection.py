@@ -109,7 +109,8 @@ class ClientConnection:
         may_hang = self._may_hang(proxy)
         self._hang.tick(proxy, is_report_due=may_hang)
         if self._timeouts:
-            frozen_seconds = self._hang.frozen_seconds()
+            silent_seconds = self._hang.silent_seconds()
+            frozen_seconds = silent_seconds if silent_seconds >= self.site.settings.failure_seconds else 0
             self._timeouts.tick(frozen_seconds, has_log=bool(frozen_seconds and self._hang.logged_services_of(proxy)))
         is_due = self._reading.behind or proxy.memberships.owes_a_state() or may_hang
         self._idle_seconds = self._idle_seconds + 1 if is_due else 0

@@ -41,7 +41,8 @@ class PersistentState:
         self._machine = machine
         self._latencies = latencies or Histogram()
         self._written: StoredState | None = None
-        self._last_write = 0.0, 0.0  # when it began and ended
+        self.last_write_seconds = 0.0  # how long the last write has kept the node from doing anything else
+        self._written_at = 0.0
         self._database: Database | None = None
 
     @property
@@ -51,9 +52,8 @@ class PersistentState:
 
     @property
     def recent_write_seconds(self) -> float:
-        """How long the last write has kept the node from doing anything else; 0 if that was long ago."""
-        began, ended = self._last_write
-        return ended - began if _now() - ended < RECENT_SECONDS else 0
+        """The ``last_write_seconds``; 0 if that write was long ago."""
+        return self.last_write_seconds if _now() - self._written_at < RECENT_SECONDS else 0
 
     def open(self) -> list[Effect]:
         """Start the machine with what an earlier start has stored, and return its effects."""
@@ -81,14 +81,14 @@ class PersistentState:
         if self._database:
             self._database.close()
 
-    def write(self) -> None:
-        """Write the state, if it has changed."""
-        if self._database and (stored := self.stored) != self._written:
+    def write(self, *, as_probe: bool = False) -> None:
+        """Write the state if it has changed, or ``as_probe`` of the disk."""
+        if self._database and ((stored := self.stored) != self._written or as_probe):
             began = _now()
             _write(self._database, stored)
-            self._written = stored
-            self._last_write = began, _now()
-            self._latencies.observe(self.recent_write_seconds)
+            self._written, self._written_at = stored, _now()
+            self.last_write_seconds = self._written_at - began
+            self._latencies.observe(self.last_write_seconds)
 
     def store_watermarks(self, watermarks: dict[str, int], logs: dict[str, int]) -> None:
         """Store the watermarks, and the positions of the logs."""

@@ -13,6 +13,7 @@ connection begins with the current one.
 The list of nodes:
 
 - ``service_health``: whether a logged service waits for members, this node lacks one, and who is sick.
+- ``node_sickness``: a node whose disk is too slow stays out of the view.
 - ``enrolment``: how a new or moved node asks to be put on the list (the setting ``join``).
 - ``node_changes``: serves a request to add, move or remove a node, refuses unsafe ones, and promotes a learner to a
   voter. The operator's end is ``vsync.node.operations.admin``.

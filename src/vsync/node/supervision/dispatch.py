@@ -36,7 +36,7 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
     if isinstance(frame, Status):
         # Processes are not told the pids: their journals would differ from run to run.
         pids = {str(client.address): client.pid for client in node.clients() if client.pid}
-        connection.send(Status(node.status() | {"pids": pids}))
+        connection.send(Status(node.status() | {"pids": pids, "vote_seconds": node.storage.last_write_seconds}))
     elif isinstance(frame, ForceQuorum):
         node.handle(node.machine.quorum_forced)
         refusal = node.recovery.force_quorum(frame.sites) if node.recovery else "it is not in a cluster"

@@ -65,13 +65,6 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
     return "the other nodes to bootstrap the cluster"
 
 
-def slow_disk(write_seconds: float, machine: LifecycleMachine) -> str:
-    """Return the cause if the node loses its lease whenever it stores a vote. Any other would blame the wrong node."""
-    if machine.is_stopping or write_seconds < machine.settings.lease_seconds:
-        return ""
-    return "a faster disk: storing a vote takes longer than lease_seconds; repair or replace the disk"
-
-
 def _refuses_to_bootstrap(machine: LifecycleMachine, peers: Peers) -> str:
     """Return whom the node waits for, although all members of its list are there and none has a view."""
     are_all_there = machine.discovery.members <= {machine.roster.number, *peers.heard}

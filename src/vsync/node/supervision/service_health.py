@@ -9,7 +9,7 @@ from vsync.node.lifecycle.giving_way import Health
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
 from vsync.node.values.events import LOBBY, TOO_FEW
-from vsync.node.values.sick_members import LAGGING, SICK, SickMember, sick_members
+from vsync.node.values.sick_members import LAGGING, SickMember, sick_members
 from vsync.node.values.watermark_names import logged_services
 
 
@@ -49,32 +49,6 @@ def announced_sick(peers: Peers, driver: Driver | None) -> list[SickMember]:
         for service, cause in hellos[number].sick
         if not (driver and number in _nodes_in(driver, service))
     ]
-
-
-class OwnSickness:
-    """Why this node has no members while it is outside the view. No group can show that, so it is ``announced``.
-
-    A node whose disk is too slow to keep a lease never gets to start a member. And one that has given way for the sake
-    of a sick member would otherwise seem to have only a broken link.
-    """
-
-    def __init__(self) -> None:
-        self.announced: tuple[tuple[str, str], ...] = ()  # services, each with the cause
-        self._shown: dict[str, str] = {}  # what the groups said when the node last had a lease
-
-    def tick(self, peers: Peers, driver: Driver | None, *, has_slow_disk: bool) -> None:
-        """Renew ``announced``. Called once a second."""
-        if driver and driver.is_active:
-            address = peers.roster.address_of(peers.roster.number)
-            sick = shown_sick(driver, SICK) + shown_sick(driver, LAGGING)
-            # The others find out when a node has stopped flapping, and it does not.
-            self._shown = {
-                each.service: each.cause for each in sick if each.node == address and each.cause != "flapping"
-            }
-            self.announced = ()
-            return
-        slow = dict.fromkeys(peers.hello.logs, "slow_disk") if has_slow_disk else {}
-        self.announced = tuple(sorted((self._shown | slow).items()))
 
 
 def _nodes_in(driver: Driver, name: str) -> set[int]:

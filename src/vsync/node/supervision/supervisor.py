@@ -44,7 +44,8 @@ from vsync.node.supervision import readiness
 from vsync.node.supervision.dispatch import dispatch
 from vsync.node.supervision.enrolment import Enrolment
 from vsync.node.supervision.node_changes import NodeChanges
-from vsync.node.supervision.service_health import OwnSickness, health_of
+from vsync.node.supervision.node_sickness import NodeSickness
+from vsync.node.supervision.service_health import health_of
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.node.values.frames import (
     NODES_VERSION,
@@ -100,7 +101,7 @@ class SiteSupervisor:
         self._waits_for = self._stays_for = ""
         self._is_done = False
         self._waiting_processes = 0
-        self._sickness = OwnSickness()
+        self._sickness = NodeSickness(self.machine, self.peers, self.storage)
         self._removed: dict[int, Hello] = {}  # what removed nodes have announced, before they were turned away
 
     def load_state(self) -> None:
@@ -210,7 +211,7 @@ class SiteSupervisor:
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
         cause = readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment)
-        return cause and (readiness.slow_disk(self.storage.recent_write_seconds, self.machine) or cause)
+        return cause and (self._sickness.waits_for() or cause)
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
@@ -223,9 +224,9 @@ class SiteSupervisor:
             self.services.tick()
         self.handle(self.machine.tick)
         health = health_of(self.peers, self.driver, has_waiting_process=self._waiting_processes > 0)
-        has_slow_disk = bool(readiness.slow_disk(self.storage.recent_write_seconds, self.machine))
-        self._sickness.tick(self.peers, self.driver, has_slow_disk=has_slow_disk)
-        self.handle(lambda: self.machine.health_checked(evolve(health, has_slow_disk=has_slow_disk)))
+        with self.storing():
+            self._sickness.tick(self.driver)
+        self.handle(lambda: self.machine.health_checked(evolve(health, is_too_slow=self._sickness.must_leave())))
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
             self.peers.send(number, Status())
@@ -386,7 +387,7 @@ class SiteSupervisor:
         hello = replace(
             hello,
             versions=(oldest, min(newest, self.version_max)),
-            unreached=() if hello.system else self.peers.unreached(),
+            unreached=() if hello.system else self._sickness.avoided() or self.peers.unreached(),
             done=self._is_done,
             checks_views=self.version_max >= NODES_VERSION,
             watermarks=self.watermarks.values,

@@ -100,7 +100,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     ``system`` is empty while the node seeks one, and ``incarnation`` is 0 until it is a site. ``grants`` maps node
     numbers to an attempt and its incarnation; ``sites`` is the view in which they were granted. ``done`` says that the
     application has ended. While the node seeks, ``unreached`` lists the nodes to which a connection is missing or
-    silent.
+    silent, or all nodes if it stays out because of its disk. No view with one of those admits it.
 
     From version 5 on, ``lease_ms`` is the length of its leases, and ``watermarks`` are those that it has stored as of
     this ``view``. ``congested`` lists its destinations with a slow reader, and ``awaiting`` its processes that wait for

@@ -2,13 +2,13 @@
 
 Every node knows all groups, so each can report a sick member, also if that member's own node is down.
 
-This module also has what a daemon and the members say to each other about a process that hangs.
+This module also has the messages of the rule for sick members, which is in ``vsync.node.durability.sickness``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from msgspec import Struct
 
@@ -21,11 +21,10 @@ LAGGING: Final = OWN + "lagging "
 """The same for a member that is sick, and stays only because too few others would remain."""
 HUNG_SECONDS: Final = 10
 """After so long, a write counts as hung. Its member then leaves unless too few remain to acknowledge an update."""
-FACTOR: Final = 5
-"""A member lags *far* behind another if its writes, or its pauses, take so many times as long."""
-MEMORY_SECONDS: Final = 10
-"""How long a slow write, or a pause, keeps a member from vouching."""
+ANSWER_SECONDS: Final = 2
+"""How long a question to the members waits. One that loads or saves a state answers nothing meanwhile."""
 
+Cause = Literal["slow_disk", "full_disk", "hung", "flapping"]
 EXPLANATIONS: Final = {
     "slow_disk": "its disk hangs, or is much slower than those of the other members; repair or replace the disk",
     "full_disk": "its disk is full; free some space",
@@ -62,6 +61,17 @@ def sick_members(groups: Iterable[str], prefix: str = SICK) -> list[SickMember]:
     """Return those that the names of the groups with this prefix show."""
     found = [name.removeprefix(prefix).split(" ", 2) for name in groups if name.startswith(prefix)]
     return sorted(SickMember(service=words[2], node=words[1], cause=words[0]) for words in found if len(words) == 3)
+
+
+class Standing(Struct, frozen=True):
+    """What a member answers to one that wants to join."""
+
+    holders: tuple[str, ...]
+    nodes: tuple[str, ...]  # those that have a member; only 0.4.0 reads this
+    write_seconds: float  # the slowest of the member's recent writes
+    is_lagging: bool
+    strikes: int  # this and the cause are the record of the one that asks
+    cause: str
 
 
 class Hang(Struct, frozen=True, array_like=True, tag=OWN + "hang"):

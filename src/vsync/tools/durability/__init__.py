@@ -12,8 +12,7 @@ writes updates in batches, and lets its replies go only after the write. Begin w
 
 - ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is
   damaged, or is ahead of the group.
-- ``sickness``: the rule by which a member leaves that is slow, hung or flapping, and returns. ``health`` drives it.
-- ``hang_vouching``: how a member vouches to the daemon of one that hangs.
+- ``health``: a member that is slow, hung or flapping leaves and returns, by ``vsync.node.durability.sickness``.
 - ``waiting_clients``: the clients at a flapping node share its probation.
 - ``driver``: gives the state machine the list of nodes and the watermarks, and carries out its effects.
 - ``lobby``: the wait for a restart.

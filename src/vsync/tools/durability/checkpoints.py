@@ -23,7 +23,7 @@ from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_reuse import LogReuse
-from vsync.tools.durability.log_space import LogSpace, NoRoomError
+from vsync.tools.durability.log_space import LogSpace
 from vsync.tools.logs.log import CHUNKS, PART_BYTES, Extension, LogFile, Record, Staging, Summary, extend, records_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import in_background
@@ -165,8 +165,8 @@ class Checkpoints:
         self._is_replaced.clear()
         await self._file.reclaim(all_pages=self.space.is_tight)
 
-    def _no_room(self) -> NoRoomError:
-        return NoRoomError(
+    def _no_room(self) -> DiskFullError:
+        return DiskFullError(
             f"the disk of {self._file.path} has no room for a checkpoint of {self._service.name!r}: free or enlarge "
             "it. If the log is outdated, it is also enough to start more than half of the other members first"
         )

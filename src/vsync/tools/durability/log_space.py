@@ -50,10 +50,6 @@ LEND_SECONDS: Final = 0.05
 WARNED_SECONDS: Final = 600
 
 
-class NoRoomError(DiskFullError):
-    """The member cannot go on for lack of space, although no write of its log has failed."""
-
-
 class LogSpace:
     """Watches the disk of one member. It calls ``compact`` when a checkpoint is needed for the sake of space.
 
@@ -251,8 +247,8 @@ class LogSpace:
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
         if is_majority(with_room, self._driver.listing().counted(self._driver.machine.replica)):
             if is_crowded:
-                raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
-            raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
+                raise DiskFullError(f"something else has filled the disk of {self._file.path}: free space there")
+            raise DiskFullError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
         self._lags = bool(with_room)
 
     async def _show_lag(self, shown: contextlib.AsyncExitStack) -> None:

@@ -1,4 +1,4 @@
-"""The clients at a flapping node wait for the end of its probation.
+"""The clients at a flapping node wait until it has stayed up for the probation of its member.
 
 If a node crashes while its client has an update in flight, no member can deliver a later update until the node is
 excluded. So a client in a crash loop would stall the service at each crash, just as a member would.
@@ -12,10 +12,12 @@ during a probation. So the clients at a node need not wait once one of them has 
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import math
 from collections.abc import Iterator
 
-from vsync.tools.durability.sickness import SicknessMachine
+from vsync.node.durability.sickness import SicknessMachine
 from vsync.tools.members.member import Member
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -27,11 +29,11 @@ class WaitingClients:
     def __init__(self, member: Member, machine: SicknessMachine) -> None:
         self._member, self._machine = member, machine
         self._waiting: dict[str, list[Request]] = {}  # by the address of the node
-        self._with_session: dict[str, Address] = {}  # by node: the last of its sites at which a session was renewed
+        self._up_since: dict[str, tuple[int, float]] = {}  # by node: its latest incarnation, and when that was heard
 
     @contextlib.contextmanager
     def delaying(self) -> Iterator[None]:
-        """Let clients wait during the block, in which the machine has to tick. Afterwards this member leaves."""
+        """Let clients wait during the block. Afterwards this member leaves."""
         before, self._member.delay_client = self._member.delay_client, self._delay
         self._member.on_renewals.append(self._note_renewal)
         try:
@@ -41,33 +43,37 @@ class WaitingClients:
             self._member.delay_client = before
             self._waiting.clear()
 
+    def heard_from(self, sender: Address) -> str:
+        """Note that the site of this process is up, and return the address of its node."""
+        node = self._member.service.node.address_of(sender)
+        if sender.incarnation > self._up_since.get(node, (0, 0))[0]:
+            self._up_since[node] = sender.incarnation, asyncio.get_running_loop().time()
+        return node
+
     def release_due(self) -> None:
         """Answer the clients that have waited long enough, or whose node has a member again."""
         for node, requests in list(self._waiting.items()):
-            site = requests[0].sender.at
             # A reply to a site that has crashed again would be logged as a multicast without destinations.
-            if not self._must_wait(node, site) and self._is_up(site):
+            if not self._must_wait(node) and str(requests[0].sender.at) in self._member.service.node.status()["sites"]:
                 for request in self._waiting.pop(node):
                     request.reply(self._member.entries.required)
 
-    def _is_up(self, site: Address) -> bool:
-        return str(site) in self._member.service.node.status()["sites"]
-
-    def _must_wait(self, node: str, site: Address) -> bool:
-        return self._machine.clients_must_wait(node) and self._with_session.get(node) != site
+    def _must_wait(self, node: str) -> bool:
+        """The clients at a daemon that stays up need not wait, however often the member's process crashes."""
+        now = asyncio.get_running_loop().time()
+        record, (_, since) = self._machine.record_of(now, node), self._up_since[node]
+        return record.is_out and record.cause == "flapping" and now - since < record.probation_seconds
 
     def _note_renewal(self, sender: Address) -> None:
-        self._with_session[self._member.service.node.address_of(sender)] = sender.at
+        self._up_since[self._member.service.node.address_of(sender)] = sender.incarnation, -math.inf
 
     def _delay(self, request: Request) -> bool:
-        node = self._member.service.node.address_of(request.sender)
-        self._machine.heard_from(node, request.sender.incarnation)
-        if not self._must_wait(node, request.sender.at):
+        if not self._must_wait(node := self.heard_from(request.sender)):
             return False
-        waiting = self._waiting.setdefault(node, [])
         # The clients of an earlier incarnation are dead. An endless crash loop would pile up their questions.
-        if waiting and waiting[0].sender.at != request.sender.at:
-            waiting.clear()
-        waiting.append(request)
+        earlier = [each for each in self._waiting.get(node, ()) if each.sender.at == request.sender.at]
+        if not earlier:
+            self._member.log.warning("the clients at a flapping node have to wait", group=self._member.name, peer=node)
+        self._waiting[node] = [*earlier, request]
         request.defer()
         return True

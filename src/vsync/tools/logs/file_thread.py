@@ -12,7 +12,7 @@ from queue import SimpleQueue
 from typing import Any, Self, TypeVar
 
 T = TypeVar("T")
-Sample = tuple[int, tuple[float, float] | None]
+Sample = tuple[int, float | None]
 """The result of ``FileThread.take_sample``."""
 
 
@@ -28,7 +28,7 @@ class FileThread:
         self._is_direct = getattr(self._loop, "is_virtual", False)
         self._begun = self._ended = 0
         self.last_seconds = 0.0  # how long the last work has taken, without its wait for earlier work
-        self._slowest_seconds: float | None = None  # of the work that has ended since the last sample
+        self._unsampled_seconds: float | None = None  # the same, until it is in a sample
         self._queue: SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = SimpleQueue()
 
     def __enter__(self) -> Self:
@@ -42,11 +42,11 @@ class FileThread:
     def take_sample(self) -> Sample:
         """Return the number of the work that is being done, or 0; it stays the same while a disk hangs.
 
-        If any work has ended since the last sample, also return how long the last and the slowest have taken.
+        If any work has ended since the last sample, also return how long the last has taken.
         """
-        slowest, self._slowest_seconds = self._slowest_seconds, None
+        seconds, self._unsampled_seconds = self._unsampled_seconds, None
         current = self._ended + 1 if self._begun > self._ended else 0
-        return current, None if slowest is None else (self.last_seconds, slowest)
+        return current, seconds
 
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Do work after that which was begun before. Cancelling the future does not stop it."""
@@ -85,8 +85,7 @@ class FileThread:
         _report(done, *self._outcome_of(work))
 
     def _note_latency(self, seconds: float) -> None:
-        self.last_seconds = seconds
-        self._slowest_seconds = max(seconds, self._slowest_seconds or 0)
+        self.last_seconds = self._unsampled_seconds = seconds
 
     def _outcome_of(self, work: Callable[[], object]) -> tuple[object, BaseException | None]:
         try:

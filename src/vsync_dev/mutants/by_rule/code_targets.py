@@ -74,13 +74,9 @@ TARGETS: Final = {
     ),
     "LogSpace": Target(files=("tools/durability/log_space.py",), tests=("models/tools/test_log_space.py",)),
     "RetainedItems": Target(files=("tools/durability/retained.py",), tests=("models/tools/test_retained_items.py",)),
-    "SickMembers": Target(files=("tools/durability/sickness.py",), tests=("models/tools/test_sickness.py",)),
+    "SickMembers": Target(files=("node/durability/sickness.py",), tests=("models/tools/test_sickness.py",)),
     "Health": Target(
-        files=(
-            "tools/durability/health.py",
-            "tools/durability/hang_vouching.py",
-            "tools/durability/waiting_clients.py",
-        ),
+        files=("tools/durability/health.py", "tools/durability/waiting_clients.py"),
         tests=("models/tools/test_health.py",),
     ),
     "Backups": Target(

@@ -1,0 +1,112 @@
+"""A node applies the rule for sick members (``vsync.node.durability.sickness``) to the writes of its votes.
+
+A node does nothing else while it stores a vote. If that takes longer than a lease lasts, it stalls the others until
+they exclude it, each time that it enters the view. So it stays out, and tries a write once a second. Only its own disk
+goes on its record: one application that fails is no reason to keep the others at this node from working.
+
+Spec: Sickness (the subjects Node).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from vsync.node.durability.sickness import Lag, Others, SicknessMachine
+from vsync.node.lifecycle.giving_way import can_take_part, majorities
+from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.supervision.readiness import running_node
+from vsync.node.supervision.service_health import shown_sick
+from vsync.node.values.events import LOBBY, TOO_FEW
+from vsync.node.values.sick_members import LAGGING, SICK, sick_members
+
+ME: Final = "this node"
+
+
+class NodeSickness:
+    """Whether a node leaves the view or stays out of it, and what it announces of its members meanwhile."""
+
+    def __init__(self, node: LifecycleMachine, peers: Peers, storage: PersistentState) -> None:
+        self.announced: tuple[tuple[str, str], ...] = ()  # services, each with the cause; outside, no group can show it
+        self._node, self._peers, self._storage = node, peers, storage
+        self._machine = SicknessMachine(Lag(node.patience_seconds, node.settings.lease_seconds, tick_seconds=1))
+        self._shown: dict[str, str] = {}  # what the groups said of its members when it last had a lease
+
+    def tick(self, driver: Driver | None) -> None:
+        """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""
+        if self._node.discovery.system:
+            self._machine.view_changed(asyncio.get_running_loop().time(), [ME])
+        elif self._stays_out():
+            self._storage.write(as_probe=True)
+        self._machine.lag.ticked(0 if self._node.serves() else self._storage.recent_write_seconds)
+        if driver and driver.is_active:
+            address = self._peers.roster.address_of(self._peers.roster.number)
+            sick = [each for prefix in (SICK, LAGGING) for each in shown_sick(driver, prefix) if each.node == address]
+            # The others find out when a member has stopped flapping, and its node does not.
+            self._shown = {each.service: each.cause for each in sick if each.cause != "flapping"}
+            self.announced = ()
+        else:
+            slow = dict.fromkeys(self._peers.hello.logs, "slow_disk") if self.waits_for() else {}
+            self.announced = tuple(sorted((self._shown | slow).items()))
+
+    def must_leave(self) -> bool:
+        """Whether it has to end its site. Usually the others exclude it first, but not while it admits them.
+
+        A node vouches by announcing no slow disk. Those that count have to reach each other.
+        """
+        if not self._machine.ask():
+            return False
+        heard, voters = self._peers.heard, numbers_of(self._peers.roster.listed, "voter")
+        fast = [n for n, each in heard.items() if can_take_part(each) and "slow_disk" not in dict(each.sick).values()]
+        healthy = next(majorities(voters.intersection(fast), heard, len(voters)), ())
+        others = Others(holders=self._voters(), healthy=[*map(self._peers.roster.address_of, healthy)])
+        return self._machine.answers_received(others)
+
+    def avoided(self) -> tuple[int, ...]:
+        """Return all other nodes if it stays out. No site admits a node that says that it does not reach it."""
+        return tuple(sorted(self._peers.others)) if self._stays_out() else ()
+
+    def waits_for(self) -> str:
+        """Return the cause if it is the disk. Any other would blame the wrong node."""
+        if self._node.is_stopping:
+            return ""
+        if self._is_slow():
+            return "a faster disk: storing a vote takes longer than lease_seconds; repair or replace the disk"
+        return "a faster disk: it is fast again, and has to stay so for up to a minute" if self._stays_out() else ""
+
+    def _is_slow(self) -> bool:
+        return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
+
+    def _stays_out(self) -> bool:
+        if self._node.discovery.system:
+            return False
+        machine, now = self._machine, asyncio.get_running_loop().time()
+        if self._is_slow():
+            machine.sickness_announced(ME, "slow_disk")
+            machine.view_changed(now, [])
+        elif ME not in machine.sick_nodes(now):
+            return False
+        record = machine.record_of(now, ME)
+        return bool(machine.examined(now, self._storage.recent_write_seconds, record, self._others()))
+
+    def _others(self) -> Others:
+        """Return how the view does without this node, by the status of a node in it, which is renewed each second."""
+        peers, voters = self._peers, self._voters()
+        if (number := running_node(peers)) is None or not peers.heard[number].view:
+            return Others(holders=voters, healthy=())
+        if not (status := peers.statuses.get(number)):  # it will know in a second
+            return Others(holders=voters, healthy=voters, present=voters)
+        groups = status["groups"]
+        lacks_members = any(TOO_FEW + name in groups or LOBBY + name in groups for name in peers.hello.logs)
+        if lacks_members or not status.get("has_majority"):  # then it is needed
+            return Others(holders=voters, healthy=())
+        present = {*status["sites"].values()} - {*status["suspected"], peers.roster.address_of(peers.roster.number)}
+        healthy = present - {each.node for each in sick_members(groups, LAGGING)}
+        return Others(holders=voters, healthy=healthy, present=present, write_seconds=status.get("vote_seconds", 0))
+
+    def _voters(self) -> list[str]:
+        return [each.address for each in self._peers.roster.listed.nodes if each.role == "voter"]
