@@ -272,6 +272,8 @@ def _log_violation(run: LogRun) -> Failure | None:
     number = step_of(last, run.steps)
     del run.events[run.steps[number].events.stop :], run.steps[number + 1 :]
     run.made = [made for made in run.made if made.first_event <= last]
+    for made in run.made:
+        made.reactions[:] = [each for each in made.reactions if each[0] <= run.steps[number].at_ms]
     # Of two nodes that disagree, either may be the one that is wrong.
     suspects = violation.events[-2:] if violation.rule == "Agreement" else [last]
     details = [line for event in suspects for line in _last_inputs(run.steps[: step_of(event, run.steps) + 1])]

@@ -39,6 +39,7 @@ from vsync.conform.moves import (
 )
 from vsync.conform.protocol import HARNESS
 from vsync.conform.results import RunResult
+from vsync.conform.run import Made
 from vsync.conform.slicing import sliced
 
 HELD_MS: Final = 30
@@ -178,17 +179,16 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
 
 
 def _without_heals(result: RunResult) -> Iterator[Scenario]:
-    """Let each partition and loss end by itself when a `Heal` would end it."""
-    made = result.made
-    for place, heal in enumerate(made):
-        if isinstance(heal.move, Heal):
-            earlier = [
-                replace(each.move, ms=min(each.move.ms, max(heal.at_ms - each.at_ms, 1)))
-                if isinstance(each.move, Partition | Lose)
-                else each.move
-                for each in made[:place]
-            ]
-            yield _spliced(result, 0, place + 1, *earlier)
+    """Let each partition and loss end by itself when a `Heal` would end it, which may be amid a millisecond."""
+    for place, heal in enumerate(result.made):
+        for end_ms in (heal.at_ms, heal.at_ms + 1) if isinstance(heal.move, Heal) else ():
+            yield _spliced(result, 0, place + 1, *(_ended_by(each, end_ms) for each in result.made[:place]))
+
+
+def _ended_by(made: Made, end_ms: int) -> Move:
+    if isinstance(made.move, Partition | Lose):
+        return replace(made.move, ms=min(made.move.ms, max(end_ms - made.at_ms, 1)))
+    return made.move
 
 
 def _is_everywhere(move: Move) -> bool:

@@ -11,6 +11,7 @@ from support.searches import searched_runs
 from vsync.conform import Scenario, Settings
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
+from vsync.conform.evidence import told_moves
 from vsync.conform.moves import (
     AddNode,
     Commit,
@@ -26,6 +27,7 @@ from vsync.conform.moves import (
     Read,
     RemoveNode,
     Restart,
+    Settle,
     Until,
     Wait,
 )
@@ -91,6 +93,23 @@ def test_a_commit_amid_the_pieces_of_a_snapshot_is_found_and_shrunk():
     assert len(failed.made) <= 8
     assert failed.failure.step == len(failed.steps) - 1
     assert any('"piece"' in line for line in failed.failure.details)
+
+
+def test_the_report_of_a_stale_read_ends_with_it():
+    """The rule is checked only after the run, by which time the partition has ended."""
+
+    def step(node, source, body):
+        if body["type"] == "propose":
+            node.tell("ok", id=body["id"])
+        elif body["type"] == "read":
+            node.tell("set_timer", timer="answer", after_ms=2)
+        else:
+            node.tell("ok", id="r1", entries=[])
+
+    moves = (Partition(("n3",), 500), Propose("n1"), Read("n2"), Settle())
+    result = play(speaking(step, "read"), SAFETY, Scenario(3, moves))
+    assert result.failure.rule == "FreshReads"
+    assert [*told_moves(result)][-1] == "    2 ms    (n2 answers r1 with [])"
 
 
 def test_a_violation_is_reported_although_the_node_later_breaks_the_protocol():

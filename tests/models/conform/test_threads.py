@@ -84,41 +84,40 @@ def test_the_repeats_end_in_the_middle_of_a_run_when_the_time_is_over():
 
 def test_a_partition_that_is_healed_shrinks_to_one_that_ends_by_itself():
     class Node(Speaker):
-        """n2 breaks a rule if it misses the packet of the first millisecond, and gets that of the seventh."""
+        """n2 breaks a rule if it misses the packet of the third millisecond, and gets that of the fourth."""
 
         expected = 0
 
         def step(self, source, body):
             if body["type"] == "init" and self.name == "n1":
-                self.send("n1", "soon")
-                self.tell("set_timer", timer="second", after_ms=7)
-            elif body["type"] in ("soon", "timer"):
-                self.send("n2", "data", number=int(body["type"] == "timer"))
+                for number in (0, 1):
+                    self.tell("set_timer", timer=str(number), after_ms=3 + number)
+            elif body["type"] == "timer":
+                self.send("n2", "data", number=int(body["timer"]))
             elif body["type"] == "data" and body["number"] > self.expected:
                 self.tell("apply", index=1, entry="unknown")
             elif body["type"] == "data":
                 self.expected += 1
 
     nodes = ReferenceNodes(Node)
-    found = play(nodes, SAFETY, Scenario(3, (Partition(("n2",), 900), Wait(4), Heal())))
+    found = play(nodes, SAFETY, Scenario(3, (Partition(("n2",), 900), Wait(3), Heal())))
     failed = Batch(nodes, found, is_repeatable=True, on_run=lambda _: None).shrink(found).failed
     assert Heal() not in failed.scenario.moves
 
 
 def test_a_livelock_is_shrunk_without_waiting_out_the_patience_each_time(monkeypatch):
     monkeypatch.setattr("vsync.conform.batches.CANDIDATE_WAIT_STEPS", 20)
-    monkeypatch.setattr("vsync.conform.batches.SHRINK_STEPS_MAX", 500)
+    times, ends_of_tries = [], []
 
     class Node(Speaker):
         def step(self, source, body):
-            if body["type"] == "init":
-                self.tell("features", features=["compact"])
-            elif body["type"] in ("compact", "again"):
-                self.send("n2", "again")
+            times.append(self.now_ms)
+            if body["type"] != "propose":
+                self.send(self.name, "again")
 
-    nodes, settings = ReferenceNodes(Node), attrs.evolve(SAFETY, patience_ms=200, without=())
-    found = play(nodes, settings, Scenario(3, (*(Compact("n1"), Wait(1)) * 2, *LONG.moves)))
-    assert len(found.steps) > 500
-    failed = Batch(nodes, found, is_repeatable=True, on_run=lambda _: None).shrink(found).failed
-    assert len(failed.made) == 1
-    assert "Another 1.8 s" in failed.failure.sentence
+    nodes, settings = ReferenceNodes(Node), attrs.evolve(SAFETY, patience_ms=100, without=())
+    found = play(nodes, settings, Scenario(3, (Wait(1), Wait(2))))
+    batch = Batch(nodes, found, is_repeatable=True, on_run=lambda _: ends_of_tries.append(times[-1]))
+    failed = batch.shrink(found).failed
+    assert max(ends_of_tries) < 20
+    assert (len(failed.made), "Another 0.9 s" in failed.failure.sentence) == (1, True)

@@ -7,6 +7,7 @@ from support.pictures import having, history_in, playbacks_in
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.evidence import save
 from vsync.conform.moves import Delay, Duplicate, Lose, Multicast, Wait
+from vsync.conform.packets import _label
 from vsync.conform.slicing import sliced
 
 
@@ -28,6 +29,10 @@ def test_lost_duplicated_and_late_packets_are_told_apart(vsync, program):
         Path("run/steps.jsonl").write_text(other)
         assert vsync("show", "run/run.jsonl", "--packets") == 2
         assert "does not have the steps" in vsync.err
+
+
+def test_the_label_of_a_packet_begins_with_its_type():
+    assert _label(b'{"message":{"Data":"%b"},"type":"install"}' % (b"A" * 2000)).startswith("install ")
 
 
 def test_a_run_without_progress_does_not_look_fine(vsync, program):
