@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from rich.text import Text
 
-from support.command_line import CommandLine
+from support.command_line import CommandLine, unwrapped
 from support.pictures import all_words, cards_at, playbacks_in, steps_in
 from vsync.check.checker import check_file
 from vsync.cli.modelcheck.counterexamples import shortened
@@ -89,6 +89,11 @@ def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Pat
     assert [step["caption"] for step in steps_in(playback)] == told, "the page has the steps of the story"
     assert all(words in all_words(playback) for words in ("Flush for view 2: empty", "flushing for view 2", "m1"))
     assert playback["marked"]
+    assert told[-1] in unwrapped(vsync.out), "the story is printed, too"
+    beside = (kept / "MCFlush_ForwardsNothing.html").read_text().partition("<body>")[2].partition("<details")[0]
+    assert "The planted bug: " in beside
+    assert not re.search(r"\bline \d|<b>Flush\.", beside), "it cites steps, and does not explain a correct flush"
+    assert {*re.findall(r"step \d+", vsync.out)} <= {*re.findall(r"step \d+", beside)} != set()
     waiting = [cards_at(playback, step)["p3"] for step in range(playback["count"])]
     delivers = next(step for step, caption in enumerate(told) if "p3 delivers m1" in caption)
     assert ["waiting m1" in card for card in waiting[delivers - 1 : delivers + 1]] == [True, False]

@@ -50,8 +50,6 @@ def as_page(
     if len(sheets) > 1:
         options = "".join(f"<option>{escape(sheet.name)}</option>" for sheet in sheets)
         chooser = f'<label>Group <select id="group">{options}</select></label>'
-    # A caption is cut after two lines, and the arguments of a call may be longer.
-    details = ' in the trace</h2><dl id="sources"></dl>' if sheets[0].model.has_trace else '</h2><p id="whole"></p>'
     legend_state = "" if explanations or failure else " open"
     return "\n".join(
         (
@@ -63,9 +61,9 @@ def as_page(
             "<noscript>This page needs JavaScript. A picture does not: vsync show -o FILE.svg</noscript>",
             '<main><div id="run"></div><aside>',
             _failure(failure) if failure else "",
-            *(_contradiction(each, numbered=each is explanations[0]) for each in explanations),
+            *(_contradiction(each, sheets[0].model, numbered=each is explanations[0]) for each in explanations),
             '<p id="note"></p>',
-            f"<section><h2>This step{details}</section>",
+            _about_the_step(sheets[0].model),
             # Beside a run that breaks them, the rules of the correct protocols would mislead.
             "" if sheets[0].opens_at_end or explanations else protocol_rules(sheet.model for sheet in sheets),
             f"<details{legend_state}><summary>Legend and keys</summary>{legend()}",
@@ -91,6 +89,14 @@ def _data(sheet: Sheet) -> str:
     return f'<script class="playback" type="application/json" data-note={quoteattr(sheet.note)}>{data}</script>'
 
 
+def _about_the_step(model: Model) -> str:
+    """Returns the place for the lines of a step. Without a trace, it has the caption, which may be cut elsewhere."""
+    if not model.has_trace:
+        return '<section><h2>This step</h2><p id="whole"></p></section>'
+    state = "" if model.names.known or model.names.by_node else " open"  # the lines have addresses in place of names
+    return f'<details{state}><summary>This step in the trace</summary><dl id="sources"></dl></details>'
+
+
 def _failure(failure: Failure) -> str:
     steps = "".join(f"<p>{escape(step)}</p>" for step in failure.steps)
     tags = ("td" if place else "th" for place in range(len(failure.table)))
@@ -101,11 +107,11 @@ def _failure(failure: Failure) -> str:
     return f'<section class="failure contradiction"><h2>The run</h2>{steps}{table}</section>'
 
 
-def _contradiction(explanation: Explanation, *, numbered: bool) -> str:
+def _contradiction(explanation: Explanation, model: Model, *, numbered: bool) -> str:
     group = f" in group {explanation.group}" if explanation.group else ""
     items = ""
     for number, event in enumerate(explanation.events, start=1):
-        line = f"line {event.line}"
+        line = f"line {event.line}" if model.has_trace else f"step {model.step_of[event.line] + 1}"
         if numbered:  # the history marks the events of one violation only
             line = f'<a href="#line-{event.line}" data-line="{event.line}">{line}</a>'
         items += f'<li><b class="number">{number if numbered else "·"}</b><span>{line} {escape(event.sentence)}</span>'

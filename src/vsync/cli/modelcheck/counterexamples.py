@@ -1,4 +1,4 @@
-"""Counterexamples of models: prints the story of one, or writes all into a directory, as text and as traces."""
+"""Counterexamples of models: prints the story of one, and writes all into a directory, as text and as traces."""
 
 import argparse
 from collections.abc import Iterator, Sequence
@@ -22,15 +22,16 @@ STEPS_MAX = 60
 
 
 def report(results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
-    """Write the counterexamples into the directory of `--counterexamples`; otherwise print that of a single model.
+    """Print the counterexample of a single model, and write all into the directory of `--counterexamples`.
 
     Returns the fields that it adds to the JSON object of the command.
     """
     violated = [result for result in results if findings.found(result)]
+    told = _tell(violated[0], arguments, terminal) if len(results) == 1 and violated else {}
     if arguments.counterexamples is not None:
         return _write(violated, arguments.counterexamples, terminal)
-    if len(results) == 1 and violated:
-        return _tell(violated[0], arguments, terminal)
+    if told:
+        return told
     surprises = [result for result in violated if result.model.verdict == "holds" or not result.as_expected]
     if surprises:
         terminal.show(suggested({again(surprises[0], arguments): "tells its counterexample"}, terminal.columns))

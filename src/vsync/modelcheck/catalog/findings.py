@@ -62,7 +62,8 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
         if not write_trace(result, trace):
             return (description,)
         page = description.with_suffix(".html")
-        page.write_text(page_of(_counterexample(result), story, trace, result.model.name), encoding="utf-8")
+        text = page_of(_counterexample(result), story, trace, result.model.name, introduction(result))
+        page.write_text(text, encoding="utf-8")
         return description, trace, page
     except OSError as error:
         raise InputError(f"cannot write counterexamples into {directory} ({error}): name another directory") from error

@@ -84,17 +84,22 @@ def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequ
     if violation is None:
         return None
     found = explanation(checked.record(), violation)
+    sentences = _without_opening_however([*(f"{each}." for each in found.because), f"However, {found.however}."])
+    finding = f"{violated} is violated."
+    if violated.removesuffix("Inv") != found.guarantee:
+        finding = f"{violated} is violated: the run breaks {found.guarantee}."
+    argument = tuple(in_steps(each, steps) for each in sentences)
+    return Conclusion(finding=finding, rule=found.rule, argument=argument, source="trace")
+
+
+def in_steps(sentence: str, steps: Mapping[int, int]) -> str:
+    """Returns a sentence that cites steps in place of the lines of the trace."""
 
     def as_steps(lines: re.Match[str]) -> str:
         numbers = list(dict.fromkeys(str(steps[int(line)]) for line in re.findall(r"\d+", lines[1])))
         return f"{'steps' if len(numbers) > 1 else 'step'} {listed(numbers)}"
 
-    sentences = _without_opening_however([*(f"{each}." for each in found.because), f"However, {found.however}."])
-    finding = f"{violated} is violated."
-    if violated.removesuffix("Inv") != found.guarantee:
-        finding = f"{violated} is violated: the run breaks {found.guarantee}."
-    argument = tuple(_LINES.sub(as_steps, each) for each in sentences)
-    return Conclusion(finding=finding, rule=found.rule, argument=argument, source="trace")
+    return _LINES.sub(as_steps, sentence)
 
 
 def _free_names(formula: str) -> set[str]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import Any, Final
@@ -20,6 +21,7 @@ from vsync.check.narration import Names
 from vsync.check.show.mechanism import Entry, Inside, Mechanism, Move, Note, Packet, Round, Waiting
 from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
+from vsync.modelcheck.stories.conclusion import in_steps
 from vsync.modelcheck.stories.story import Counterexample, Story
 from vsync.modelcheck.tla.changes import describe
 from vsync.traces.record import record_of
@@ -33,8 +35,8 @@ FIRST_LINE: Final = 2
 _LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle": "Settled"}
 
 
-def page_of(run: Counterexample, story: Story, trace: Path, title: str) -> str:
-    """Returns a page with one step for each state, whose captions are those of the story. `trace` has its events."""
+def page_of(run: Counterexample, story: Story, trace: Path, title: str, introduction: str = "") -> str:
+    """Returns a page with the steps of the story. `trace` has its events, and the `introduction` names its bug."""
     try:
         mechanism = _with_held_back(mechanism_of(run.states, run.events), run)
     except (AttributeError, LookupError, TypeError, ValueError):
@@ -46,12 +48,15 @@ def page_of(run: Counterexample, story: Story, trace: Path, title: str) -> str:
     moves = [attrs.evolve(move, caption=step.told) for move, step in zip(mechanism.moves, story.steps, strict=False)]
     entries = [_renamed(entry, run.names) for entry in mechanism.entries]
     record, conclusion = record_of(trace)[1], story.conclusion
-    found = explanations(record, check_file(trace))[:1]
+    found = sorted(explanations(record, check_file(trace)), key=lambda each: each.rule != conclusion.rule)[:1]
     marked = [event.line for each in found for event in each.events]
-    model = Model(record, record.events, group=None, marked=marked, mechanism=Mechanism(entries=entries, moves=moves))
-    verdict = f"{conclusion.finding} {conclusion.stated}"
-    sheet = Sheet(name=title, model=model, note="" if found else " ".join(conclusion.argument), opens_at_end=True)
-    return as_page([sheet], title, verdict, found)
+    drawn = Mechanism(entries=entries, moves=moves)
+    model = Model(record, record.events, group=None, marked=marked, mechanism=drawn, has_trace=False)
+    cited = partial(in_steps, steps={line: index + 1 for line, index in model.step_of.items()})
+    found = [attrs.evolve(e, because=tuple(map(cited, e.because)), however=cited(e.however)) for e in found]
+    note = "" if found else " ".join((conclusion.stated, *conclusion.argument))
+    sheet = Sheet(name=title, model=model, note=note, opens_at_end=True)
+    return as_page([sheet], title, f"{introduction} {conclusion.finding}".strip(), found)
 
 
 def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
