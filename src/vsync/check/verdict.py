@@ -97,5 +97,5 @@ def _tally(result: CheckResult) -> str:
     checked = {finding.guarantee for finding in result.findings if finding.status is not Status.NOT_CHECKED}
     words = "1 guarantee held" if held == 1 else f"{held} guarantees held"
     if unchecked := len(requested - checked):
-        words += f", {unchecked} not checked"
+        words += f"; {unchecked} more {'does' if unchecked == 1 else 'do'} not apply"
     return words

@@ -227,7 +227,7 @@ def test_what_is_not_checked_is_counted_and_listed_on_request(vsync: CommandLine
     """The summary counts unchecked guarantees and names skipped events; `--all` lists the guarantees with reasons."""
     good = TRACES / "foreign" / "one_process_after_the_other.jsonl"
     assert vsync("check", good) == 0
-    unchecked = int(re.search(r"guarantees held, (\d+) not checked", vsync.out)[1])
+    unchecked = int(re.search(r"guarantees held; (\d+) more do not apply", vsync.out)[1])
     assert "StateAtJoin" not in vsync.out
     assert f"vsync check --all {good}" in vsync.out
     assert vsync("check", "--all", good) == 0

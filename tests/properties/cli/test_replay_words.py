@@ -84,6 +84,11 @@ def test_its_picture_has_the_same_names(vsync, handover, tmp_path, packets):
     assert not re.search(r"\d\.1\.1", texts)
 
 
+def test_its_three_processes_are_counted_without_their_sites(vsync, handover):
+    assert vsync("check", handover) == 0
+    assert "24 events, 3 processes" in unwrapped(vsync.out)
+
+
 def test_a_missing_trace_is_answered_with_the_command_that_makes_one(vsync, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for command in ("check", "replay"):

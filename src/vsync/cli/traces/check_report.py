@@ -186,7 +186,9 @@ def _next_commands(each: FileResult, columns: int, *, all_explained: bool) -> li
     if each.check_result.counts.events:
         commands[command("vsync", "show", each.file, *each.flags)] = "draws it"
         if each.check_result.accepted:
-            commands[command("vsync", "check", "--all", each.file, *each.flags)] = "lists what was not checked, and why"
+            commands[command("vsync", "check", "--all", each.file, *each.flags)] = (
+                "lists every guarantee with its verdict"
+            )
     if each.check_result.accepted and each.spec is None and _has_protocol_events(each.path):
         commands[command("vsync", "check", "--spec", each.file)] = "also checks the protocol events"
     return [suggested(commands, columns)] if commands else []

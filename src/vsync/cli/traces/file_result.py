@@ -8,6 +8,7 @@ import attrs
 
 from vsync.check.file_check import FileCheck
 from vsync.check.many_files import CheckedTrace
+from vsync.check.narration.events import SITES
 from vsync.check.results import CheckResult, TlcCheckResult
 from vsync.check.summary import ViewSummary
 from vsync.check.verdict import NOT_CHECKED, TlcOpinion, TraceVerdict, missing_event, unmet_requirements, verdict_of
@@ -91,7 +92,14 @@ class FileResult(CheckedTrace):
         if self.check_result is None:
             return self.verdict
         counts = self.check_result.counts
-        return f"{self.verdict} ({counted(counts.events, 'event')}, {counted(counts.processes, 'process')})"
+        processes = counts.processes
+        if any(
+            finding.group == SITES for finding in self.check_result.findings
+        ):  # the simulator's sites are members, too
+            processes -= len({span.log.name for span in self.loaded().spans.get(SITES, ())})
+        return (
+            f"{self.verdict} ({counted(counts.events, 'event')}, {counted(processes or counts.processes, 'process')})"
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Return this file's entry in the JSON list `files`."""
