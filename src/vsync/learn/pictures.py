@@ -14,14 +14,16 @@ import attrs
 from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.show.mechanism import Entry, Inside, Mechanism, Note, Packet
 from vsync.check.show.model import Model
+from vsync.check.show.selection import as_it_ends
 from vsync.errors import InputError
 from vsync.learn.facts import record_of, views_of
 from vsync.learn.run import FAST, FIRST_LINE, SLOW, LessonRun
-from vsync.traces.format import CBCAST, Installed, Multicasted, ServiceEvent
+from vsync.traces.format import CBCAST, Header, Installed, Multicasted, ServiceEvent
 
 SHOWN: Final = ("messages", "packets", "flushes", "numbers", "counters", "vectors")
 """What a lesson can ask for: packets that bring a message, which are always drawn; all packets; the packets and steps
 of the flush; and one kind of stamps."""
+EXCLUDED: Final = "it is excluded"
 CHANGE: Final = re.compile(r"(\w+) ([-+*])(\d{1,9})")
 _OPERATORS: Final = {"+": operator.add, "-": operator.sub, "*": operator.mul}
 
@@ -46,16 +48,20 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
 
     The writes among the `coming` moves are drawn on their way to the disk, since a question is about to ask of them.
     """
-    record = record_of(run)
+    record, mechanism = record_of(run), mechanism_of(run)
     found = explanations(record, run.checker.result()) if run.violations else ()
     marked = [event.line for event in found[0].events] if found else []
-    events = [e for e in record.events if getattr(e, "state", "") != "{}" or e.line in marked]
+    stops = {line for line, details in mechanism.details.items() if details == (EXCLUDED,)}
+    events = [
+        e
+        for e in as_it_ends(record, Header(), marked, stops).events
+        if getattr(e, "state", "") != "{}" or e.line in marked
+    ]
     if run.setting.one_order:  # the checker is told that they are uniform, but they are plain ABCASTs
         events = [
             attrs.evolve(e, primitive="abcast") if isinstance(e, Multicasted) and e.primitive == "uniform" else e
             for e in events
         ]
-    mechanism = mechanism_of(run)
     if writes := [move.split() for move in coming if " writes " in move]:
         mechanism = run.disk.awaiting([(who, text, run.token_of(who)) for who, _, text in writes], mechanism)
     return Model(record, events, marked=marked, mechanism=mechanism), found
@@ -186,7 +192,7 @@ def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
                 if others and all((other, who, f"Ready for view {view['id']}") in arrived for other in others):
                     yield step, ("has every Ready",)
             case {"event": "crash", "process": who} if not {f"crash {who.rstrip(digits)}", f"kill {who}"} & {*run.made}:
-                yield step, ("it is excluded, so it stops",)
+                yield step, (EXCLUDED,)
 
 
 def _values(run: LessonRun) -> defaultdict[int, dict[str, str]]:

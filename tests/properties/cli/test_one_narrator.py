@@ -9,7 +9,7 @@ from support.effort import sample
 from support.pictures import cards_at, history_in, playbacks_in, steps_in, text_of, words
 from vsync import tools
 from vsync.sim.scenario import bundled_scenarios
-from vsync.testing import simulate
+from vsync.testing import failed_runs, search, simulate
 
 
 async def main(node):
@@ -41,7 +41,7 @@ def printed(output):
     """Return each step of `--step` with its number, and its sentences as one paragraph."""
     steps = []
     for number, sentence in re.findall(
-        r"^( {0,3}\d+| {4})  (?:\d+\.\d+ s)? *(\S.*?)(?:   \(\S+(?: \d+)?\))?$", output, re.M
+        r"^( {0,3}\d+| {4})  (?:\d+\.\d{3} s )? *(\S.*?)(?:   \(\S+(?: \w+)?\))?$", output, re.M
     ):
         if number.strip():
             steps.append((int(number), []))
@@ -104,3 +104,70 @@ def test_only_a_node_that_crashes_is_drawn_as_crashed_and_only_until_it_restarts
     crashed = [(step, name) for step, each in enumerate(cards) for name, card in each.items() if "crashed" in card]
     assert crashed == [(step, "n3") for step in range(captions.index("n3 crashes."), captions.index("n3 restarts."))]
     assert all("has stopped" in card for card in cards[-1].values())
+
+
+async def deposit(node):
+    """Nodes 1 and 2 read the balance at the same time. Node 3 sends a message of its own, and then crashes."""
+    accounts = tools.Map(service := tools.Service(node, "bank"), "accounts")
+    tools.Recovery(service)
+    async with service, node.join("news") as news:
+        await asyncio.sleep(1 - asyncio.get_running_loop().time())
+        if node.number == 3:
+            await news.cbcast("hello")
+        else:
+            await accounts.put("alice", (await accounts.get("alice") or 0) + 10)
+        await asyncio.sleep(0.5)
+        assert await accounts.get("alice") == 20, "a deposit is lost"
+
+
+@pytest.fixture
+def saved(tmp_path, monkeypatch):
+    monkeypatch.setattr(failed_runs, "TRACES", tmp_path / "saved")
+    return tmp_path / "saved"
+
+
+def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide_and_its_error(vsync, saved):
+    """Its times are those of the timeline."""
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught:
+        search(deposit, directories=True, schedule=[("partition", 3, 0.1, 0.01)])
+    notes = "\n".join(caught.value.__notes__)
+    playback = both(vsync, saved / "run.html", *re.search(r"vsync replay (\S+) --step (--bodies)", notes).groups())
+    captions = [caption for _, caption in drawn(playback)]
+    assert {'n1 calls accounts.put("alice", 10).', 'n2 calls accounts.put("alice", 10).', "the network heals."} < {
+        *captions
+    }
+    assert captions[playback["opens_at"]] == "the run fails with AssertionError: a deposit is lost."
+    calls = re.findall(r"\d\.\d+ s  n\d calls accounts.put", notes)
+    assert calls == re.findall(r"\d\.\d+ s  n\d calls accounts.put", vsync.out) != []
+
+
+def test_the_page_of_a_failing_simulation_has_its_calls_but_nothing_internal(vsync, saved):
+    """The node whose assertion fails has ended, and not crashed."""
+
+    async def crash(cluster):
+        await asyncio.sleep(1.2)
+        cluster.crash(3)
+
+    with pytest.raises(AssertionError, match="a deposit is lost"):
+        simulate(deposit, directories=True, faults=crash)
+    assert vsync("show", saved / "deposit.jsonl", "-o", saved / "run.html") == 1
+    steps = [step for playback in playbacks_in(saved / "run.html") for step in steps_in(playback)]
+    captions = " ".join(step["caption"] for step in steps)
+    sent = {*re.findall(r"(n\d) (?:calls|multicasts) (\S+?)\.?(?: |$)", captions)}
+    assert sent == {("n1", "accounts.put(...)"), ("n2", "accounts.put(...)"), ("n3", "m1")}
+    assert {*re.findall(r"(n\d) crash", captions)} == {"n3"}
+    assert not re.search(r"\d\.\d|vsync", captions)
+    assert "alice" not in text_of(saved / "run.html")
+
+
+@pytest.mark.parametrize(("option", "events"), [("--from", 7), ("--to", 7)])
+def test_a_part_may_begin_or_end_within_a_step(vsync, tmp_path, option, events):
+    """Its steps keep their numbers."""
+    trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
+    vsync("scenario", "handover", "-o", trace)
+    lines = trace.read_text().splitlines()
+    multicast = next(number for number, line in enumerate(lines, 1) if '"event":"multicast"' in line)
+    assert vsync("show", trace, "--group", "chat", option, multicast, "-o", page, "--json") == 0
+    assert vsync.json["events"] == events
+    steps = drawn(playbacks_in(page)[0])
+    assert steps[0 if option == "--from" else -1] == (1, "gamma multicasts hello to group chat. gamma delivers hello.")

@@ -40,7 +40,7 @@ def words_in(frame):
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),
     (10, -1, ["asks to join", "State", "state {old}"], ["Close"]),
-    (13, 3, ["slow link to B, C", "Commit", "it is excluded, so it stops"], []),
+    (13, 3, ["slow link to B, C", "Commit", "A stops (it is excluded)", "has stopped"], ["crash"]),
     (13, -1, ["x, token 1", "y, token 2", "accepts x", "accepts y (highest 2)", "refuses z (1 < 2)", "accepted x, y"],
      []),
 ])  # fmt: skip

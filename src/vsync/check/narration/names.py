@@ -8,7 +8,7 @@ from typing import Final
 
 import attrs
 
-_ADDRESS: Final = re.compile(r"\b(?:(?:[Pp]rocess|[Ss]ite) )?(?P<address>g?\d+(?:\.\d+){1,2})\b")
+_ADDRESS: Final = re.compile(r"\b(?:(?:[Pp]rocess|[Ss]ite) )?(g?\d+(?:\.\d+){1,2})\b")
 _OF_A_NODE: Final = re.compile(r"(\d+)\.\d+(?:\.(\d+))?")
 
 
@@ -43,7 +43,7 @@ class Names:
 
     def substituted(self, sentence: str) -> str:
         """Return a sentence with names in place of addresses: "Site 2.1 crashes" becomes "beta crashes"."""
-        return _ADDRESS.sub(lambda found: self.known.get(found["address"], found[0]), sentence)
+        return _ADDRESS.sub(lambda found: found[0] if (n := self.of(found[1])) == found[1] else n, sentence)
 
 
 def node_name(number: object) -> str:

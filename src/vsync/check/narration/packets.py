@@ -60,9 +60,9 @@ def label_for(packet: object, name_of: Callable[[str], str], texts: dict[str, st
         case packets.ViewProposal(proposal=proposal):
             return f"Propose {', '.join(name_of(str(site)) for site in proposal.view.sites)}"
         case packets.NumberProposed(id=id, number=number):
-            return f"propose {number} for {texts.get(str(id), 'it')}"
+            return f"propose {number} for {texts.get(str(id), 'a change')}"
         case packets.NumberGiven(id=id, number=number):
-            return f"final {number} for {texts.get(str(id), 'it')}"
+            return f"final {number} for {texts.get(str(id), 'a change')}"
     return _TAUGHT.get(type(packet), type(packet).__name__)
 
 

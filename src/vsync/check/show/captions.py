@@ -69,6 +69,8 @@ def sentence_of(mark: Mark, model: Model) -> Sentence:
             return Sentence((mark.process,), "is", f"excluded by view {mark.view}, without a recorded crash")
         case Note():
             return _sentence_of_note(mark)
+        case Multicasted() if model.names.by_node and mark.message.endswith(("(...)", "()")):
+            return Sentence((mark.process,), "calls", mark.message)
         case Marked(label=[heading, *lines]):
             return Sentence((f"{mark.process},",), f"{heading}:", "; ".join(map(str, lines)))
     sentence = narration.sentence_of(mark, within=model.group or "")

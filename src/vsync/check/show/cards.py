@@ -139,7 +139,7 @@ class _Rows:
     def delivered(self, state: ProcessState) -> None:
         self._caption("delivered")
         if self._model.names.by_node and state.delivered:  # a call with its arguments is too long for a chip
-            self._flow([_words(f"{state.deliveries:,} in all, lately:")])
+            self.y += ROW
             classes = f"bold f{self._model.colour_of(last := state.delivered[-1])}"
             for line in wrapped(last, self._width - 2 * PADDING, NORMAL, bold=True, lines_max=3):
                 self.parts.append(text_at(PADDING, self.y + 14, line, classes))

@@ -62,7 +62,9 @@ def history_of(model: Model, shown: Collection[int] | None = None, height: int =
             # The width grows ever faster with the stretch, so interpolation never overshoots by much.
             room, widest = WIDE - best.margin, History(model, shown, height, STRETCH_MAX)
             for _ in range(2 if best.end < room < widest.end else 0):
-                stretch = best.stretch + (STRETCH_MAX - best.stretch) * (room - best.end) / (widest.end - best.end)
+                stretch = best.stretch + (STRETCH_MAX - best.stretch) * (room - best.end) / max(
+                    1, widest.end - best.end
+                )
                 best = History(model, shown, height, stretch)
             return widest if widest.end <= room else best
     return History(model, shown, height, 1)

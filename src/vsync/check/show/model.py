@@ -19,6 +19,7 @@ from vsync.check.show.steps import (
     Stopped,
     steps_in_real_time,
     steps_of_events,
+    without_earlier_views,
 )
 from vsync.traces.format import (
     DEFAULT_GROUP,
@@ -133,7 +134,9 @@ class Model:
             )
         self.steps = self.steps or [Step(items=[])]
         self.step_of = {event.line: index for index, step in enumerate(self.steps) for event in step.events}
-        events = [renamed(event, names) for event in events]
+        if self.steps[0].number == 0 and not marked:
+            self.steps[0] = without_earlier_views(self.steps[0])
+        events = [event for step in self.steps for event in step.events]
         self.marks = {line: number for number, line in enumerate(marked, start=1)}
         self.seats = self._seats(events)
         self.seat_count = max(self.seats.values(), default=0) + 1

@@ -115,6 +115,13 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
     return steps
 
 
+def without_earlier_views(step: Step) -> Step:
+    """Returns the step that stands for a scenario's setup, with only the views in which the scenario begins."""
+    latest = {(item.process, item.group): item for item in step.items if isinstance(item, Installed)}
+    items = [item for item in step.items if not isinstance(item, Installed) or item in latest.values()]
+    return attrs.evolve(step, items=items)
+
+
 def steps_of_events(
     record: Record,
     events: Sequence[ServiceEvent],

@@ -79,11 +79,8 @@ class RecordingTeller:
     def __init__(self, replay: ClusterReplay, actions: ActionFormatter, arguments: argparse.Namespace) -> None:
         self._replay = replay
         self._actions = actions
-        self._with_bodies, self._with_internal, self._by_node = (
-            arguments.bodies,
-            arguments.internal,
-            not arguments.addresses,
-        )
+        self._with_bodies, self._with_internal = arguments.bodies, arguments.internal
+        self._by_node = not arguments.addresses
         self._run: str | None = None
         self._first_clock = 0  # of that run
         self._number = 0  # of the last step that was not hidden
@@ -110,7 +107,7 @@ class RecordingTeller:
             # It is shown for the site's restart or crash, which has nothing to do with this input.
             words = f"The {'first' if step.number == 1 else 'last'} input of site {step.site.start.site}"
         elif self._with_internal or self._actions.is_on or step.error or not step.is_as_recorded:
-            sentences[:0] = [Told(each) for each in self._arrivals(step) or [words]]
+            sentences[:0] = [Told(self._names.substituted(each)) for each in self._arrivals(step) or [words]]
         self._number += bool(is_shown)
         return ToldStep(
             number=self._number + (not is_shown),
@@ -303,9 +300,8 @@ class RecordingTeller:
                 wordings = (f"site {site} installs site {literal}",)
                 yield Told(f"{name} installs site {view}", name, wordings, is_hidden=not self._with_internal)
             elif type(effect) is ForProcess and type(reply := effect.effect) is DeliverReply:
-                yield from filter(
-                    None, (self._reply(str(effect.process), reply.sender, b) for b in bodies_in(reply.data))
-                )
+                replies = (self._reply(str(effect.process), reply.sender, body) for body in bodies_in(reply.data))
+                yield from filter(None, replies)
             elif type(effect) is Cease:
                 self._excluded.add(site)
                 does = "learns that it is excluded, and shuts down"

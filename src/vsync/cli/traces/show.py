@@ -133,13 +133,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
         with_addresses = arguments.addresses or bool(found)  # an explanation speaks of addresses
         shown_run = _read(path, loaded.header, record, part, with_addresses, with_packets=arguments.packets)
+    if part.whole and not (with_addresses or arguments.group):
+        shown_run.record = without_internal(record, loaded.header)
     groups = _groups(shown_run.record, arguments.group, violations, shown_run.names)
     marked = [event.line for event in found[0].events] if found else []
     record = shown_run.record = as_it_ends(shown_run.record, loaded.header, marked, shown_run.stops)
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
     is_still = str(output).endswith(".svg")
-    if is_still and len(record.events) > EVENTS_MAX:  # a part of a long run is chosen by its events
+    if is_still and len(record.events) > EVENTS_MAX and not arguments.packets:  # its part is chosen by events
         shown_run.told = ()
     sheets = [_sheet(shown_run, group, part, found) for group in groups]
     failure = failure_of(loaded.header)
@@ -200,8 +202,9 @@ def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:
     """Return where the other groups are, if there are several."""
     if not sheets[1:]:
         return ""
+    name = sheets[0].name
     others = "--group draws another" if str(output).endswith(".svg") else "the page has the others, too"
-    return f", those of {'group ' * (sheets[0].name != ALL_GROUPS)}{sheets[0].name}; {others}"
+    return f", those of {name if name == ALL_GROUPS else Names().of_group(name)}; {others}"
 
 
 def _explanations(record: Record, check_result: CheckResult, requested: str | None) -> list[Explanation]:
@@ -228,13 +231,11 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation],
     """Return the groups to be drawn, the most interesting first; None is all of them together."""
     groups = groups_of(record) or [DEFAULT_GROUP]
     if requested is not None:
-        requested = (
-            requested if requested in groups else next((g for g in groups if names.of(g) == requested), requested)
-        )
-        if requested not in groups:
+        chosen = [group for group in groups if requested in (group, names.of(group))]
+        if not chosen:
             named = ", ".join(names.of(group) for group in groups if group) or "none with a name"
             raise InputError(f"the trace has no group {requested}. Its groups: {named}.")
-        return [requested]
+        return [requested if requested in chosen else chosen[0]]
     if len(groups) == 1:
         return list(groups)
     ordered: list[str | None] = [*groups[:SHEETS_MAX], None]
@@ -267,8 +268,6 @@ def _read(path: Path, header: Header, record: Record, part: Part, with_addresses
                 run.told, run.names, run.stops = told, steps.names, steps.stops
     if with_packets and not run.mechanism:
         raise NoPackets(f"{why_not}, so its packets are unknown")
-    if part.whole and not with_addresses:
-        run.record = without_internal(record, header)
     return run
 
 
@@ -327,7 +326,7 @@ def _note(model: Model, steps: Collection[int], which: str) -> str:
 
 
 def _events_in(model: Model, steps: Collection[int]) -> int:
-    return sum(len(model.steps[step].events) for step in steps)
+    return sum(step in steps for step in model.step_of.values())
 
 
 def _broken_rule(header: Header) -> str:
