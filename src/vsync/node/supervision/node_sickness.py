@@ -9,7 +9,6 @@ Spec: Sickness (the subjects Node).
 
 from __future__ import annotations
 
-import asyncio
 from typing import Final
 
 from vsync.node.durability.sickness import Lag, Others, SicknessMachine
@@ -34,13 +33,14 @@ class NodeSickness:
         self.announced: tuple[tuple[str, str], ...] = ()  # services, each with the cause; outside, no group can show it
         self._node, self._peers, self._storage = node, peers, storage
         self._machine = SicknessMachine(Lag(node.patience_seconds, node.settings.lease_seconds, tick_seconds=1))
+        self._stays_out = False
         self._shown: dict[str, str] = {}  # what the groups said of its members when it last had a lease
 
     def tick(self, driver: Driver | None) -> None:
         """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""
         if self._node.discovery.system:
-            self._machine.view_changed(asyncio.get_running_loop().time(), [ME])
-        elif self._stays_out():
+            self._machine.view_changed(self._node.seen.now_ms / 1000, [ME])
+        elif self._stays_out:
             self._storage.write(as_probe=True)
         self._machine.lag.ticked(0 if self._node.serves() else self._storage.recent_write_seconds)
         if driver and driver.is_active:
@@ -67,8 +67,9 @@ class NodeSickness:
         return self._machine.answers_received(others)
 
     def avoided(self) -> tuple[int, ...]:
-        """Return all other nodes if it stays out. No site admits a node that says that it does not reach it."""
-        return tuple(sorted(self._peers.others)) if self._stays_out() else ()
+        """Decide whether it stays out, and if so return all others. No site admits a node that does not reach it."""
+        self._stays_out = self._examine()
+        return tuple(sorted(self._peers.others)) if self._stays_out else ()
 
     def waits_for(self) -> str:
         """Return the cause if it is the disk. Any other would blame the wrong node."""
@@ -76,15 +77,15 @@ class NodeSickness:
             return ""
         if self._is_slow():
             return "a faster disk: storing a vote takes longer than lease_seconds; repair or replace the disk"
-        return "a faster disk: it is fast again, and has to stay so for up to a minute" if self._stays_out() else ""
+        return "a faster disk: it is fast again, and has to stay so for up to a minute" if self._stays_out else ""
 
     def _is_slow(self) -> bool:
         return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
 
-    def _stays_out(self) -> bool:
+    def _examine(self) -> bool:
         if self._node.discovery.system:
             return False
-        machine, now = self._machine, asyncio.get_running_loop().time()
+        machine, now = self._machine, self._node.seen.now_ms / 1000
         if self._is_slow():
             machine.sickness_announced(ME, "slow_disk")
             machine.view_changed(now, [])
