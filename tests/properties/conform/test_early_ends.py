@@ -75,6 +75,11 @@ def test_the_time_limit_ends_the_shrinking(program, capsys):
     assert "of 500 runs. None of them has failed." in capsys.readouterr().err
 
 
+def test_the_time_limit_leaves_out_the_repeats(program):
+    report = check_program(program(DELIVERS_TWICE), Settings(level="fifo"), time_limit=AT_ONCE)
+    assert (report.failed.failure.rule, report.repeats) == ("NoDuplication", 0)
+
+
 def test_what_a_worker_finds_is_saved_before_it_is_shrunk(program):
     sizes = []
 

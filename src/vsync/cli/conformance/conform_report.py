@@ -47,6 +47,8 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text(f"The shrinking was ended by {report.stopped_by}, so a smaller run may fail too."))
         if report.repeats:
             terminal.show(Text(f"It fails again in {report.recurrences} of {counted(report.repeats, 'repeat')}."))
+        elif report.stopped_by:
+            terminal.show(Text("It was not repeated, so it is unknown how reliably it recurs."))
         show_failure(report.failed, terminal)
     else:
         size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
