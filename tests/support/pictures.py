@@ -67,16 +67,26 @@ def all_words(playback):
     return " ".join([*(step["caption"] for step in steps), words(history_in(playback)), *stages])
 
 
+def place_of(group):
+    """Return where a card, a packet or a mark stands, or where an arrow begins."""
+    x, y = map(int, re.findall(r"-?\d+", group.get("transform", "0 0")))
+    return x, y
+
+
+def tip_of(arrow):
+    (x, y), (dx, dy) = place_of(arrow), map(int, arrow[1].get("d").removeprefix("M0 0L").split())
+    return x + dx, y + dy
+
+
 def overlapping(tree):
     """Return the pairs of cards, packets and labels that overlap. Each of them begins with a rectangle."""
     boxes = []
     for group in (*having(tree, "process"), *having(tree, "packet")):
-        x, y = map(int, re.findall(r"-?\d+", group.get("transform")))
-        boxes.append((words(group), _box(group.find("rect"), x, y)))
+        boxes.append((words(group), _box(group.find("rect"), *place_of(group))))
     for group in tree.iter("g"):
         if group.get("data-step") and (labels := having(group, "label")):
             backing = [*group][[*group].index(labels[0]) - 1]
-            boxes.append((labels[0].text, _box(backing, 0, 0)))
+            boxes.append((labels[0].text, _box(backing, *place_of(group))))
     return [(one, other) for (one, a), (other, b) in combinations(boxes, 2) if _meet(a, b)]
 
 

@@ -104,7 +104,7 @@ class FileCheck:
 
     def __init__(self, path: Path | str, options: CheckOptions | None = None) -> None:
         self.path, self.options = path, options or CheckOptions()
-        with _without_garbage_collection():
+        with without_garbage_collection():
             self._check()
 
     @property
@@ -118,7 +118,7 @@ class FileCheck:
             original = self._original or record_of(self.path)[1]
             named = {line for each in self.check_result.violations for line in each.lines}  # a gap may have hidden one
             events = {e.line: e for e in original.events if isinstance(e, Marked | JoinAsked) or e.line in named}
-            events |= {event.line: event for event in self.normalized.events()}
+            events |= {event.line: event for event in self.normalized.events_of(original)}
             return Record(events.values(), original.fields, self._original)
         return Record(self.events, self._fields([event.line for event in self.events]), self._original)
 
@@ -419,7 +419,7 @@ def _counts(normalized: NormalizedTrace) -> Counts:
 
 
 @contextlib.contextmanager
-def _without_garbage_collection() -> Iterator[None]:
+def without_garbage_collection() -> Iterator[None]:
     """Pauses the cyclic garbage collector, which would traverse the growing trace again and again."""
     was_enabled = gc.isenabled()
     gc.disable()

@@ -49,6 +49,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import AboutMessage
 from vsync.traces.joined import ENDING_EARLY
+from vsync.traces.record import Record
 from vsync.traces.spans import by_view, spans_of
 
 HIDDEN: Final = "view_unknown"
@@ -179,6 +180,15 @@ class NormalizedTrace:
         """Returns the membership events and the events of these messages, or of all, in the order of the file."""
         about = (event for _, event in self.events_about(messages))
         return sorted([*self.membership_events(), *about], key=attrgetter("line"))
+
+    def events_of(self, original: Record) -> list[ServiceEvent]:
+        """Returns all events, for a caller who has read the file and so can save a second reading."""
+        events = self.membership_events()
+        for line, m in self.compact.mentions():
+            if not isinstance(event := original.at_line.get(line), AboutMessage):
+                raise InputError(f"{self.path} changed while it was being checked: check a copy of it")
+            events.append(self._normalize(event, m))
+        return events
 
     def events_about(self, messages: Collection[int] | None) -> Iterator[tuple[int, ServiceEvent]]:
         """Reads the events of these messages, or of all, from the file again; yields each with its message."""

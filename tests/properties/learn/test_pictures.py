@@ -6,7 +6,7 @@ from functools import cache
 import pytest
 
 from support.lessons import ALL, solution_of
-from support.pictures import all_words, cards_at, having, history_in, overlapping, stage_at, words
+from support.pictures import all_words, cards_at, having, history_in, overlapping, place_of, stage_at, tip_of, words
 from vsync.check.show.legend import protocol_rules
 from vsync.check.show.playback import playback_of
 from vsync.errors import InputError
@@ -69,9 +69,7 @@ def test_a_card_says_what_its_process_waits_for(lesson, step, process, ending):
 def test_a_packet_that_has_not_left_its_computer_does_not_get_far():
     history = history_in(steps(1)[3]["frame"]["playback"])
     (lost,), (arrived,) = having(history, "lost"), having(history, "arrived")
-    end_of_lost, end_at_b = (int(arrow[1].get("d").split()[-1]) for arrow in (lost, arrived))
-    assert "from A to C" in lost[0].text
-    assert end_of_lost < end_at_b
+    assert place_of(lost)[1] < tip_of(lost)[1] < tip_of(arrived)[1]
 
 
 @pytest.mark.parametrize("lesson", [2, 5, 6, 9, 12, 13])

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any, Final
 
 import attrs
 
 from vsync.check.narration.names import Names, listed
-from vsync.traces.format import ABCAST, CBCAST, GAP, GBCAST, UNIFORM, ServiceEvent, View
+from vsync.traces.format import ABCAST, CBCAST, GAP, GBCAST, UNIFORM, Delivered, ServiceEvent, View
 
 Event = Mapping[str, Any]
 
@@ -55,6 +56,8 @@ def sentence_of(
         members: Whether to list the members of an installed view.
         within: The identifier of a group that goes without saying.
     """
+    if names is None and isinstance(event, Delivered):  # most events of a long run are, and nothing has to be looked up
+        return Sentence((event.process,), "delivers", event.message)
     fields = event if isinstance(event, Mapping) else _fields_of(event)
     names = names or Names()
     verb, rest = _predicate(fields, names, members, within)
@@ -74,7 +77,7 @@ def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
             shared.append(sentence)
         else:
             subjects = sorted((*shared[place].subjects, *sentence.subjects), key=_natural_order)
-            shared[place] = attrs.evolve(sentence, subjects=tuple(subjects))
+            shared[place] = Sentence(tuple(subjects), sentence.verb, sentence.rest)
 
     result: list[Sentence] = []
     for sentence in shared:
@@ -179,6 +182,7 @@ def _place_to_share(earlier: list[Sentence], sentence: Sentence) -> int | None:
     return None
 
 
+@lru_cache(maxsize=1024)
 def _natural_order(name: str) -> list[str]:
     """Return a key by which n2 comes before n10."""
     return [part.zfill(20) if part.isdecimal() else part for part in re.split(r"(\d+)", name)]

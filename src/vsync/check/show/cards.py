@@ -145,14 +145,18 @@ class _Rows:
                 self.parts.append(text_at(PADDING, self.y + 14, line, classes))
                 self.y += LINE + 2
             return
-        chips = [self._message(name, is_delivered=True) for name in state.delivered]
-        while True:
-            earlier = state.deliveries - len(chips)
-            row = [_words(f"{earlier:,} +"), *chips] if earlier else chips
-            if len(self._lines(row)) <= (1 if self._is_crowded or state.inside.rounds else 2) or len(chips) == 1:
+        lines_max = 1 if self._is_crowded or state.inside.rounds else 2
+        chips: list[Chip] = []
+        for name in reversed(state.delivered):  # as many of the last ones as fit beside a count of the others
+            more = [self._message(name, is_delivered=True), *chips]
+            earlier = state.deliveries - len(more)
+            lines = self._lines([_count(earlier), *more] if earlier else more)
+            if chips and len(lines) > lines_max and len(state.delivered) < state.deliveries:
                 break
-            del chips[0]
-        self._flow(row or [_words("nothing")])
+            chips = more
+            if len(lines) <= lines_max or len(more) == 1:
+                fitting = lines
+        self._write(fitting if chips else [[_words("nothing")]])
 
     def waiting(self, queue: Sequence[Waiting]) -> None:
         if queue:
@@ -190,7 +194,8 @@ class _Rows:
         self.parts.append(text_at(PADDING, self.y + 18, text, "small muted"))
 
     def _lines(self, chips: Sequence[Chip]) -> list[list[Chip]]:
-        lines, used = list[list[Chip]](), 0
+        lines: list[list[Chip]] = []
+        used = 0
         for chip in chips:
             if not lines or used + chip.width > self._room:
                 lines.append([])
@@ -200,7 +205,10 @@ class _Rows:
         return lines
 
     def _flow(self, chips: Sequence[Chip]) -> None:
-        for line in self._lines(chips):
+        self._write(self._lines(chips))
+
+    def _write(self, lines: Sequence[Sequence[Chip]]) -> None:
+        for line in lines:
             x = INDENT
             for chip in line:
                 self.parts.append(f'<g transform="translate({x} {self.y + 2})">{chip.svg}</g>')
@@ -222,6 +230,11 @@ def _message(name: str, colour: int, room: int, is_delivered: bool) -> Chip:
         text_at((left + width - 6) // 2, 16, text, f"middle bold f{colour}"),
     )
     return Chip("".join(parts), width)
+
+
+@lru_cache(maxsize=64)
+def _count(earlier: int) -> Chip:
+    return _words(f"{earlier:,} +")
 
 
 def _words(text: str, classes: str = "small muted") -> Chip:

@@ -14,14 +14,15 @@ from collections.abc import Collection, Hashable, Sequence
 from itertools import pairwise
 from typing import Final
 
-from vsync.check.show.captions import label_of, sentence_of
-from vsync.check.show.labels import LARGE, SMALL, arrowhead, cross, cut, text_at, tick, tooltip, width_of
+from vsync.check.show.captions import Mark, label_of, sentence_of
+from vsync.check.show.labels import LARGE, SMALL, cut, text_at, tooltip, width_of
 from vsync.check.show.mechanism import Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.seating import WIDE
+from vsync.check.show.shapes import arrow, backed, beside, mark
 from vsync.check.show.spans import ARROWS, LINES, MARKS, Shape, Spans
 from vsync.check.show.steps import Exclusion, Item, Sending, Step, process_of
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent
+from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Marked, Multicasted, Stated, ToldSafe
 
 TOP: Final = 50
 """The height of the first line. Above it are its labels, and those of the views."""
@@ -47,6 +48,8 @@ OVERHANG: Final = 50
 AGREED: Final = "view agreed"
 _OF_A_FLUSH: Final = re.compile(r" for (site )?view \d+|: empty$")
 """What the history shows without words: the view to which a flush leads, and that a packet brings no message."""
+_ENDS: Final = (Crashed, Exclusion)
+_LABELLED: Final = (Note, Multicasted, Delivered, ToldSafe, Stated, Left, Crashed, JoinAsked, Marked)
 _BUCKET: Final = 2048
 _BUSY_NOWHERE: Final = frozenset[int]()
 
@@ -84,7 +87,8 @@ class History:
         self._model, self._seats, self.stretch = model, model.seats, stretch
         self._label_width = CALL_WIDTH if model.names.by_node else LABEL_WIDTH
         self.pitch = max(PITCH_MIN, min(PITCH_MAX, (height - TOP - BOTTOM) // max(1, model.seat_count - 1)))
-        self.height = self.y_of(model.seat_count - 1) + BOTTOM
+        self._ys = [TOP + seat * self.pitch for seat in range(model.seat_count)]  # the height of each line
+        self.height = self._ys[model.seat_count - 1] + BOTTOM
         self.shapes: list[Shape] = []
         self.times: list[int] = []
         self.begins: dict[str, int] = {}
@@ -113,7 +117,7 @@ class History:
             for seat, state in processes.items():
                 x = self._last[seat][0] if seat in self._last else self._now
                 self.begins.setdefault(state.name, x)
-                self._spans.update(self._ends.get(state.name, x) if state.has_ended else x, self.y_of(seat), state)
+                self._spans.update(self._ends.get(state.name, x) if state.has_ended else x, self._ys[seat], state)
             self.times.append(self._now)
         self._gap(left_out)
         self._finish()
@@ -123,21 +127,17 @@ class History:
         """Whether all of it is to be in sight at once."""
         return self.margin + self.width <= FITTED_WIDTH_MAX
 
-    def y_of(self, seat: int) -> int:
-        """Returns the height of a seat's line."""
-        return TOP + seat * self.pitch
-
     def name_of(self, seat: int, name: str) -> str:
         """Returns the name of a process for the margin to the left of the history."""
         size, classes = (LARGE, "large bold end") if len(name) < 6 else (SMALL, "small bold end")
-        text = text_at(self.margin - 6, self.y_of(seat) + 6, cut(name, self.margin - 8, size, bold=True), classes)
+        text = text_at(self.margin - 6, self._ys[seat] + 6, cut(name, self.margin - 8, size, bold=True), classes)
         return f'<g class="name">{tooltip(name)}{text}</g>'
 
     def window(self, left: int, right: int) -> tuple[str, str]:
         """Returns what lies between two x positions: the lines and arrows, and the marks and labels on top of them."""
         numbers = {n for bucket in range(left // _BUCKET, right // _BUCKET + 1) for n in self._buckets.get(bucket, ())}
         layers: list[list[str]] = [[] for _ in range(MARKS + 1)]
-        rules = "".join(f"M{left} {self.y_of(seat)}H{right}" for seat in range(self._model.seat_count))
+        rules = "".join(f"M{left} {self._ys[seat]}H{right}" for seat in range(self._model.seat_count))
         layers[LINES].append(f'<path class="rule" d="{rules}"/>')
         for number in sorted(numbers):
             layer, begins, ends, svg = self.shapes[number]
@@ -148,10 +148,11 @@ class History:
     # -- Steps ----------------------------------------------------------------------------------
 
     def _step(self, step: Step) -> None:
-        self._items = items = [item for item in step.items if not self._is_folded(item)] if self._folded else step.items
-        is_minor = step.is_only_acknowledgements or all(isinstance(item, Note) for item in items)
+        items = [item for item in step.items if not self._is_folded(item)] if self._folded else step.items
+        self._items, kinds = items, set(map(type, items))
+        is_minor = kinds <= {Note} or (kinds <= {Packet, Sending} and step.is_only_acknowledgements)
         start = self._now + round((STEP // 4 if is_minor else STEP) * self.stretch)
-        installs = [item for item in items if isinstance(item, Installed) and self._is_cut(item)]
+        installs = [i for i in items if isinstance(i, Installed) and self._is_cut(i)] if Installed in kinds else []
         if installs and _view_of(installs[0]) not in self._cuts:  # leave room for the label above the cut
             start = max(start, self._free[-1, 0] + 16)
         elif installs and len(installs) == len(items):  # keep the cut as straight as the order of the steps allows
@@ -187,18 +188,20 @@ class History:
     def _item(self, item: Item, following: Item | None, start: int) -> None:
         seat = self._seats[process_of(item)]
         x, before = self._last.get(seat) or (start, None)
-        if isinstance(item, Sending):
-            x = self._sending(item.packet, seat, x, before)
-        elif isinstance(item, Packet):
-            x = self._end_of_packet(item, following, max(x + NEXT if before else x, self._taken[seat] + NEXT))
-        elif self._is_silent(item):
+        if type(item) is Sending:
+            at = self._sending(item.packet, seat, x, before)
+            if at != x or not before:
+                self._last[seat] = at, item
             return
-        else:
-            # What an arrival causes at once stands at the tip of its arrow.
-            if not (isinstance(before, Packet) and before.fate == "arrived" and not isinstance(item, Installed)):
-                x = max(x + NEXT if before else x, self._taken[seat] + NEXT)
-            x = self._mark(item, seat, x, before)
-        self._last[seat] = x, before if before and isinstance(item, Sending) and x == self._last[seat][0] else item
+        if type(item) is Note and self._is_silent(item):
+            return
+        # What an arrival causes at once stands at the tip of its arrow.
+        if not (type(before) is Packet and before.fate == "arrived" and type(item) not in (Packet, Installed)):
+            x = max(x + NEXT if before else x, self._taken[seat] + NEXT)
+        if isinstance(item, Packet):
+            self._last[seat] = self._end_of_packet(item, following, x), item
+        elif not isinstance(item, Sending):
+            self._last[seat] = self._mark(item, seat, x, before), item
 
     def _gap(self, events: int) -> None:
         if events:
@@ -231,8 +234,10 @@ class History:
 
     def _sending(self, packet: Packet, seat: int, x: int, before: Item | None) -> int:
         """Names a packet where it leaves, no further left than x, unless it has a name there. Returns the next x."""
-        is_named = isinstance(before, Multicasted) and packet.has_message and packet.label.startswith(before.message)
-        if is_named or packet.is_acknowledgement or not self._model.knows_packets:
+        is_named = not self._model.knows_packets or (
+            isinstance(before, Multicasted) and packet.has_message and packet.label.startswith(before.message)
+        )
+        if is_named or packet.is_acknowledgement:
             self._sent[packet] = x
             return x
         text = _OF_A_FLUSH.sub("", packet.label)
@@ -241,8 +246,9 @@ class History:
             x = max(x, self._taken[seat] + NEXT)
             x, label, left, right = self._label(seat, before, x, text, colour, self._directions(packet.source))
             self._taken[seat] = self._origins[seat, text] = x
-            svg = f'<circle class="{colour}" cx="{x}" cy="{self.y_of(seat)}" r="3.5"/>{label}'
-            self.shapes.append((MARKS, left, right, f'<g class="sending" data-step="{self._index}">{svg}</g>'))
+            place = f'data-step="{self._index}" transform="translate({x} {self._ys[seat]})"'
+            svg = f'<g class="sending" {place}><circle class="{colour}" r="3.5"/>{label}</g>'
+            self.shapes.append((MARKS, left, right, svg))
         self._sent[packet] = self._origins[seat, text]
         return x
 
@@ -261,8 +267,9 @@ class History:
         if packet.fate == "lost":
             return self._loss(packet, sent, x)
         # The mark that will stand at the tip of the arrow needs room for its label.
-        has_label = not (isinstance(following, Installed) or self._is_silent(following))
-        if has_label and isinstance(following, ServiceEvent | Note) and following.process == packet.to:
+        if type(following) is Delivered and following.process == packet.to:
+            x, _, _ = self._room(to, packet, x, following.message, _BUSY_NOWHERE)
+        elif isinstance(following, _LABELLED) and following.process == packet.to and not self._is_silent(following):
             x, _, _ = self._room(to, packet, x, label_of(following, self._model), _BUSY_NOWHERE)
         self._arrow(packet, sent, x, 1)
         return x
@@ -284,7 +291,7 @@ class History:
             width = width_of(text, SMALL) + 4
             right = max(x + width + 10, self._free[above, 1], self._free[above + 1, -1])
             self._free[above, 1] = self._free[above + 1, -1] = right
-            svg = _backed(x + 8, self.y_of(above) + self.pitch // 2 - 8, width, text, "bad")
+            svg = backed(x + 8, self._ys[above] + self.pitch // 2 - 8, width, text, "bad")
             self.shapes.append((MARKS, x, right, f'<g data-step="{self._index}">{svg}</g>'))
             self._last_loss = len(self.shapes) + 1, packet.source, above, receivers
         self._arrow(packet, sent, x, part)
@@ -300,11 +307,11 @@ class History:
         self._free[-1, 0] = left + width
         for seat in range(seats[0], seats[-1] + 1):
             self._free[seat, -1] = self._free[seat, 1] = x + 8
-        top, bottom = self.y_of(seats[0]) - 10, self.y_of(seats[-1]) + 10
+        top, bottom = self._ys[seats[0]] - 10, self._ys[seats[-1]] + 10
         svg = (
             tooltip(f"{', '.join(sorted(voters))} agree on the next view")
             + f'<rect class="plain" x="{x - 6}" y="{top}" width="12" height="{bottom - top}" rx="6"/>'
-            + "".join(f'<circle class="muted" cx="{x}" cy="{self.y_of(seat)}" r="3.5"/>' for seat in seats)
+            + "".join(f'<circle class="muted" cx="{x}" cy="{self._ys[seat]}" r="3.5"/>' for seat in seats)
             + f'<rect class="plain" x="{left}" y="2" width="{width}" height="20" rx="10"/>'
             + text_at(left + width // 2, 17, AGREED, "label small middle muted")
         )
@@ -314,68 +321,44 @@ class History:
 
     def _arrow(self, packet: Packet, x1: int, x2: int, part: float) -> None:
         """Draws this part of the way from the sender's line to the receiver's."""
-        y1 = self.y_of(self._seats[packet.source])
-        y2 = round(y1 + part * (self.y_of(self._seats[packet.to]) - y1))
-        line, head = "wire", "head"
-        if packet.messages:
-            colour = self._model.colour_of(packet.messages[0])
-            line, head = f"wire s{colour}", f"f{colour}"
-            if packet.has_message:
-                line += " carries"
-        if packet.fate == "in flight":
-            line += " dashed"
-        gap = 6 / max(1.0, ((x2 - x1) ** 2 + (y2 - y1) ** 2) ** 0.5) if packet.fate == "arrived" else 0
-        x, y = round(x2 - gap * (x2 - x1)), round(y2 - gap * (y2 - y1))
-        svg = tooltip(f"{packet.content or packet.label} from {packet.source} to {packet.to}: {packet.fate}")
-        svg += f'<path class="{line}" d="M{x1} {y1}L{x} {y}"/>'
-        if packet.fate == "lost":
-            svg += cross(x2, y2, 5)
-        else:
-            svg += f'<path class="{head}" d="M{x} {y}{arrowhead(x - x1, y - y1, 11)}"/>'
-        classes = f"arrow {packet.fate.replace(' ', '-')}"
-        if packet.is_acknowledgement:
-            classes += " ack"
-        self.shapes.append((ARROWS, x1, x2 + 8, f'<g class="{classes}">{svg}</g>'))
+        y1 = self._ys[self._seats[packet.source]]
+        rise = round(part * (self._ys[self._seats[packet.to]] - y1))
+        colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
+        classes, svg = arrow(x2 - x1, rise, colour, packet.fate, packet.has_message, packet.is_acknowledgement)
+        svg = tooltip(f"{packet.content or packet.label}: {packet.fate}") + svg
+        self.shapes.append((ARROWS, x1, x2 + 8, f'<g class="{classes}" transform="translate({x1} {y1})">{svg}</g>'))
 
     # -- Marks and labels -----------------------------------------------------------------------
 
-    def _mark(self, item: ServiceEvent | Note | Exclusion, seat: int, x: int, before: Item | None) -> int:
+    def _mark(self, item: Mark, seat: int, x: int, before: Item | None) -> int:
         """Draws an event or a note no further left than x, and returns where."""
-        model, y, line = self._model, self.y_of(seat), getattr(item, "line", 0)
-        text, message = label_of(item, model), _message_of(item)
-        colour = model.colour_of(message) if message else None
-        is_cut = isinstance(item, Installed) and self._is_cut(item)
-        is_own = isinstance(item, Delivered) and isinstance(before, Multicasted) and before.message == message
-        if is_cut or is_own:
-            text = ""
-        label, left, right = "", x - 12, x + 12
+        model, line, busy = self._model, getattr(item, "line", 0), _BUSY_NOWHERE
+        if type(item) is Delivered:  # most events are, and the caption has the sentence
+            title, colour = item.message, model.colour_of(item.message)
+            text = "" if type(before) is Multicasted and before.message == item.message else item.message
+        else:
+            title, text, message = str(sentence_of(item, model)), label_of(item, model), _message_of(item)
+            colour = model.colour_of(message) if message else None
+            if isinstance(item, Multicasted):
+                busy = self._directions(item.process)
+            elif isinstance(item, Installed) and self._is_cut(item):
+                x, text = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4), ""
+                self._install(item, seat, x)
+        label, left, right, is_end = "", x - 12, x + 12, isinstance(item, _ENDS)
         if text:
-            classes = "muted" if colour is None else f"bold f{colour}"
-            if isinstance(item, Crashed | Exclusion):
-                classes = "bold bad"
-            busy = self._directions(item.process) if isinstance(item, Multicasted) else _BUSY_NOWHERE
+            classes = "bold bad" if is_end else "muted" if colour is None else f"bold f{colour}"
             x, label, left, right = self._label(seat, before, x, text, classes, busy)
-        if isinstance(item, Installed) and is_cut:
-            x = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4)
-            self._install(item, seat, x)
-        if isinstance(item, Crashed | Exclusion):
+        if is_end:
             self._ends[item.process] = x
-        sentence = str(sentence_of(item, model))
-        svg = (
-            tooltip(f"line {line}: {sentence}" if line and model.has_trace else sentence)
-            + _shape(item, x, y, colour)
-            + label
-        )
-        event_classes = "event"
+        svg, kind = f"{tooltip(title)}{mark(type(item), colour)}{label}", "event" if line else "note"
         self._taken[seat] = x
         if number := model.marks.get(line):
-            event_classes += " marked"
+            kind += " marked"
             self._taken[seat] += 22
-            svg += f'<circle class="violation" cx="{x}" cy="{y}" r="10"/>'
-            svg += f'<circle class="bad" cx="{x + 18}" cy="{y}" r="9"/>'
-            svg += text_at(x + 18, y + 5, str(number), "small middle bold paper")
-        kind = f'class="{event_classes}" data-line="{line}"' if line else 'class="note"'
-        self.shapes.append((MARKS, left, right + 16, f'<g {kind} data-step="{self._index}">{svg}</g>'))
+            svg += '<circle class="violation" r="10"/><circle class="bad" cx="18" r="9"/>'
+            svg += text_at(18, 5, str(number), "small middle bold paper")
+        place = f'data-line="{line}" data-step="{self._index}" transform="translate({x} {self._ys[seat]})"'
+        self.shapes.append((MARKS, left, right + 16, f'<g class="{kind}" {place}>{svg}</g>'))
         return x
 
     def _room(self, seat: int, before: Item | None, x: int, text: str, busy: Collection[int]) -> tuple[int, int, int]:
@@ -383,15 +366,18 @@ class History:
 
         The side is -1 for above and 1 for below. Arrows leave on the `busy` sides, so there the label ends at x.
         """
-        width, last = min(self._label_width, width_of(text, SMALL, bold=True)), self._model.seat_count - 1
-        if seat in (0, last):  # outside these lines there are no arrows, so that side is worth a longer wait
+        width, free = min(self._label_width, width_of(text, SMALL, True)), self._free
+        if seat == 0 or seat == len(self._ys) - 1:  # outside these lines there are no arrows, which is worth a wait
             side, patience = 1 if seat else -1, 110
-        elif isinstance(before, Packet):
+        elif type(before) is Packet:
             side, patience = 1 if self._seats[before.source] < seat else -1, 36
         else:
             side, patience = 1 if -1 in busy and 1 not in busy else -1, 36
-        reach, other_reach = width - 2 if side in busy else width // 2, width - 2 if -side in busy else width // 2
-        wanted, other = max(x, self._free[seat, side] + reach + 6), max(x, self._free[seat, -side] + other_reach + 6)
+        reach = width - 2 if side in busy else width // 2
+        if (wanted := free[seat, side] + reach + 6) <= x:
+            return x, side, reach
+        other_reach = width - 2 if -side in busy else width // 2
+        other = max(x, free[seat, -side] + other_reach + 6)
         if other + patience * min(1, self.stretch) < wanted:
             return other, -side, other_reach
         return wanted, side, reach
@@ -399,13 +385,11 @@ class History:
     def _label(
         self, seat: int, before: Item | None, x: int, text: str, classes: str, busy: Collection[int]
     ) -> tuple[int, str, int, int]:
-        """Places the label of a mark no further left than x. Returns the x of the mark, the SVG, and its two ends."""
+        """Places the label of a mark no further left than x. Returns that x, the SVG relative to it, and its ends."""
         x, side, reach = self._room(seat, before, x, text, busy)
-        text = cut(text, self._label_width, SMALL, "bold" in classes)
-        width = width_of(text, SMALL, "bold" in classes) // 2 * 2 + 2
-        left = x - (min(reach, width - 2) if side in busy else width // 2)
-        self._free[seat, side] = right = left + width
-        return x, _backed(left, self.y_of(seat) + (9 if side > 0 else -26), width, text, classes), left, right
+        svg, left, right = beside(text, self._label_width, classes, side, reach if side in busy else None)
+        self._free[seat, side] = x + right
+        return x, svg, x + left, x + right
 
     # -- Views ----------------------------------------------------------------------------------
 
@@ -431,11 +415,11 @@ class History:
             svg = f'<rect class="ink" x="{left}" y="2" width="{width}" height="20" rx="5"/>'
             svg += text_at(left + width // 2, 17, text, "label small bold middle paper")
             self.shapes.append((MARKS, left, left + width, f'<g class="view" data-step="{self._index}">{svg}</g>'))
-            self.shapes.append((LINES, x, x, f'<path class="rule" d="M{x} 22V{self.y_of(seat)}"/>'))
+            self.shapes.append((LINES, x, x, f'<path class="rule" d="M{x} 22V{self._ys[seat]}"/>'))
 
     def _cut(self, points: list[tuple[int, int]]) -> None:
         """Draws one line through the installs of a view."""
-        ordered, half = sorted((self.y_of(seat), x) for seat, x in points), 18
+        ordered, half = sorted((self._ys[seat], x) for seat, x in points), 18
         top_y, top_x = ordered[0]
         path = f"M{top_x} {top_y - half}V{top_y + 6}"
         for (y1, x1), (y2, x2) in pairwise(ordered):
@@ -468,12 +452,6 @@ def _votings(steps: Sequence[Step]) -> tuple[set[Packet], dict[int, set[str]]]:
     return folded, results
 
 
-def _backed(left: int, top: int, width: int, text: str, classes: str) -> str:
-    """Returns a label on a patch of paper, which keeps it legible where arrows pass."""
-    backing = f'<rect class="patch" x="{left}" y="{top}" width="{width}" height="17"/>'
-    return backing + text_at(left + width // 2, top + 13, text, f"label small middle {classes}")
-
-
 def _view_of(install: Installed) -> Hashable:
     """Returns what the installs of one view share. If a log does not number its views, each install stands alone."""
     return install.group, install.view.id or -install.line, install.view.members
@@ -481,26 +459,3 @@ def _view_of(install: Installed) -> Hashable:
 
 def _message_of(item: Item | None) -> str:
     return item.held_back if isinstance(item, Note) else getattr(item, "message", "")
-
-
-def _shape(item: ServiceEvent | Note | Exclusion, x: int, y: int, colour: int | None) -> str:
-    """Returns the mark of an event. Each kind has its own shape."""
-    match item:
-        case Multicasted():
-            return f'<circle class="multicast f{colour}" cx="{x}" cy="{y}" r="7"/>'
-        case Delivered():
-            return f'<circle class="deliver t{colour} s{colour} outlined" cx="{x}" cy="{y}" r="7.5"/>' + tick(
-                x, y, f"s{colour}"
-            )
-        case Installed():
-            return f'<rect class="ink" x="{x - 3}" y="{y - 7}" width="6" height="14" rx="2"/>'
-        case Crashed():
-            return cross(x, y, 7)
-        case Exclusion():
-            return f'<g class="faded">{cross(x, y, 7)}</g>'
-        case Left():
-            return f'<rect class="plain" x="{x - 5}" y="{y - 5}" width="10" height="10"/>'
-        case Note():
-            fill = "muted" if colour is None else f"f{colour}"
-            return f'<circle class="{fill}" cx="{x}" cy="{y}" r="3.5"/>'
-    return f'<path class="plain" d="M{x} {y - 7}l7 7l-7 7l-7 -7z"/>'

@@ -3,7 +3,7 @@
 import math
 import re
 import unicodedata
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Final
 
 from vsync.check.show.markup import escape
@@ -36,6 +36,7 @@ def width_of(text: str, size: int, bold: bool = False) -> int:
     return math.ceil(size * (_BOLD if bold else 1) * sum(map(_letter_width, text[:LETTERS_MAX])))
 
 
+@lru_cache(maxsize=256)
 def cut(text: str, width: int, size: int, bold: bool = False) -> str:
     """Returns a text of at most this width; the middle of a wider one is left out."""
     short, letters = text, min(len(text), 3 * width // size)
@@ -65,6 +66,7 @@ def text_at(x: int, y: int, text: str, classes: str) -> str:
     return f'<text class="{classes}" x="{x}" y="{y}">{escape(text)}</text>'
 
 
+@lru_cache(maxsize=256)
 def tooltip(text: str) -> str:
     """Returns the element that shows a text to a reader who points at its parent."""
     return f"<title>{escape(text)}</title>"
@@ -81,7 +83,6 @@ def cross(x: int, y: int, radius: int) -> str:
     return f'<path class="cross" d="M{x - radius} {y - radius}l{side} {side}m0 -{side}l-{side} {side}"/>'
 
 
-@lru_cache(maxsize=1024)
 def arrowhead(dx: int, dy: int, length: int) -> str:
     """Returns the path of the head of an arrow in this direction, from its tip. Not every program draws markers."""
     scale = length / (math.hypot(dx, dy) or 1)
@@ -89,6 +90,7 @@ def arrowhead(dx: int, dy: int, length: int) -> str:
     return f"l{-x + 0.4 * y:.1f} {-y - 0.4 * x:.1f}l{-0.8 * y:.1f} {0.8 * x:.1f}z"
 
 
+@cache
 def _letter_width(letter: str) -> float:
     if letter in _WIDTHS:
         return _WIDTHS[letter]

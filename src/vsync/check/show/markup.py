@@ -7,16 +7,19 @@ The characters: Extensible Markup Language (XML) 1.0, section 2.2.
 
 import html
 import re
+from functools import lru_cache
 from typing import Final
 
 _FORBIDDEN: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
+@lru_cache(maxsize=256)
 def escape(text: str) -> str:
     """Returns the text escaped for use between tags; characters that XML forbids become U+FFFD."""
     return html.escape(_FORBIDDEN.sub("\ufffd", text), quote=False)
 
 
+@lru_cache(maxsize=256)
 def quoteattr(text: str) -> str:
     """Returns the text as an attribute value, with quotation marks."""
     value = html.escape(_FORBIDDEN.sub("\ufffd", text))

@@ -1,6 +1,5 @@
 """Draws the links between the cards of the stage, and finds a place on them for each packet in flight."""
 
-import zlib
 from collections.abc import Iterator, Sequence
 from functools import cache, lru_cache
 from itertools import combinations
@@ -62,7 +61,7 @@ class Network:
     def __init__(self, model: Model, seating: Seating) -> None:
         self._model, self.seating = model, seating
         # These depend only on their arguments and on the seating, which never changes. Most steps repeat earlier ones.
-        self._places, self._links, self._route = cache(self._find_places), cache(self._draw_links), cache(seating.route)
+        self._layout, self._route = cache(self._lay_out), cache(seating.route)
         self._queues: dict[Link, Queue] = {}
         self._traffic: dict[Ends, _Traffic] = {}  # of the links that have packets or are held
         self._points: dict[Ends, list[Point]] = {}  # where those packets are drawn
@@ -74,38 +73,46 @@ class Network:
         """Returns the layers that the next step changes, after which the seats have these processes."""
         layers: Layers = {}
         for ends in self._update(change):
-            self._points.pop(ends, None)
-            layers[_name(ends)] = ""
-        uses = tuple(sorted(traffic.use for traffic in self._traffic.values()))
-        for use, points in zip(uses, self._places(uses), strict=True):
-            if points != self._points.get(use.ends):
-                self._points[use.ends] = points
-                layers[_name(use.ends)] = "".join(self._packets(self._traffic[use.ends], points))
-        lines = self._links(uses, self._running(processes))
+            self._points[ends], layers[_name(ends)] = [], ""
+        traffic = self._traffic
+        uses = tuple([traffic[ends].use for ends in sorted(traffic)])
+        places, lines = self._layout(uses, self._running(processes))
+        for ends, points in places:
+            if points != self._points[ends] or not points:
+                self._points[ends] = points
+                layers[_name(ends)] = "".join(self._packets(traffic[ends], points))
         if lines != self._lines:
             layers["(links)"] = self._lines = lines
         return layers
 
     def _update(self, change: Change) -> list[Ends]:
         """Takes the next step, and returns the links on which it changes anything."""
-        seats, held, lost = self._model.seats, change.step.held, dict[Link, list[Packet]]()
+        seats, held, queues = self._model.seats, change.step.held, self._queues
+        lost: dict[Link, list[Packet]] = {}
         for item in change.step.items:
-            if isinstance(item, Packet) and item.fate == "lost":
+            if type(item) is Packet and item.fate == "lost":
                 lost.setdefault((item.source, item.to), []).append(item)
-        links = sorted({*change.queues, *self._lost, *(held ^ self._held)})
-        self._queues |= change.queues
+        queues |= change.queues
+        changed: dict[Ends, _Traffic | None] = {}
+        for link in (*self._lost, *sorted(held ^ self._held), *change.queues):
+            if link[0] not in seats or link[1] not in seats or seats[link[0]] == seats[link[1]]:
+                continue
+            ends, is_held = (seats[link[0]], seats[link[1]]), link in held
+            packets, in_flight = queues.get(link, ((), 0))
+            if packets or is_held or link in lost:
+                pills = self._pills(packets, lost.get(link, ()))
+                is_minor = not is_held and all(pill.packet.is_acknowledgement for pill in pills)
+                use = _Use(ends, tuple([pill.size for pill in pills]), is_held, is_minor)
+                changed[ends] = _Traffic(use, pills, in_flight)
+            else:
+                changed.setdefault(ends, None)  # an earlier occupant of the seat must not clear the link
         self._lost, self._held = lost, held
-        changed = {(a, b): (seats[a], seats[b]) for a, b in links if a in seats and b in seats and seats[a] != seats[b]}
-        for ends in changed.values():
-            self._traffic.pop(ends, None)
-        for link, ends in changed.items():
-            packets, in_flight = self._queues.get(link, ((), 0))
-            if packets or link in lost or link in held:
-                pills = self._pills(packets) + [self._pill(packet, LOST) for packet in lost.get(link, ())]
-                is_minor = link not in held and all(pill.packet.is_acknowledgement for pill in pills)
-                use = _Use(ends, tuple([pill.size for pill in pills]), link in held, is_minor)
-                self._traffic[ends] = _Traffic(use, pills, in_flight)
-        return [*changed.values()]
+        for ends, traffic in changed.items():
+            if traffic:
+                self._traffic[ends] = traffic
+            else:
+                self._traffic.pop(ends, None)
+        return [*changed]
 
     def _running(self, processes: dict[int, ProcessState]) -> tuple[int, ...]:
         """Returns the seats between which links are drawn even without packets."""
@@ -114,14 +121,15 @@ class Network:
         guests = self._model.mechanism.hosts
         return tuple(sorted(seat for seat, p in processes.items() if p.status == "member" and p.name not in guests))
 
-    def _pills(self, packets: Sequence[Packet]) -> list[_Pill]:
-        if len(packets) == 1:
+    def _pills(self, packets: Sequence[Packet], lost: Sequence[Packet]) -> list[_Pill]:
+        if len(packets) == 1 and not lost:
             return [self._pill(packets[0], 0)]
         # Hidden acknowledgements must not take the room of the packets that the reader sees.
         places = sorted(range(len(packets)), key=lambda place: packets[place].is_acknowledgement)
         places = sorted(places[:PACKETS_PER_LINK])
         is_tight = sum(width_of(packets[place].label, SMALL, bold=True) for place in places[:2]) > TWO_LABELS_WIDTH
-        return [self._pill(packets[place], place, is_tight=is_tight) for place in places]
+        pills = [self._pill(packets[place], place, is_tight=is_tight) for place in places]
+        return pills + [self._pill(packet, LOST) for packet in lost]
 
     def _pill(self, packet: Packet, place: int, *, is_tight: bool = False) -> _Pill:
         is_narrow = self.seating.width == NARROW
@@ -131,6 +139,11 @@ class Network:
         lines_max = 3 if packet.topic == "flush" else 2  # a Flush names its view before its messages
         room = TIGHT_LABEL_WIDTH if is_tight or is_narrow else LABEL_WIDTH
         return _Pill(packet, place, *_lines(label, ends, room, lines_max))
+
+    def _lay_out(self, uses: tuple[_Use, ...], running: tuple[int, ...]) -> tuple[list[tuple[Ends, list[Point]]], str]:
+        """Returns the places of the packets of each link, and the lines of all links."""
+        places = zip((use.ends for use in uses), self._find_places(uses), strict=True)
+        return [*places], self._draw_links(uses, running)
 
     def _find_places(self, uses: tuple[_Use, ...]) -> list[list[Point]]:
         """Returns where packets of these sizes stand on these links. Those that find no room have no place.
@@ -200,12 +213,12 @@ class Network:
                 fate, classes = "lost", f"{classes} lost"
             colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
             more = _more(traffic, shown) if number == shown else ""
-            # By this key the viewer knows a packet again in the next step, and in a run that a student has continued.
-            key = zlib.crc32(f"{packet.sent} {packet.source}>{packet.to} {packet.label}".encode(errors="replace"))
+            # By its link, its sending and its words, the viewer knows a packet again in the next step.
+            link = quoteattr(f"{packet.source}>{packet.to}")
+            title = tooltip(f"{packet.content or packet.label}: {fate}")
             yield (
-                f'<g class="{classes}" data-key="{key}" data-way="{x1} {y1} {x} {y} {x2} {y2}" '
-                f'data-link={quoteattr(f"{packet.source}>{packet.to}")} data-place="{place}" '
-                f'transform="translate({x} {y})">{tooltip(f"{packet.content or packet.label}: {fate}")}'
+                f'<g class="{classes}" data-link={link} data-sent="{packet.sent}" data-place="{place}" '
+                f'data-way="{x1} {y1} {x} {y} {x2} {y2}" transform="translate({x} {y})">{title}'
                 f"{_body(lines, size, colour, packet.has_message, place == LOST, more)}</g>"
             )
 
@@ -252,6 +265,7 @@ def _body(lines: tuple[str, ...], size: Size, colour: int | None, has_message: b
     return "".join(parts)
 
 
+@cache
 def _name(ends: Ends) -> str:
     return f"packets {ends[0]} {ends[1]}"
 

@@ -12,6 +12,9 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any, Final
 
+import msgspec
+from msgspec.json import format as spaced
+
 from vsync.check.show.captions import caption_of, row_of
 from vsync.check.show.history import History, history_of
 from vsync.check.show.model import Model
@@ -94,7 +97,7 @@ def _steps(
 
 def _sources(model: Model, step: Step) -> list[tuple[int, str]]:
     lines = ((e.line, model.record.fields.get(e.line) or event_fields(e)) for e in step.events)
-    return [(line, json.dumps(fields, ensure_ascii=False)[:SOURCE_LETTERS_MAX]) for line, fields in lines]
+    return [(line, spaced(_json(fields), indent=0).decode()[:SOURCE_LETTERS_MAX]) for line, fields in lines]
 
 
 def _chunks(steps: Iterator[dict[str, Any]], history: History) -> Iterator[dict[str, Any]]:
@@ -112,7 +115,14 @@ def _chunks(steps: Iterator[dict[str, Any]], history: History) -> Iterator[dict[
 
 
 def _compressed(chunk: dict[str, Any]) -> str:
-    return base64.b64encode(zlib.compress(json.dumps(chunk).encode(), 4)).decode()
+    return base64.b64encode(zlib.compress(_json(chunk), 1)).decode()
+
+
+def _json(value: object) -> bytes:
+    try:
+        return msgspec.json.encode(value)
+    except UnicodeEncodeError:  # a trace may have half of a surrogate pair, which only the slower library can write
+        return json.dumps(value).encode()
 
 
 def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:

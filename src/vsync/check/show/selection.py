@@ -136,6 +136,8 @@ def on_lines_of(mechanism: Mechanism, processes: Iterable[str], names: Names) ->
 
 def groups_of(record: Record) -> list[str]:
     """Returns the groups of a trace, the one with the most events first."""
+    if (only := _only_group(record)) is not None:
+        return [only]
     return [group for group, _ in Counter(g for gs in _placed(record).values() for g in gs).most_common()]
 
 
@@ -144,14 +146,23 @@ def of_group(record: Record, group: str | None) -> list[ServiceEvent]:
 
     Returns all events if the group is None or the only one.
     """
+    if group is None or _only_group(record) is not None:
+        return list(record.events)
     placed = _placed(record)
-    if group is None or len({each for groups in placed.values() for each in groups}) == 1:
+    if len({each for groups in placed.values() for each in groups}) == 1:
         return list(record.events)
     lines = {line for line, groups in placed.items() if group in groups}
     keys = {key_of(e) for e in record.only(lines) if isinstance(e, AboutMessage)}
     sent = {multicast.line for key in keys for multicast in record.multicasts.get(key, ())}
     marks = {e.line for e in record.events if isinstance(e, Marked) and e.group == group}
     return record.only(lines | sent | marks)
+
+
+def _only_group(record: Record) -> str | None:
+    """Returns the group of a trace that plainly has just one. That is much quicker than to place each event."""
+    groups = {getattr(event, "group", None) for event in record.events} - {None}
+    has_lists = any(multicast.to is not None for same in record.multicasts.values() for multicast in same)
+    return groups.pop() if len(groups) == 1 and not has_lists else None
 
 
 def _placed(record: Record) -> dict[int, tuple[str, ...]]:

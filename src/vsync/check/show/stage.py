@@ -6,9 +6,8 @@ drawn. So a page needs no drawing code of its own, and that of a long run is sma
 """
 
 from collections.abc import Iterator
-from functools import lru_cache, partial
 
-from vsync.check.show.cards import content_of, frame, frame_key
+from vsync.check.show.cards import Content, content_of, frame, frame_key
 from vsync.check.show.markup import quoteattr
 from vsync.check.show.model import Model, ProcessState
 from vsync.check.show.network import Layers, Network
@@ -20,17 +19,17 @@ class Stage:
 
     def __init__(self, model: Model, width: int, steps: range, card_height: int = 0) -> None:
         self._model, self._changes = model, model.changes_in(steps)
-        # The members of a group mostly have the same rows, one shortly after the other.
-        content = lru_cache(64)(partial(content_of, model, card_width(model.seat_count, width)))
+        self._width, self._contents = card_width(model.seat_count, width), dict[object, Content]()
         # The heights of the cards decide where they stand, so their rows have to be drawn first.
         heights = [card_height] * model.seat_count
         self._rows: list[list[str]] = []
         for change in self._changes:
             self._rows.append(rows := [])
             for seat, state in change.processes.items():
-                svg, height = content(state._replace(name="", install=None), model.mechanism.hosts.get(state.name))
+                svg, height = self._content(state)
                 rows.append(svg)
-                heights[seat] = max(heights[seat], height)
+                if height > heights[seat]:
+                    heights[seat] = height
         self.seating = Seating(heights, width)
 
     def changes(self) -> Iterator[Layers]:
@@ -47,6 +46,15 @@ class Stage:
                         layers["!hosts"] = self._hosts(processes)
                 layers[f"{seat} rows"] = rows + "</g>"
             yield layers
+
+    def _content(self, state: ProcessState) -> Content:
+        """Returns the rows of a card. They are drawn once for all members that have the same."""
+        host = self._model.mechanism.hosts.get(state.name)
+        _, status, _, delivered, deliveries, given, is_flushing, inside, facts = state
+        key = host, status, delivered, deliveries, given, is_flushing, id(inside), facts  # the model keeps `inside`
+        if key not in self._contents:
+            self._contents[key] = content_of(self._model, self._width, state, host)
+        return self._contents[key]
 
     def _frame(self, seat: int, state: ProcessState) -> str:
         """Returns the beginning of a card's group of elements. Its rows end that."""

@@ -11,7 +11,18 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from support import effort
-from support.pictures import cards_at, having, history_in, overlapping, playbacks_in, stage_at, steps_in, words
+from support.pictures import (
+    cards_at,
+    having,
+    history_in,
+    overlapping,
+    place_of,
+    playbacks_in,
+    stage_at,
+    steps_in,
+    tip_of,
+    words,
+)
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.explanations.order_constraints import contradiction, merging
 from vsync.check.show.flushes import Flush
@@ -53,12 +64,7 @@ def played(events: list[ServiceEvent], **options):
 
 def places(history) -> dict[int, tuple[float, float]]:
     """Return where the mark of each event is, by its line."""
-    found = {}
-    for event in having(history, "event"):
-        shape = event[1]
-        x, y = (shape.get("cx") or shape.get("x"), shape.get("cy") or shape.get("y"))
-        found[int(event.get("data-line"))] = tuple(map(float, (x, y) if x else re.findall(r"\d+", shape.get("d"))[:2]))
-    return found
+    return {int(event.get("data-line")): place_of(event) for event in having(history, "event")}
 
 
 @settings(max_examples=effort.runs(30, 100))
@@ -72,8 +78,7 @@ def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent])
     for own in Record(events).of_process.values():
         assert all(at[one.line][0] < at[two.line][0] for one, two in pairwise(own))
     for arrow in having(history, "arrow"):
-        x1, _, x2, _ = map(int, re.fullmatch(r"M(\d+) (\d+)L(\d+) (\d+)", arrow[1].get("d")).groups())
-        assert x1 < x2
+        assert place_of(arrow)[0] < tip_of(arrow)[0]
     assert overlapping(history) == []
 
 
@@ -293,7 +298,7 @@ def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     _, record = record_of(path := tmp_path / "run.jsonl")
     mechanism = mechanism_of(path)
     drawn = ET.fromstring(as_file(Model(record, record.events, group=None, mechanism=mechanism), "a run"))
-    arrows = {arrow[1].get("d") + arrow[0].text for arrow in having(drawn, "arrived")}
+    arrows = {(place_of(arrow), tip_of(arrow), arrow[0].text) for arrow in having(drawn, "arrived")}
     arrivals = path.read_text().count('"move":"arrive"')
     votes = sum(getattr(each, "topic", "") in ("voting", "decision") for each in mechanism.entries)
     assert 20 < arrivals - votes <= len(arrows) < arrivals

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from support.pictures import cards_at, having, history_in, playbacks_in, steps_in
+from support.pictures import cards_at, having, history_in, place_of, playbacks_in, steps_in
 from vsync import Trace
 from vsync.check.show.mechanism import Inside, Mechanism, Move, Packet, Waiting
 from vsync.check.show.model import Model
@@ -107,6 +107,5 @@ def test_nothing_of_a_process_outlasts_its_crash() -> None:
     history = history_in(playback)
     (band,) = having(history, "hold")
     (crash,) = (each for each in having(history, "event") if each.get("data-line") == "4")
-    (label,) = (each for each in crash.iter("text") if each.text == "crash")
-    assert int(band.get("x")) + int(band.get("width")) == int(label.get("x"))
-    assert any(each.get("d").endswith(f"H{label.get('x')}") for each in having(history, "life"))
+    assert int(band.get("x")) + int(band.get("width")) == place_of(crash)[0]
+    assert any(each.get("d").endswith(f"H{place_of(crash)[0]}") for each in having(history, "life"))

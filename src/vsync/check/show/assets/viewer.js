@@ -175,7 +175,8 @@ class Viewer {
   }
 
   showStage(layers, isAnimated) {
-    const packets = () => new Map([...this.stage.querySelectorAll(".packet:not(.leaving)")].map(each => [each.dataset.key, each]));
+    const keyOf = packet => `${packet.dataset.link} ${packet.dataset.sent} ${packet.querySelector("title").textContent.replace(/: [^:]*$/, "")}`;
+    const packets = () => new Map([...this.stage.querySelectorAll(".packet:not(.leaving)")].map(each => [keyOf(each), each]));
     const before = packets();
     this.stage.innerHTML = Object.keys(layers).sort().map(name => layers[name]).join("");
     if (isAnimated) this.animate(before, packets());

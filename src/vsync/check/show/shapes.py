@@ -1,0 +1,54 @@
+"""The marks, labels and arrows of the history, each drawn at the origin. A long run has the same ones many times."""
+
+import math
+from functools import cache, lru_cache
+
+from vsync.check.show.labels import SMALL, arrowhead, cross, cut, text_at, tick, width_of
+from vsync.check.show.mechanism import Fate, Note
+from vsync.check.show.steps import Exclusion
+from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted
+
+
+@cache
+def mark(kind: type, colour: int | None) -> str:
+    """Returns the mark of an event or a note. Each kind has its own shape."""
+    shapes = {
+        Multicasted: f'<circle class="multicast f{colour}" r="7"/>',
+        Delivered: f'<circle class="deliver t{colour} s{colour} outlined" r="7.5"/>{tick(0, 0, f"s{colour}")}',
+        Installed: '<rect class="ink" x="-3" y="-7" width="6" height="14" rx="2"/>',
+        Crashed: cross(0, 0, 7),
+        Exclusion: f'<g class="faded">{cross(0, 0, 7)}</g>',
+        Left: '<rect class="plain" x="-5" y="-5" width="10" height="10"/>',
+        Note: f'<circle class="{"muted" if colour is None else f"f{colour}"}" r="3.5"/>',
+    }
+    diamond = '<path class="plain" d="M0 -7l7 7l-7 7l-7 -7z"/>'
+    return next((shapes[each] for each in kind.__mro__ if each in shapes), diamond)
+
+
+@lru_cache(maxsize=256)
+def beside(text: str, room: int, classes: str, side: int, reach: int | None) -> tuple[str, int, int]:
+    """Returns a label above (-1) or below (1) a mark, and its two ends. It is centred, or reaches so far left."""
+    text = cut(text, room, SMALL, "bold" in classes)
+    width = width_of(text, SMALL, "bold" in classes) // 2 * 2 + 2
+    left = -(width // 2 if reach is None else min(reach, width - 2))
+    return backed(left, 9 if side > 0 else -26, width, text, classes), left, left + width
+
+
+def backed(left: int, top: int, width: int, text: str, classes: str) -> str:
+    """Returns a label on a patch of paper, which keeps it legible where arrows pass."""
+    backing = f'<rect class="patch" x="{left}" y="{top}" width="{width}" height="17"/>'
+    return backing + text_at(left + width // 2, top + 13, text, f"label small middle {classes}")
+
+
+@lru_cache(maxsize=8192)
+def arrow(dx: int, dy: int, colour: int | None, fate: Fate, has_message: bool, is_minor: bool) -> tuple[str, str]:
+    """Returns the classes and the SVG of the arrow of a packet. It stops short of the mark at which it arrives."""
+    line, head = "wire", "head"
+    if colour is not None:
+        line, head = f"wire s{colour}{' carries' * has_message}", f"f{colour}"
+    if fate == "in flight":
+        line += " dashed"
+    part = 1 - 6 / max(1.0, math.hypot(dx, dy)) if fate == "arrived" else 1
+    x, y = round(part * dx), round(part * dy)
+    tip = cross(x, y, 5) if fate == "lost" else f'<path class="{head}" d="M{x} {y}{arrowhead(x, y, 11)}"/>'
+    return f"arrow {fate.replace(' ', '-')}{' ack' * is_minor}", f'<path class="{line}" d="M0 0L{x} {y}"/>{tip}'
