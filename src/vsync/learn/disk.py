@@ -39,7 +39,8 @@ class Disk:
         entries = [*mechanism.entries]
         for who, text, token in writes:
             entries += (_note(who, text), _packet(who, text, token, len(entries), "in flight"))
-        last = Move(end=len(entries), insides={DISK: self._inside()}, held=mechanism.moves[-1].held)
+        caption = f"The writes {', '.join(text for _, text, _ in writes)} will reach the disk in this order."
+        last = Move(end=len(entries), caption=caption, insides={DISK: self._inside()}, held=mechanism.moves[-1].held)
         return attrs.evolve(mechanism, entries=entries, moves=[*mechanism.moves, last])
 
     def _inside(self) -> Inside:

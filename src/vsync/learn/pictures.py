@@ -20,11 +20,13 @@ from vsync.learn.facts import record_of, views_of
 from vsync.learn.run import FAST, FIRST_LINE, SLOW, LessonRun
 from vsync.traces.format import CBCAST, Header, Installed, Multicasted, ServiceEvent
 
-SHOWN: Final = ("messages", "packets", "flushes", "numbers", "counters", "vectors")
-"""What a lesson can ask for: packets that bring a message, which are always drawn; all packets; the packets and steps
-of the flush; and one kind of stamps."""
+SHOWN: Final = ("messages", "packets", "votes", "flushes", "numbers", "counters", "vectors")
+"""What a lesson can ask for: packets that bring a message, which are always drawn; all packets; those of the voting
+on a view; the packets and steps of the flush; and one kind of stamps."""
 EXCLUDED: Final = "it is excluded"
 CHANGE: Final = re.compile(r"(\w+) ([-+*])(\d{1,9})")
+_WORDS: Final = {"voting": "votes", "flush": "flushes"}
+"""The word of `SHOWN` that asks for the rounds of a topic."""
 _OPERATORS: Final = {"+": operator.add, "-": operator.sub, "*": operator.mul}
 
 
@@ -90,9 +92,9 @@ def mechanism_of(run: LessonRun) -> Mechanism:
     stamps = {name: _reading(clocks.stamps[name], who, clocks, shows) for name, who in senders.items()}
 
     def drawn(packet: Packet) -> Packet:
-        # One mark stands for the voting on a view, unless the lesson shows all packets or has made the result wait.
+        # One mark stands for the voting on a view, unless the lesson shows it or has made the result wait.
         is_late = packet.topic == "decision" and packet in run.delayed
-        is_unfolded = is_late or (packet.topic in ("voting", "decision") and "packets" in shows)
+        is_unfolded = is_late or (packet.topic in ("voting", "decision") and bool({"packets", "votes"} & {*shows}))
         label = f"{packet.label} {stamps.get(packet.label, '')}".strip()
         return attrs.evolve(packet, label=label, topic="agreement" if is_unfolded else packet.topic)
 
@@ -137,6 +139,8 @@ def _is_shown(entry: Entry, shows: tuple[str, ...]) -> bool:
             return "packets" in shows
         case Packet(topic="flush" | "decision") if "flushes" in shows:
             return True
+        case Packet(topic="voting" | "decision") if "votes" in shows:
+            return True
         case Packet():
             return "packets" in shows or (entry.has_message and not entry.is_redundant)
     return True
@@ -147,7 +151,7 @@ def _shown_of(inside: Inside, shows: tuple[str, ...]) -> Inside:
     has_flushes = "flushes" in shows or "packets" in shows
     return attrs.evolve(
         inside,
-        rounds=tuple(each for each in inside.rounds if "packets" in shows or (has_flushes and each.topic == "flush")),
+        rounds=tuple(each for each in inside.rounds if "packets" in shows or _WORDS.get(each.topic) in shows),
         flushes_for=inside.flushes_for if has_flushes else 0,
         unstable=inside.unstable if "flushes" in shows else (),
     )

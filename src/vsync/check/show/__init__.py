@@ -8,8 +8,8 @@
 2. `steps` divides the run into the steps of the slider, and `model` has what each of them changes.
    `flushes` finds in a trace when each process was flushing.
 3. `stage` draws such a state, with `cards` for the processes where `seating` puts them, and the `network` between
-   them. `history` draws the diagram, with the `spans` along its lines.
-   They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
+   them. `history` draws the diagram, from `shapes` and the `spans` along its lines. They share `style` for the
+   colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
 4. `svg` puts both into a file, and `notebook` has `vsync.Trace`, which displays that file. `playback` collects the
    pictures of all steps, and `page` embeds them in one HTML file, with the `legend` and the viewer in `assets/`.
 

@@ -85,10 +85,10 @@ def caption_of(step: Step, model: Model) -> str:
     if model.knows_packets:
         parts = with_packets_told(step.items, {item.message for item in step.items if isinstance(item, Multicasted)})
     else:
-        marks = (item for item in step.items if not isinstance(item, Packet | Sending))
+        marks = (item for item in step.items if not isinstance(item, (Packet, Sending)))
         parts = sorted(marks, key=lambda mark: isinstance(mark, Marked))
     sentences: list[object] = []
-    for may_merge, same in groupby(parts, lambda part: not isinstance(part, str | Marked)):
+    for may_merge, same in groupby(parts, lambda part: not isinstance(part, (str, Marked))):
         told = [part if isinstance(part, str) else sentence_of(part, model) for part in same]
         sentences += merged(each for each in told if isinstance(each, Sentence)) if may_merge else told
     return " ".join(f"{sentence}." for sentence in sentences)

@@ -2,7 +2,9 @@
 
 from collections.abc import Sequence
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
+
+from msgspec import Struct
 
 from vsync.check.show.labels import HUGE, NORMAL, SMALL, cross, cut, text_at, tick, tooltip, width_of, wrapped
 from vsync.check.show.mechanism import Round, Waiting
@@ -15,6 +17,8 @@ ROW: Final = 26
 LINE: Final = 18
 INDENT: Final = 96
 """Where the content of a row begins, to the right of its caption."""
+COUNT_WIDTH: Final = 32
+"""The least room that the count of earlier deliveries takes."""
 WAITING_MAX: Final = 3
 FACTS_MAX: Final = 8
 
@@ -23,14 +27,11 @@ FLUSH_HEIGHT: Final = HEADER + 4 * ROW + 6
 """The height that a card needs in a flush: for its deliveries, the copies that it keeps, and both rounds."""
 
 
-class Content(NamedTuple):
-    """The rows of a card, relative to its top left corner, and the height that the card needs."""
-
-    svg: str
-    height: int
+Content = tuple[str, int]
+"""The rows of a card, relative to its top left corner, and the height that the card needs."""
 
 
-class Chip(NamedTuple):
+class Chip(Struct, frozen=True):
     """A small labelled shape, relative to the top left corner of its row."""
 
     svg: str
@@ -95,11 +96,11 @@ def content_of(model: Model, width: int, state: ProcessState, host: str | None) 
         if inside.unstable:
             rows.fact("keeps", f"copy of {', '.join(inside.unstable)}", lines_max=1)
         rows.waiting(inside.waiting)
-        if inside.suspects and not state.is_flushing:
+        if inside.suspects and not inside.flushes_for:  # else the frame says so
             rows.fact("suspects", ", ".join(inside.suspects))
         for each in inside.rounds:
             rows.round(each)
-    return Content("".join(rows.parts), rows.y + 4)
+    return "".join(rows.parts), rows.y + 4
 
 
 def view_text(state: ProcessState, model: Model) -> str:
@@ -145,18 +146,21 @@ class _Rows:
                 self.parts.append(text_at(PADDING, self.y + 14, line, classes))
                 self.y += LINE + 2
             return
-        lines_max = 1 if self._is_crowded or state.inside.rounds else 2
+        # As many of the last ones as fit, after a count of the others.
+        lines_max = 1 if self._is_crowded or state.inside.rounds else 3 if state.deliveries <= 3 else 2
         chips: list[Chip] = []
-        for name in reversed(state.delivered):  # as many of the last ones as fit beside a count of the others
-            more = [self._message(name, is_delivered=True), *chips]
-            earlier = state.deliveries - len(more)
-            lines = self._lines([_count(earlier), *more] if earlier else more)
-            if chips and len(lines) > lines_max and len(state.delivered) < state.deliveries:
+        room = lines_max * (self._room + 4) - (COUNT_WIDTH if state.deliveries > len(state.delivered) else 0)
+        for name in reversed(state.delivered):
+            chip = self._message(name, is_delivered=True)
+            if (room := room - chip.width - 4) < 0 and chips:
                 break
-            chips = more
-            if len(lines) <= lines_max or len(more) == 1:
-                fitting = lines
-        self._write(fitting if chips else [[_words("nothing")]])
+            chips.insert(0, chip)
+        while True:
+            earlier = state.deliveries - len(chips)
+            lines = self._lines([_words(f"{earlier:,} +"), *chips] if earlier else chips or [_words("nothing")])
+            if len(lines) <= lines_max or len(chips) <= 1:
+                return self._write(lines)
+            del chips[0]
 
     def waiting(self, queue: Sequence[Waiting]) -> None:
         if queue:
@@ -233,10 +237,6 @@ def _message(name: str, colour: int, room: int, is_delivered: bool) -> Chip:
 
 
 @lru_cache(maxsize=64)
-def _count(earlier: int) -> Chip:
-    return _words(f"{earlier:,} +")
-
-
 def _words(text: str, classes: str = "small muted") -> Chip:
     return Chip(text_at(1, 16, text, classes), width_of(text, SMALL, "bold" in classes) + 2)
 

@@ -9,7 +9,7 @@ it comes to none, or the run has no multicast that could be its subject.
 """
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Sequence
 from itertools import pairwise
 from typing import Final
@@ -34,9 +34,9 @@ NEXT: Final = 17
 """The distance between two things that happen at one process."""
 SLANT: Final = 44
 """The least horizontal length of an arrow between neighbours, if the history is not stretched."""
-PITCH_MIN, PITCH_MAX = 52, 130
+PITCH_MIN, PITCH_MAX = 52, 150
 """The distance between two lines."""
-STRETCH_MIN, STRETCH_MAX = 0.2, 3.0
+STRETCH_MIN, STRETCH_MAX = 0.2, 4.5
 FITTED_STEPS_MAX: Final = 80
 FITTED_WIDTH_MAX: Final = 1100
 """A history that can be made as narrow as this is shown whole, scaled down if it is wider than the stage."""
@@ -51,7 +51,7 @@ _OF_A_FLUSH: Final = re.compile(r" for (site )?view \d+|: empty$")
 _ENDS: Final = (Crashed, Exclusion)
 _LABELLED: Final = (Note, Multicasted, Delivered, ToldSafe, Stated, Left, Crashed, JoinAsked, Marked)
 _BUCKET: Final = 2048
-_BUSY_NOWHERE: Final = frozenset[int]()
+_BUSY_NOWHERE: Final[Collection[int]] = ()
 
 
 def history_of(model: Model, shown: Collection[int] | None = None, height: int = 240) -> "History":
@@ -103,6 +103,7 @@ class History:
         self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last mark or number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
         self._last_loss = 0, "", 0, list[str]()  # how many shapes it left; its sender; the line above; its receivers
+        self._state: str | None = None  # the last one that a mark has had
         self._folded, self._results = _votings(model.steps) if model.knows_packets else (set(), {})
         left_out = 0
         for self._index, (step, processes, _) in enumerate(model.changes):
@@ -167,7 +168,9 @@ class History:
         for item, following in pairwise([*items, None]):
             assert item is not None
             self._item(item, following, start)
-        self._now = max([start, *(max(x, self._taken[seat]) for seat, (x, _) in self._last.items())])
+        for seat, (x, _) in self._last.items():
+            start = max(start, x, self._taken[seat])
+        self._now = start
 
     def _skip(self, step: Step) -> None:
         for item in step.items:
@@ -214,12 +217,17 @@ class History:
             self._free = defaultdict(lambda: right)
 
     def _finish(self) -> None:
-        self.end = max(self._now + (OVERHANG if self._sent else NEXT), *self._free.values(), 0) + 4
+        overhang = round(OVERHANG * max(1, self.stretch / 2))
+        self.end = max(self._now + (overhang if self._sent else NEXT), *self._free.values(), 0) + 4
         self.width = max(self.end, WIDE - self.margin)
+        ahead = Counter[str]()  # by receiver: how many arrows end before it, so that their heads stay apart
         for packet, x in self._sent.items():
             if packet.fate == "in flight":
                 # A message can be overtaken, which its arrow has to show. For other packets, a short one is clearer.
-                end = self._now + OVERHANG if packet.has_message else x + OVERHANG
+                end = x + overhang
+                if packet.has_message:
+                    end = self._now + max(20, overhang - 18 * ahead[packet.to])
+                    ahead[packet.to] += 1
                 self._arrow(packet, x, end, 1 - 0.35 / max(1, abs(self._seats[packet.to] - self._seats[packet.source])))
         self._spans.end_all(self.width)
         for points in self._cuts.values():
@@ -254,8 +262,11 @@ class History:
 
     def _directions(self, process: str) -> Collection[int]:
         """Returns the sides of a process's line on which arrows leave in this step."""
-        packets = [item.packet for item in self._items if isinstance(item, Sending) and item.packet.source == process]
-        return {1 if self._seats[p.to] > self._seats[process] else -1 for p in packets if not p.is_acknowledgement}
+        sides, own = set(), self._seats[process]
+        for item in self._items:
+            if type(item) is Sending and item.packet.source == process and not item.packet.is_acknowledgement:
+                sides.add(1 if self._seats[item.packet.to] > own else -1)
+        return sides
 
     def _end_of_packet(self, packet: Packet, following: Item | None, x: int) -> int:
         """Draws the arrow of a packet that arrives or is lost, no further left than x. Returns where it ends."""
@@ -333,14 +344,19 @@ class History:
     def _mark(self, item: Mark, seat: int, x: int, before: Item | None) -> int:
         """Draws an event or a note no further left than x, and returns where."""
         model, line, busy = self._model, getattr(item, "line", 0), _BUSY_NOWHERE
+        colour: int | None
         if type(item) is Delivered:  # most events are, and the caption has the sentence
             title, colour = item.message, model.colour_of(item.message)
             text = "" if type(before) is Multicasted and before.message == item.message else item.message
         else:
-            title, text, message = str(sentence_of(item, model)), label_of(item, model), _message_of(item)
+            text, message = label_of(item, model), _message_of(item)
+            title = text if isinstance(item, Multicasted) else str(sentence_of(item, model))
             colour = model.colour_of(message) if message else None
             if isinstance(item, Multicasted):
                 busy = self._directions(item.process)
+            elif isinstance(item, Stated):  # the members of a view have one state, which is written once
+                is_repeated = item.state == self._state and not isinstance(before, Packet)
+                text, self._state = "" if is_repeated else text, item.state
             elif isinstance(item, Installed) and self._is_cut(item):
                 x, text = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4), ""
                 self._install(item, seat, x)
@@ -350,7 +366,8 @@ class History:
             x, label, left, right = self._label(seat, before, x, text, classes, busy)
         if is_end:
             self._ends[item.process] = x
-        svg, kind = f"{tooltip(title)}{mark(type(item), colour)}{label}", "event" if line else "note"
+        of_kind: type = type(item)
+        svg, kind = f"{tooltip(title)}{mark(of_kind, colour)}{label}", "event" if line else "note"
         self._taken[seat] = x
         if number := model.marks.get(line):
             kind += " marked"

@@ -36,9 +36,10 @@ def width_of(text: str, size: int, bold: bool = False) -> int:
     return math.ceil(size * (_BOLD if bold else 1) * sum(map(_letter_width, text[:LETTERS_MAX])))
 
 
-@lru_cache(maxsize=256)
 def cut(text: str, width: int, size: int, bold: bool = False) -> str:
     """Returns a text of at most this width; the middle of a wider one is left out."""
+    if width_of(text, size, bold) <= width:
+        return text
     short, letters = text, min(len(text), 3 * width // size)
     while width_of(short, size, bold) > width and letters > 1:
         letters -= 1

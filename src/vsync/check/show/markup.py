@@ -11,12 +11,13 @@ from functools import lru_cache
 from typing import Final
 
 _FORBIDDEN: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_NOT_PLAIN: Final = re.compile("[^ -%'-;=?-~]")
+"""Anything but printable ASCII without `&`, `<` and `>`."""
 
 
-@lru_cache(maxsize=256)
 def escape(text: str) -> str:
     """Returns the text escaped for use between tags; characters that XML forbids become U+FFFD."""
-    return html.escape(_FORBIDDEN.sub("\ufffd", text), quote=False)
+    return html.escape(_FORBIDDEN.sub("\ufffd", text), quote=False) if _NOT_PLAIN.search(text) else text
 
 
 @lru_cache(maxsize=256)

@@ -6,6 +6,9 @@ from functools import cached_property
 from itertools import islice
 from typing import Final, Literal, NamedTuple
 
+from msgspec import Struct
+from msgspec.structs import replace
+
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.show.flushes import Flush
@@ -43,10 +46,13 @@ QUEUED_KEPT: Final = 20
 SEATS_UNSHARED: Final = 6
 """In a run with more processes than this, a new one takes the seat of one that has ended."""
 
+_NOTHING_INSIDE: Final = Inside()
+_ENDS: Final = (Crashed, Exclusion, Stopped)
+
 Status = Literal["", "joining", "member", "has left", "has stopped", "crashed", "excluded"]
 
 
-class ProcessState(NamedTuple):
+class ProcessState(Struct, frozen=True):
     """What is known of a process at one step.
 
     `install` is its last one, `deliveries` the number of its deliveries, and `given` the state with which it began.
@@ -59,7 +65,7 @@ class ProcessState(NamedTuple):
     deliveries: int = 0
     given: str = ""
     is_flushing: bool = False
-    inside: Inside = Inside()
+    inside: Inside = _NOTHING_INSIDE
     facts: tuple[tuple[str, str], ...] = ()
 
     @property
@@ -73,11 +79,8 @@ class ProcessState(NamedTuple):
         return self.has_ended or self.status in ("has left", "has stopped")
 
 
-class Queue(NamedTuple):
-    """The first packets that are in flight on a link, and how many there are in all."""
-
-    packets: tuple[Packet, ...]
-    length: int
+Queue = tuple[tuple[Packet, ...], int]
+"""The first packets that are in flight on a link, and how many there are in all."""
 
 
 class Change(NamedTuple):
@@ -147,7 +150,9 @@ class Model:
 
     def colour_of(self, message: str) -> int:
         """Returns the number of a message's colour. Messages that follow each other have different ones."""
-        return self._colours.setdefault(message, len(self._colours) % COLOURS)
+        if message not in self._colours:
+            self._colours[message] = len(self._colours) % COLOURS
+        return self._colours[message]
 
     def is_drawn_group(self, event: Installed | Left | JoinAsked | Stated) -> bool:
         """Says whether an event is about a group whose views are drawn."""
@@ -181,7 +186,6 @@ class Model:
                 elif isinstance(item, Packet):
                     link = item.source, item.to
                     links.setdefault(link, in_flight[link]).pop(item, None)
-                    self._seat(item.to, processes, changed)
                 else:
                     seat = self._seat(item.process, processes, changed)
                     if (after := self._after(item, processes[seat])) is not processes[seat]:
@@ -191,8 +195,8 @@ class Model:
                 if (state := processes.get(seat)) and state.name == name:
                     inside = step.insides.get(name, state.inside)
                     is_flushing = step.flushing.get(name, inside.flushes_for > 0) and not state.has_ended
-                    processes[seat] = changed[seat] = state._replace(inside=inside, is_flushing=is_flushing)
-            queues = {link: Queue((*islice(packets, QUEUED_KEPT),), len(packets)) for link, packets in links.items()}
+                    processes[seat] = changed[seat] = replace(state, inside=inside, is_flushing=is_flushing)
+            queues = {link: (tuple(islice(packets, QUEUED_KEPT)), len(packets)) for link, packets in links.items()}
             yield Change(step, changed, queues)
 
     def _seat(self, name: str, processes: dict[int, ProcessState], changed: dict[int, ProcessState]) -> int:
@@ -206,27 +210,27 @@ class Model:
         if self.names.by_node and state.is_gone and state.status != "has left" and _shows_life(item):
             state = ProcessState(name=state.name)  # the node has restarted
         match item:
-            case Stopped():
-                state = state._replace(status="has stopped", is_flushing=False)
             case Delivered():
                 delivered = (*state.delivered[1 - DELIVERED_KEPT :], item.message)
-                state = state._replace(delivered=delivered, deliveries=state.deliveries + 1)
+                state = replace(state, delivered=delivered, deliveries=state.deliveries + 1)
+            case Stopped():
+                state = replace(state, status="has stopped", is_flushing=False)
             case Installed() if self.is_drawn_group(item):
-                state = state._replace(status="member", install=item, is_flushing=state.inside.flushes_for > 0)
+                state = replace(state, status="member", install=item, is_flushing=state.inside.flushes_for > 0)
             case JoinAsked() if self.is_drawn_group(item) and state.status != "member":
-                state = state._replace(status="joining")
+                state = replace(state, status="joining")
             case Left() if item.group == (state.install.group if state.install else self.group):
-                state = state._replace(status="has left", install=None)
+                state = replace(state, status="has left", install=None)
             case Stated() if self.is_drawn_group(item) and not (state.deliveries or state.given):
-                state = state._replace(given=item.state)
+                state = replace(state, given=item.state)
             case Marked(label=[_, *lines]):
                 # This is how the variables of a model come: a heading, and a line `name = value` for each change.
                 parts = (str(line).partition(" = ") for line in lines)
                 state = _with_facts(state, {name: value for name, equals, value in parts if equals})
             case Crashed():
-                state = state._replace(status="crashed", is_flushing=False)
+                state = replace(state, status="crashed", is_flushing=False)
             case Exclusion():
-                state = state._replace(status="excluded", is_flushing=False)
+                state = replace(state, status="excluded", is_flushing=False)
         line = getattr(item, "line", 0)
         if line in self.mechanism.facts:
             state = _with_facts(state, self.mechanism.facts[line])
@@ -245,7 +249,7 @@ class Model:
                 for name in involved:
                     first.setdefault(name, index)
                     last[name] = index
-                if isinstance(item, Crashed | Exclusion | Stopped):
+                if isinstance(item, _ENDS):
                     ended.add(item.process)
                 elif isinstance(item, Sending) and item.packet.fate == "in flight":  # both ends are needed to the end
                     ended -= {item.packet.source, item.packet.to}
@@ -267,4 +271,4 @@ def _shows_life(item: Item) -> bool:
 
 
 def _with_facts(state: ProcessState, facts: dict[str, str]) -> ProcessState:
-    return state._replace(facts=tuple((dict(state.facts) | facts).items()))
+    return replace(state, facts=tuple((dict(state.facts) | facts).items()))

@@ -18,8 +18,8 @@ from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent,
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
 
-_Node = tuple[str, int]
-"""An event, or all installs of a view, with the line of the event or of the first install."""
+_Node = int
+"""An event, by its line; or all installs of a view, by the negated line of the first."""
 
 
 def moments_by_line(events: Sequence[ServiceEvent], breaks: Sequence[int] = ()) -> dict[int, int]:
@@ -58,7 +58,7 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
             _succeed(before, events, nodes)
         found, left = _levels(before)
         if not left:
-            _delay(found, before, {nodes[event.line] for event in events if isinstance(event, Multicasted | Stated)})
+            _delay(found, before, {nodes[event.line] for event in events if isinstance(event, (Multicasted, Stated))})
             return {event.line: found[nodes[event.line]] for event in events}
         if in_succession:
             in_succession = False
@@ -81,10 +81,10 @@ def _nodes(events: Sequence[ServiceEvent], separate: set[tuple[str, int]]) -> di
     nodes: dict[int, _Node] = {}
     seen: set[tuple[str, tuple[str, int]]] = set()
     for event in events:
-        nodes[event.line] = ("event", event.line)
+        nodes[event.line] = event.line
         if isinstance(event, Installed) and _view(event) not in separate and (event.process, _view(event)) not in seen:
             seen.add((event.process, _view(event)))
-            nodes[event.line] = ("view", first.setdefault(_view(event), event.line))
+            nodes[event.line] = -first.setdefault(_view(event), event.line)
     return nodes
 
 
@@ -99,11 +99,12 @@ def _before(
         if event.process in last:
             before[node].add(nodes[last[event.process].line])
         last[event.process] = event
-        if isinstance(event, Delivered | ToldSafe) and event.line not in unconstrained:
-            causes = record.multicasts.get(key_of(event), ())[:1]
-            before[node] |= {nodes[cause.line] for cause in causes if cause.line in nodes}
+        if isinstance(event, (Delivered, ToldSafe)) and event.line not in unconstrained:
+            causes = record.multicasts.get(key_of(event))
+            if causes and causes[0].line in nodes:
+                before[node].add(nodes[causes[0].line])
     for node, earlier in before.items():
-        if node in earlier and node[0] == "event":
+        if node in earlier and node >= 0:
             earlier.discard(node)
     return before
 

@@ -1,9 +1,11 @@
 """Draws the links between the cards of the stage, and finds a place on them for each packet in flight."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import cache, lru_cache
 from itertools import combinations
-from typing import Final, NamedTuple
+from typing import Final
+
+from msgspec import Struct
 
 from vsync.check.show.labels import SMALL, arrowhead, cross, cut, text_at, tooltip, width_of, wrapped
 from vsync.check.show.markup import quoteattr
@@ -31,40 +33,44 @@ Ends = tuple[int, int]
 """The seats of a sender and a receiver."""
 
 
-class _Pill(NamedTuple):
-    """A packet that is to be drawn, and its place in the queue of its link; that of a lost one is `LOST`."""
+_Use = tuple[Ends, tuple[Size, ...], bool, bool]
+"""All of a link on which the layout depends: its ends, the sizes of its pills, whether it is held, and whether it has
+only acknowledgements."""
 
-    packet: Packet
-    place: int
-    lines: tuple[str, ...]
+
+class _Pill(Struct, frozen=True):
+    """A packet as it looks anywhere: its classes, its shape and words around the origin, and its size."""
+
+    classes: str
+    svg: str
     size: Size
 
 
-class _Use(NamedTuple):
-    """How a link is used: all on which its line depends, and the places of its packets and those of other links."""
+class _Traffic(Struct):
+    """What is drawn on a link: some of its packets, each with its place in the queue, or with `LOST`."""
 
-    ends: Ends
-    sizes: tuple[Size, ...]
-    is_held: bool
-    has_only_acknowledgements: bool
-
-
-class _Traffic(NamedTuple):
     use: _Use
-    pills: list[_Pill]
+    link: str  # as the value of an attribute
+    packets: list[tuple[Packet, int, _Pill]]
     in_flight: int
+
+
+class _Layout(Struct):
+    """The lines of all links; and for each link its pause sign, if any, and the attributes that place its pills."""
+
+    lines: str
+    places: list[tuple[Ends, tuple[str, list[str]]]]
 
 
 class Network:
     """Follows the steps of a run, and draws what each of them changes between the cards."""
 
     def __init__(self, model: Model, seating: Seating) -> None:
-        self._model, self.seating = model, seating
-        # These depend only on their arguments and on the seating, which never changes. Most steps repeat earlier ones.
-        self._layout, self._route = cache(self._lay_out), cache(seating.route)
+        self._model, self.seating, self._route = model, seating, cache(seating.route)
+        self._layouts: dict[object, _Layout] = {}  # most steps have that of an earlier one
         self._queues: dict[Link, Queue] = {}
         self._traffic: dict[Ends, _Traffic] = {}  # of the links that have packets or are held
-        self._points: dict[Ends, list[Point]] = {}  # where those packets are drawn
+        self._places: dict[Ends, object] = {}  # where those packets are drawn
         self._lost: dict[Link, list[Packet]] = {}  # in the last step
         self._held: frozenset[Link] = frozenset()
         self._lines = ""
@@ -72,21 +78,25 @@ class Network:
     def layers_of(self, change: Change, processes: dict[int, ProcessState]) -> Layers:
         """Returns the layers that the next step changes, after which the seats have these processes."""
         layers: Layers = {}
-        for ends in self._update(change):
-            self._points[ends], layers[_name(ends)] = [], ""
-        traffic = self._traffic
-        uses = tuple([traffic[ends].use for ends in sorted(traffic)])
-        places, lines = self._layout(uses, self._running(processes))
-        for ends, points in places:
-            if points != self._points[ends] or not points:
-                self._points[ends] = points
-                layers[_name(ends)] = "".join(self._packets(traffic[ends], points))
-        if lines != self._lines:
-            layers["(links)"] = self._lines = lines
+        for ends, traffic in self._update(change).items():
+            self._places[ends] = None
+            if traffic:
+                self._traffic[ends] = traffic
+            elif self._traffic.pop(ends, None):
+                layers[_name(ends)] = ""
+        key = frozenset([traffic.use for traffic in self._traffic.values()]), self._running(processes)
+        if (layout := self._layouts.get(key)) is None:
+            layout = self._layouts[key] = self._lay_out(sorted(key[0]), key[1])
+        for ends, places in layout.places:
+            if places != self._places[ends]:
+                self._places[ends] = places
+                layers[_name(ends)] = _packets(self._traffic[ends], *places)
+        if layout.lines != self._lines:
+            layers["(links)"] = self._lines = layout.lines
         return layers
 
-    def _update(self, change: Change) -> list[Ends]:
-        """Takes the next step, and returns the links on which it changes anything."""
+    def _update(self, change: Change) -> dict[Ends, _Traffic | None]:
+        """Takes the next step, and returns what is now on each link that it changes."""
         seats, held, queues = self._model.seats, change.step.held, self._queues
         lost: dict[Link, list[Packet]] = {}
         for item in change.step.items:
@@ -95,24 +105,16 @@ class Network:
         queues |= change.queues
         changed: dict[Ends, _Traffic | None] = {}
         for link in (*self._lost, *sorted(held ^ self._held), *change.queues):
-            if link[0] not in seats or link[1] not in seats or seats[link[0]] == seats[link[1]]:
+            ends = seats.get(link[0], -1), seats.get(link[1], -1)
+            if -1 in ends or ends[0] == ends[1]:
                 continue
-            ends, is_held = (seats[link[0]], seats[link[1]]), link in held
-            packets, in_flight = queues.get(link, ((), 0))
-            if packets or is_held or link in lost:
-                pills = self._pills(packets, lost.get(link, ()))
-                is_minor = not is_held and all(pill.packet.is_acknowledgement for pill in pills)
-                use = _Use(ends, tuple([pill.size for pill in pills]), is_held, is_minor)
-                changed[ends] = _Traffic(use, pills, in_flight)
-            else:
-                changed.setdefault(ends, None)  # an earlier occupant of the seat must not clear the link
+            packets, in_flight = queues.get(link) or ((), 0)
+            if packets or link in held or link in lost:
+                changed[ends] = self._traffic_of(link, ends, packets, in_flight, lost.get(link, ()), link in held)
+            elif ends not in changed:  # an earlier occupant of the seat must not clear the link
+                changed[ends] = None
         self._lost, self._held = lost, held
-        for ends, traffic in changed.items():
-            if traffic:
-                self._traffic[ends] = traffic
-            else:
-                self._traffic.pop(ends, None)
-        return [*changed]
+        return changed
 
     def _running(self, processes: dict[int, ProcessState]) -> tuple[int, ...]:
         """Returns the seats between which links are drawn even without packets."""
@@ -121,39 +123,51 @@ class Network:
         guests = self._model.mechanism.hosts
         return tuple(sorted(seat for seat, p in processes.items() if p.status == "member" and p.name not in guests))
 
-    def _pills(self, packets: Sequence[Packet], lost: Sequence[Packet]) -> list[_Pill]:
-        if len(packets) == 1 and not lost:
-            return [self._pill(packets[0], 0)]
-        # Hidden acknowledgements must not take the room of the packets that the reader sees.
-        places = sorted(range(len(packets)), key=lambda place: packets[place].is_acknowledgement)
-        places = sorted(places[:PACKETS_PER_LINK])
-        is_tight = sum(width_of(packets[place].label, SMALL, bold=True) for place in places[:2]) > TWO_LABELS_WIDTH
-        pills = [self._pill(packets[place], place, is_tight=is_tight) for place in places]
-        return pills + [self._pill(packet, LOST) for packet in lost]
+    def _traffic_of(
+        self, link: Link, ends: Ends, packets: Sequence[Packet], in_flight: int, lost: Sequence[Packet], is_held: bool
+    ) -> _Traffic:
+        places: Sequence[int] = range(len(packets))
+        is_tight = False
+        if len(packets) > 1:  # hidden acknowledgements must not take the room of the packets that the reader sees
+            places = sorted(sorted(places, key=lambda place: packets[place].is_acknowledgement)[:PACKETS_PER_LINK])
+            is_tight = sum(width_of(packets[place].label, SMALL, bold=True) for place in places[:2]) > TWO_LABELS_WIDTH
+        fate = "held" if is_held else "in flight"
+        drawn, sizes, is_minor = [], [], not is_held
+        for place in (*places, *range(-len(lost), 0)):
+            packet = lost[place] if place < 0 else packets[place]
+            pill = self._pill(packet, "lost" if place < 0 else fate, is_tight and place >= 0)
+            drawn.append((packet, max(place, LOST), pill))
+            sizes.append(pill.size)
+            is_minor = is_minor and packet.is_acknowledgement
+        return _Traffic((ends, tuple(sizes), is_held, is_minor), quoteattr(">".join(link)), drawn, in_flight)
 
-    def _pill(self, packet: Packet, place: int, *, is_tight: bool = False) -> _Pill:
-        is_narrow = self.seating.width == NARROW
-        label = f"{packet.label} (lost)" if place == LOST else packet.label
+    def _pill(self, p: Packet, fate: str, is_tight: bool) -> _Pill:
         # On a narrow stage, the arcs lie too close together to tell on which of them a packet is.
-        ends = f"{packet.source} → {packet.to}" if is_narrow else ""
-        lines_max = 3 if packet.topic == "flush" else 2  # a Flush names its view before its messages
-        room = TIGHT_LABEL_WIDTH if is_tight or is_narrow else LABEL_WIDTH
-        return _Pill(packet, place, *_lines(label, ends, room, lines_max))
+        ends = f"{p.source} → {p.to}" if self.seating.width == NARROW else ""
+        colour = self._model.colour_of(p.messages[0]) if p.messages else None
+        room = TIGHT_LABEL_WIDTH if is_tight or ends else LABEL_WIDTH
+        return _pill(p.label, p.content, p.topic, p.has_message, p.is_acknowledgement, colour, fate, ends, room)
 
-    def _lay_out(self, uses: tuple[_Use, ...], running: tuple[int, ...]) -> tuple[list[tuple[Ends, list[Point]]], str]:
-        """Returns the places of the packets of each link, and the lines of all links."""
-        places = zip((use.ends for use in uses), self._find_places(uses), strict=True)
-        return [*places], self._draw_links(uses, running)
+    def _lay_out(self, uses: Sequence[_Use], running: tuple[int, ...]) -> _Layout:
+        places = []
+        for (ends, _, is_held, _), points in zip(uses, self._find_places(uses), strict=True):
+            (x1, y1), _, (x2, y2) = route = self._route(*ends)
+            ways = [f'data-way="{x1} {y1} {x} {y} {x2} {y2}" transform="translate({x} {y})"' for x, y in points]
+            places.append((ends, (_pause_sign(*route.at(PAUSE_SIGN_AT)) if is_held else "", ways)))
+        busy = {tuple(sorted(ends)) for ends, _, _, _ in uses}
+        idle = (self._route(*ends).path for ends in combinations(running, 2) if ends not in busy)
+        lines = (*(f'<path class="rule" d="{path}"/>' for path in idle), *map(self._link, uses))
+        return _Layout("".join(lines), places)
 
-    def _find_places(self, uses: tuple[_Use, ...]) -> list[list[Point]]:
+    def _find_places(self, uses: Sequence[_Use]) -> list[list[Point]]:
         """Returns where packets of these sizes stand on these links. Those that find no room have no place.
 
         The first packet of each link chooses first, because it is the next to arrive. It always gets a place.
         """
         taken, places = [*self.seating.boxes], [list[Point]() for _ in uses]
-        taken += (_around(self._route(*use.ends).at(PAUSE_SIGN_AT), 9) for use in uses if use.is_held)
+        taken += (_around(self._route(*ends).at(PAUSE_SIGN_AT), 9) for ends, _, is_held, _ in uses if is_held)
         reached = [1.0] * len(uses)  # for each link: the part of the way at which its last placed packet stands
-        for turn in range(max((len(use.sizes) for use in uses), default=0)):
+        for turn in range(max((len(sizes) for _, sizes, _, _ in uses), default=0)):
             for number, (ends, sizes, _, _) in enumerate(uses):
                 if turn >= len(sizes) or turn > len(places[number]):
                     continue
@@ -161,7 +175,9 @@ class Network:
                 if len(sizes) == 1:  # near the middle; but that is where the links of four or more cards cross
                     parts.sort(key=lambda part: abs(part - (0.72 if len(self.seating.boxes) > 3 else 0.55)))
                 tries = [(part, 0) for part in parts]
-                if turn == 0:
+                if turn:  # a little beside the link is better than out of sight
+                    tries += [(part, sign * shift) for shift in (12, 24, 36) for sign in (1, -1) for part in parts]
+                else:
                     tries += [(0.55, sign * shift) for shift in range(6, self.seating.height, 6) for sign in (1, -1)]
                 boxes = ((part, self._box_at(route, part, shift, sizes[turn])) for part, shift in tries)
                 free = ((part, box) for part, box in boxes if self._is_free(box, route, taken))
@@ -183,68 +199,52 @@ class Network:
         is_on_stage = box.top >= 0 and box.bottom <= self.seating.height
         return is_on_stage and not box.meets(_around(route.end, 12)) and not any(map(box.meets, taken))
 
-    def _draw_links(self, uses: tuple[_Use, ...], running: tuple[int, ...]) -> str:
-        busy = {tuple(sorted(use.ends)) for use in uses}
-        idle = (self._route(*ends).path for ends in combinations(running, 2) if ends not in busy)
-        return "".join((*(f'<path class="rule" d="{path}"/>' for path in idle), *map(self._link, uses)))
-
     def _link(self, use: _Use) -> str:
-        route = self._route(*use.ends)
-        (x, y), wire = route.end, "wire dashed" if use.is_held else "wire"
-        head = arrowhead(x - route.control[0], y - route.control[1], 12)
-        parts = f'<path class="{wire}" d="{route.path}"/><path class="head" d="M{x} {y}{head}"/>'
-        link = "link ack" if use.has_only_acknowledgements else "link"
-        return f'<g class="{link}">{parts}</g>'
-
-    def _packets(self, traffic: _Traffic, points: Sequence[Point]) -> Iterator[str]:
-        """Yields the pause sign, and the pills that have a place. The last in flight tells of those that have none."""
-        (x1, y1), _, (x2, y2) = route = self._route(*traffic.use.ends)
-        if traffic.use.is_held:
-            x, y = route.at(PAUSE_SIGN_AT)
-            yield (
-                f'<g>{tooltip("This link is held: its packets wait.")}<circle class="plain" cx="{x}" cy="{y}" r="9"/>'
-                f'<path class="life" d="M{x - 2.5} {y - 4}v8m5 0v-8"/></g>'
-            )
-        shown = min(len(points), traffic.in_flight, PACKETS_PER_LINK)
-        for number, ((packet, place, lines, size), (x, y)) in enumerate(zip(traffic.pills, points, strict=False), 1):
-            classes = "packet ack" if packet.is_acknowledgement else "packet"
-            fate = "held" if traffic.use.is_held else "in flight"
-            if place == LOST:
-                fate, classes = "lost", f"{classes} lost"
-            colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
-            more = _more(traffic, shown) if number == shown else ""
-            # By its link, its sending and its words, the viewer knows a packet again in the next step.
-            link = quoteattr(f"{packet.source}>{packet.to}")
-            title = tooltip(f"{packet.content or packet.label}: {fate}")
-            yield (
-                f'<g class="{classes}" data-link={link} data-sent="{packet.sent}" data-place="{place}" '
-                f'data-way="{x1} {y1} {x} {y} {x2} {y2}" transform="translate({x} {y})">{title}'
-                f"{_body(lines, size, colour, packet.has_message, place == LOST, more)}</g>"
-            )
+        ends, _, is_held, has_only_acknowledgements = use
+        _, control, (x, y) = route = self._route(*ends)
+        return (
+            f'<g class="link{" ack" * has_only_acknowledgements}">'
+            f'<path class="wire{" dashed" * is_held}" d="{route.path}"/>'
+            f'<path class="head" d="M{x} {y}{arrowhead(x - control[0], y - control[1], 12)}"/></g>'
+        )
 
 
-def _more(traffic: _Traffic, shown: int) -> str:
-    """Returns the words for the packets of a link that have found no room."""
-    hidden = traffic.in_flight - shown
-    if hidden == 1 and shown < PACKETS_PER_LINK and width_of(label := traffic.pills[shown].packet.label, SMALL) < 70:
-        return f"and {label}"
-    return f"{hidden:,} more" if hidden else ""
+def _packets(traffic: _Traffic, pause_sign: str, ways: Sequence[str]) -> str:
+    """Returns the pills that have a place. The last of those in flight tells of the packets that have none."""
+    svg, shown = pause_sign, min(len(ways), traffic.in_flight, PACKETS_PER_LINK)
+    for number, way in enumerate(ways):
+        packet, place, pill = traffic.packets[number]
+        badge = _badge(traffic, shown) if number + 1 == shown < traffic.in_flight else ""
+        # By its link, its sending and its title, the viewer knows a packet again in the next step.
+        svg += (
+            f'<g class="{pill.classes}" data-link={traffic.link} data-sent="{packet.sent}" data-place="{place}" {way}>'
+            f"{pill.svg}{badge}</g>"
+        )
+    return svg
+
+
+def _badge(traffic: _Traffic, shown: int) -> str:
+    hidden, (width, height) = traffic.in_flight - shown, traffic.packets[shown - 1][2].size
+    text = f"{hidden:,} more"
+    if hidden == 1 and shown < PACKETS_PER_LINK and width_of(label := traffic.packets[shown][0].label, SMALL) < 70:
+        text = f"and {label}"
+    own, right, top = width_of(text, SMALL) + 12, width // 2, -(height // 2)
+    shape = f'<rect class="ink" x="{right - own}" y="{top - 16}" width="{own}" height="18" rx="9"/>'
+    return shape + text_at(right - own // 2, top - 2, text, "small middle paper")
 
 
 @lru_cache(maxsize=256)
-def _lines(label: str, ends: str, room: int, lines_max: int) -> tuple[tuple[str, ...], Size]:
-    """Returns the lines of a pill, and its size. Widths come in steps, so that more steps share their places."""
-    lines = wrapped(label, room, SMALL, bold=True, lines_max=lines_max) or [""]
+def _pill(
+    label: str, content: str, topic: str, has_message: bool, is_acknowledgement: bool,
+    colour: int | None, fate: str, ends: str, room: int,
+) -> _Pill:  # fmt: skip
+    """Returns the pill of a packet. Widths come in steps, so that more steps of a run share their layout."""
+    is_lost, lines_max = fate == "lost", 3 if topic == "flush" else 2  # a Flush names its view before its messages
+    lines = wrapped(f"{label} (lost)" if is_lost else label, room, SMALL, bold=True, lines_max=lines_max) or [""]
     if ends:
         lines.append(cut(ends, room, SMALL, bold=True))
-    width = max(width_of(line, SMALL, bold=True) for line in lines) // 4 * 4 + 18
-    return tuple(lines), (width, PILL_HEIGHT + LINE * (len(lines) - 1))
-
-
-@lru_cache(maxsize=256)
-def _body(lines: tuple[str, ...], size: Size, colour: int | None, has_message: bool, is_lost: bool, more: str) -> str:
-    """Returns a pill around the origin."""
-    width, height = size
+    width = max([width_of(line, SMALL, bold=True) for line in lines]) // 4 * 4 + 18
+    height = PILL_HEIGHT + LINE * (len(lines) - 1)
     half, top = width // 2, -(height // 2)
     if is_lost:
         shape, letters = "plain dashed", "bad"
@@ -254,15 +254,20 @@ def _body(lines: tuple[str, ...], size: Size, colour: int | None, has_message: b
         shape, letters = f"f{colour}", "paper"
     else:
         shape, letters = f"paper s{colour} outlined", f"f{colour}"
-    parts = [f'<rect class="{shape}" x="{-half}" y="{top}" width="{width}" height="{height}" rx="13"/>']
-    parts += (text_at(0, top + 18 + LINE * k, line, f"small middle bold {letters}") for k, line in enumerate(lines))
+    svg = tooltip(f"{content or label}: {fate}")
+    svg += f'<rect class="{shape}" x="{-half}" y="{top}" width="{width}" height="{height}" rx="13"/>'
+    for number, line in enumerate(lines):
+        svg += text_at(0, top + 18 + LINE * number, line, f"small middle bold {letters}")
     if is_lost:
-        parts.append(cross(half - 3, top + 2, 5))
-    if more:
-        badge = width_of(more, SMALL) + 12
-        parts.append(f'<rect class="ink" x="{half - badge}" y="{top - 16}" width="{badge}" height="18" rx="9"/>')
-        parts.append(text_at(half - badge // 2, top - 2, more, "small middle paper"))
-    return "".join(parts)
+        svg += cross(half - 3, top + 2, 5)
+    return _Pill(f"packet{' ack' * is_acknowledgement}{' lost' * is_lost}", svg, (width, height))
+
+
+def _pause_sign(x: int, y: int) -> str:
+    return (
+        f'<g>{tooltip("This link is held: its packets wait.")}<circle class="plain" cx="{x}" cy="{y}" r="9"/>'
+        f'<path class="life" d="M{x - 2.5} {y - 4}v8m5 0v-8"/></g>'
+    )
 
 
 @cache

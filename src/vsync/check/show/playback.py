@@ -17,6 +17,7 @@ from msgspec.json import format as spaced
 
 from vsync.check.show.captions import caption_of, row_of
 from vsync.check.show.history import History, history_of
+from vsync.check.show.mechanism import Packet
 from vsync.check.show.model import Model
 from vsync.check.show.seating import NARROW, WIDE
 from vsync.check.show.selection import SHORT_STEPS, opening_step
@@ -28,7 +29,7 @@ from vsync.traces.writer import event_fields
 HEIGHT: Final = 580
 """The height that the stage and the history share on a laptop's screen, at the width `WIDE`."""
 CHUNK_STEPS: Final = 100
-WINDOW_MARGIN: Final = 1600
+WINDOW_MARGIN: Final = 1200
 """How far the history of a chunk reaches beyond its steps, so that it fills a wide screen."""
 NARROW_STEPS_MAX: Final = 2000
 """A longer run has no second stage for narrow screens, which would take as long to draw as the first."""
@@ -131,11 +132,13 @@ def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:
     views = set()
     for index in steps:
         for item in model.steps[index].items:
+            if type(item) in (Packet, Sending):
+                continue
             place = index - steps[0]
             if isinstance(item, Installed) and model.is_drawn_group(item) and (item.group, item.view) not in views:
                 views.add((item.group, item.view))
                 found["view"].append((place, "view", f"{item.group} view {item.view.id}".strip()))
-            elif isinstance(item, Crashed | Exclusion):
+            elif isinstance(item, (Crashed, Exclusion)):
                 verb = "crashes" if isinstance(item, Crashed) else "is excluded"
                 found["failure"].append((place, "failure", f"{item.process} {verb}"))
             if number := model.marks.get(getattr(item, "line", 0)):

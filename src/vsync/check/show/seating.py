@@ -88,7 +88,7 @@ class Seating:
         self.boxes = [
             Box(x, y, x + self.card_width, y + height) for (x, y), height in zip(corners, heights, strict=True)
         ]
-        self.height = max(box.bottom for box in self.boxes) + MARGIN + 8  # a lesson has buttons below each card
+        self.height = max(box.bottom for box in self.boxes) + MARGIN + 9  # a lesson has buttons below each card
         if self._has_rows and count < CROWD:
             self.height += 110
 

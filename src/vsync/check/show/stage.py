@@ -50,11 +50,11 @@ class Stage:
     def _content(self, state: ProcessState) -> Content:
         """Returns the rows of a card. They are drawn once for all members that have the same."""
         host = self._model.mechanism.hosts.get(state.name)
-        _, status, _, delivered, deliveries, given, is_flushing, inside, facts = state
-        key = host, status, delivered, deliveries, given, is_flushing, id(inside), facts  # the model keeps `inside`
-        if key not in self._contents:
-            self._contents[key] = content_of(self._model, self._width, state, host)
-        return self._contents[key]
+        # The model keeps each `inside`, so its identity can stand for it.
+        key = host, state.status, state.delivered, state.deliveries, state.given, state.facts, id(state.inside)
+        if (content := self._contents.get(key)) is None:
+            content = self._contents[key] = content_of(self._model, self._width, state, host)
+        return content
 
     def _frame(self, seat: int, state: ProcessState) -> str:
         """Returns the beginning of a card's group of elements. Its rows end that."""

@@ -68,14 +68,15 @@ class Step:
     @property
     def events(self) -> list[ServiceEvent]:
         """Its service events."""
-        return [item for item in self.items if isinstance(item, ServiceEvent)]
+        return [item for item in self.items if not isinstance(item, (Packet, Sending, Note, Exclusion))]
 
     @property
     def is_only_acknowledgements(self) -> bool:
         """Whether nothing is left of it when acknowledgements are hidden."""
-        packets = (item.packet if isinstance(item, Sending) else item for item in self.items)
-        are_all = all(isinstance(each, Packet) and each.is_acknowledgement for each in packets)
-        return are_all and (bool(self.items) or self.number is not None)
+        for item in self.items:
+            if not getattr(item.packet if isinstance(item, Sending) else item, "is_acknowledgement", False):
+                return False
+        return bool(self.items) or self.number is not None
 
 
 def process_of(item: Item) -> str:

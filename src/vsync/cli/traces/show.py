@@ -24,7 +24,7 @@ import attrs
 from rich.text import Text
 
 from vsync.check.explanations.explain import Explanation, explanations
-from vsync.check.file_check import FileCheck
+from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
@@ -118,6 +118,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_check_options(parser)
 
 
+@without_garbage_collection()
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     output = _output(arguments)
@@ -249,7 +250,10 @@ def _read(path: Path, header: Header, record: Record, part: Part, with_addresses
     with open_trace(path) as reader:
         has_moves = any("move" in fields for _, fields in islice(reader.objects(), 1))
     with open_trace(path) as reader:
-        run = _Run(header, record, Names() if with_addresses else names_in(header, record), flushes_in(reader))
+        has_steps = any("action" in fields for _, fields in reader.objects())
+    with open_trace(path) as reader:
+        flushes = flushes_in(reader) if has_steps else []
+    run = _Run(header, record, Names() if with_addresses else names_in(header, record), flushes)
     if with_packets:
         run.mechanism = _mechanism_beside(path, header, record)
     why_not = f"{path} has no moves of the simulator"

@@ -40,7 +40,7 @@ class Acting {
     const opener = rest.length && button(direct.length ? "more" : "act", () => this.openMenu(opener, `Process ${name}`, rest),
       { name: `process ${name}`, ariaLabel: `More moves of ${name}`, ariaHasPopup: "true" });
     if (opener) opener.dataset.moves = JSON.stringify(rest.map(each => each.move));
-    const holder = shape("foreignObject", { y: height - 7, width, height: 26 });
+    const holder = shape("foreignObject", { y: height - 5, width, height: 26 });
     holder.append(element("div.handles", {}, direct.map(each => this.button(each, { ariaLabel: `${name}: ${each.text}` })), opener));
     if (choices.length) card.append(holder);
   }

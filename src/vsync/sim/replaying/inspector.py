@@ -85,4 +85,4 @@ class Inspector:
                 yield Round(name=name, answers=answers, topic="agreement")
         if views.replies:
             answers = tuple((name_of(q), q in views.replies) for q in views.current.sites)
-            yield Round(name="Vote" if views.proposing() else "Promise", answers=answers, topic="agreement")
+            yield Round(name="Vote" if views.proposing() else "Promise", answers=answers, topic="voting")
