@@ -35,6 +35,7 @@ class Figure:
     violates: str = ""
     sites: int = 3
     shows: tuple[str, ...] = ("messages",)
+    has_suspicions: bool = False
     notes: dict[str, tuple[str, str]] = attrs.field(factory=dict)
 
 
@@ -44,6 +45,7 @@ FIGURES: Final = {
         moves=f"{PARTITION}, A suspects C, C suspects A, C suspects B, settle",
         mistake="believes_every_time_out",
         violates="PrimaryComponentMembership",
+        has_suspicions=True,
     ),
     "no-flush": Figure(
         title="Wrong: the survivors pass nothing on",
@@ -112,15 +114,15 @@ def picture_of(figure: Figure) -> str:
                 run.narrator.note(*figure.notes[move])
     assert violated_in(run)[:1] == ([figure.violates] if figure.violates else []), violated_in(run)
     model, _ = model_of(run)
-    entries = [None if _is_beside_the_point(entry) else entry for entry in model.mechanism.entries]
+    entries = [None if _is_beside_the_point(entry, figure) else entry for entry in model.mechanism.entries]
     events = [event for step in model.steps for event in step.events]
     plain = Model(model.record, events, mechanism=attrs.evolve(model.mechanism, entries=entries))
     return as_file(plain, figure.title, with_stage=False)
 
 
-def _is_beside_the_point(entry: object) -> bool:
+def _is_beside_the_point(entry: object, figure: Figure) -> bool:
     is_in_flight_for_good = isinstance(entry, Packet) and entry.fate == "in flight"
-    return is_in_flight_for_good or is_about_agreement(entry)
+    return is_in_flight_for_good or (is_about_agreement(entry) and not figure.has_suspicions)
 
 
 def is_about_agreement(entry: object) -> bool:

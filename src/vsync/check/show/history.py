@@ -359,6 +359,10 @@ class History:
                 text, self._state = "" if is_repeated else text, item.state
             elif isinstance(item, Installed) and self._is_cut(item):
                 x, text = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4), ""
+                if earlier := self._cuts.get(_view_of(item)):
+                    x = max(x, earlier[0][1])
+                elif self._cuts:  # its label has to be above it
+                    x = max(x, self._free[-1, 0] + 14)
                 self._install(item, seat, x)
         label, left, right, is_end = "", x - 12, x + 12, isinstance(item, _ENDS)
         if text:
@@ -417,7 +421,9 @@ class History:
         group = install.group if self._model.group is None else ""
         title = cut(f"{group} view {install.view.id or ''}".strip(), LABEL_WIDTH, SMALL, bold=True)
         whole = f"{title}: {', '.join(install.view.members)}"
-        return whole if width_of(whole, SMALL, bold=True) <= LABEL_WIDTH else title
+        later = (i for i in self._items if isinstance(i, Installed) and i.group == install.group)
+        is_passing = any(each.view.id > install.view.id for each in later)  # the same step installs the next
+        return title if is_passing or width_of(whole, SMALL, bold=True) > LABEL_WIDTH else whole
 
     def _install(self, install: Installed, seat: int, x: int) -> None:
         points = self._cuts[_view_of(install)]
