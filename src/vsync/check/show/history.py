@@ -336,7 +336,10 @@ class History:
         rise = round(part * (self._ys[self._seats[packet.to]] - y1))
         colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
         classes, svg = arrow(x2 - x1, rise, colour, packet.fate, packet.has_message, packet.is_acknowledgement)
-        svg = tooltip(f"{packet.content or packet.label}: {packet.fate}") + svg
+        title = packet.label
+        if self._model.knows_packets:
+            title = f"{packet.content or title} from {packet.source} to {packet.to}: {packet.fate}"
+        svg = tooltip(title) + svg
         self.shapes.append((ARROWS, x1, x2 + 8, f'<g class="{classes}" transform="translate({x1} {y1})">{svg}</g>'))
 
     # -- Marks and labels -----------------------------------------------------------------------
