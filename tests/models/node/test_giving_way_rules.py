@@ -1,6 +1,7 @@
 """Which majority the nodes choose, and which node gives way to it, without running any node."""
 
 from itertools import combinations
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given, settings
@@ -26,6 +27,7 @@ from support.lifecycle import (
 )
 from vsync.node.lifecycle.giving_way import GivingWay, Health, choice_of, in_the_way
 from vsync.node.lifecycle.interface import EndSite, Phase
+from vsync.node.supervision.node_sickness import NodeSickness
 from vsync.node.values.frames import Links
 
 FIVE = range(1, 6)
@@ -138,6 +140,27 @@ def test_a_site_ends_if_it_is_in_the_way_for_two_seconds_and_misses_the_link_its
     assert phases(running(), *[Links(choice=(2, 3))] * 2) is Phase.RUNNING
     phases(outside := started(1, disk()), BLOCKED, BLOCKED, BLOCKED)
     assert outside.hello().links.is_fit, "it had no site to end"
+
+
+@pytest.mark.parametrize(
+    ("third", "leaves"),
+    [
+        (member(3), True),
+        (member(3, sick=(("kv", "slow_disk"),)), False),
+        (member(3, links=Links(unreached=(2,))), False),
+        (hello(3, durable=True, generation=0), False),
+        (member(4), False),
+    ],
+)
+def test_a_node_is_too_slow_if_it_has_not_served_for_a_while_and_a_majority_has_fast_disks(third, leaves):
+    machine, storage, verdicts = running(), SimpleNamespace(), []
+    peers = SimpleNamespace(heard=by_number(member(2), third), roster=machine.roster, hello=machine.hello())
+    sickness = NodeSickness(machine, peers, storage)
+    for seconds in (2, 0.5, 2, 2, 2, 2):
+        storage.recent_write_seconds = seconds
+        sickness.tick(None)
+        verdicts.append(sickness.must_leave())
+    assert verdicts == [False] * 5 + [leaves]
 
 
 @pytest.mark.parametrize("has_logs", [True, False])
