@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Literal
 
@@ -51,6 +51,7 @@ class Hosts:
                 ``partition([1, 2], [2, 3])``, node 2 is a bridge.
             reject: As for ``cut``.
         """
+        self._require(number for side in sides for number in side)
         sides = (*sides, [number for number in self.numbers if not any(number in side for side in sides)])
         pairs = permutations(self.numbers, 2)
         self._cut([(p, q) for p, q in pairs if not any(p in side and q in side for side in sides)], reject)
@@ -74,6 +75,7 @@ class Hosts:
         """
         if bytes_per_second is not None and bytes_per_second <= 0:
             raise InputError(f"a bandwidth of {bytes_per_second} is not positive: use cut() to let nothing pass")
+        self._require(numbers)
         limit = "no longer limited" if bytes_per_second is None else f"limited to {bytes_per_second:,.0f} bytes/s"
         self._timeline.fault(numbers, "is", limit)
         for address in map(self._address, numbers):
@@ -89,6 +91,7 @@ class Hosts:
             number: The node.
             seconds: How far ahead; negative for behind.
         """
+        self._require([number])
         self._timeline.fault([number], "has", f"a clock skew of {seconds:+g} s")
         self._wires.skew[self._address(number)] = seconds
 
@@ -105,10 +108,17 @@ class Hosts:
         self._wires.keys.update(dict.fromkeys([*map(self._address, numbers)] or [""], tuple(keys)))
 
     def _cut(self, pairs: Sequence[tuple[int, int]], reject: bool) -> None:
+        self._require(number for pair in pairs for number in pair)
         self._timeline.cut(pairs)
         (self._wires.rejected if reject else self._wires.cut).update(
             (self._address(p), self._address(q)) for p, q in pairs
         )
+
+    def _require(self, numbers: Iterable[int], *, may_be_removed: bool = True) -> None:
+        """A test with a fault at a node that does not exist would pass without its fault."""
+        for number in numbers:
+            if number not in (self._hosts if may_be_removed else self.numbers):
+                raise InputError(f"there is no node {number!r}: choose from {', '.join(map(str, self.numbers))}")
 
     def _address(self, number: int) -> str:
         return address_of(self._hosts.get(number, number))

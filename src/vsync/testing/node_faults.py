@@ -255,7 +255,7 @@ async def inject(cluster: Cluster, *faults: Fault) -> None:
     for fault in faults:
         match fault:
             case Stop(nodes):
-                for node in nodes:
+                for node in _known(cluster, *nodes):
                     if cluster._is_paused(node):  # a paused node would never finish
                         cluster.resume(node)
                     await cluster.stop(node)
@@ -277,21 +277,22 @@ def inject_now(cluster: Cluster, *faults: Instant) -> None:
     for fault in faults:
         match fault:
             case Crash(nodes, power, only):
-                cluster.crash(*nodes, power=power, only=only)
+                cluster.crash(*_known(cluster, *nodes), power=power, only=only)
             case Start(nodes):
-                cluster.start(*nodes)
+                cluster.start(*_known(cluster, *nodes))
             case Partition(nodes, _, direction, reject):
-                for p, q in product(nodes, fault.far_side(cluster.numbers)):
+                for p, q in product(_known(cluster, *nodes), _known(cluster, *fault.far_side(cluster.numbers))):
                     source, destination = (q, p) if direction == "in" else (p, q)
                     cluster.cut_link(source, destination, one_way=direction != "both", reject=reject)
             case Heal():
                 cluster.heal()
             case Pause(node, only, is_paused):
-                (cluster.pause if is_paused else cluster.resume)(node, only=only)
+                (cluster.pause if is_paused else cluster.resume)(*_known(cluster, node), only=only)
             case LimitBandwidth(node, bytes_per_second):
-                cluster.limit_bandwidth(node, bytes_per_second=bytes_per_second)
+                cluster.limit_bandwidth(*_known(cluster, node), bytes_per_second=bytes_per_second)
             case SkewClock(node, seconds):
-                cluster.skew_clock(node, seconds)
+                if _known(cluster, node):
+                    cluster.skew_clock(node, seconds)
             case _:
                 assert_never(fault)
 
@@ -316,6 +317,11 @@ async def give(cluster: Cluster, command: Command) -> bool:
     except (InputError, Refused):
         return False
     return True
+
+
+def _known(cluster: Cluster, *nodes: int) -> list[int]:
+    """Shrinking may have left out the step that adds a node. But no step adds a node 0, so that stays an error."""
+    return [node for node in nodes if node in cluster._hosts or node < 1]
 
 
 def _call(cluster: Cluster, command: Command) -> Awaitable[object]:

@@ -99,6 +99,7 @@ class NodeProcesses(Hosts):
         Args:
             *numbers: The nodes.
         """
+        self._require(numbers)
         for number in filter(self.numbers.__contains__, numbers):
             if number not in self.nodes or number not in self.sites:
                 self._timeline.fault([number], "starts")
@@ -211,8 +212,7 @@ class NodeProcesses(Hosts):
     # -- Helpers --------------------------------------------------------------------------------
 
     def _disk(self, number: int) -> VirtualDisk:
-        if number not in self.numbers:
-            raise InputError(f"there is no node {number}: the nodes are {', '.join(map(str, self.numbers))}")
+        self._require([number], may_be_removed=False)
         host = self._hosts[number]
         if host not in self._disks:
             self._disks[host] = VirtualDisk(self._folder / str(host))
@@ -244,6 +244,7 @@ class NodeProcesses(Hosts):
 
     def _note(self, numbers: Iterable[int], only: Part | None, verb: str, rest: str = "") -> None:
         """Put a fault into the timeline, for those of the nodes that are running."""
+        self._require(numbers)
         self._timeline.fault([number for number, _ in self._parts(numbers, only)], verb, rest, only=only)
 
     async def _stop_node(self, number: int, only: Part | None) -> None:

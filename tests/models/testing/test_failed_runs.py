@@ -344,6 +344,35 @@ def test_a_fault_that_is_never_awaited_fails_the_run() -> None:
         simulate(shop, nodes=1, faults=faults, directories=True)
 
 
+@pytest.mark.parametrize(
+    "fault",
+    [
+        *(f"{name}(0)" for name in ("crash", "start", "stop", "pause", "resume", "cut", "hang_disk", "lose_files")),
+        *(
+            "crash(1, 3)",
+            "cut_link(1, 3)",
+            "partition([3])",
+            "skew_clock(3, 1)",
+            "limit_bandwidth(3, bytes_per_second=1)",
+        ),
+    ],
+)
+def test_a_fault_at_a_node_that_does_not_exist_is_an_error(fault: str) -> None:
+    async def faults(cluster) -> None:
+        await (eval(f"cluster.{fault}") or asyncio.sleep(0))
+
+    with pytest.raises(InputError, match=r"there is no node [03]: choose from 1, 2"):
+        simulate(shop, nodes=2, faults=faults, seconds=0.1)
+
+
+def test_a_shrunk_program_may_name_a_node_that_it_no_longer_adds() -> None:
+    with Counting() as state:
+        state.crash([2], then=0)
+        state.partition([2], then=0)
+    with pytest.raises(InputError, match="there is no node 0"), Counting() as state:
+        state.crash([0], then=0)
+
+
 def test_an_async_check_at_the_end_is_refused() -> None:
     async def at_end(run) -> None:
         raise AssertionError
