@@ -220,7 +220,7 @@ Begin(p, m, atOnce) ==
     /\ lent' = IF Large(p) THEN [lent EXCEPT ![p] = @ \cup Lending(p, m)] ELSE lent
     /\ UNCHANGED <<heard, epoch, closing>>
 
-(* The n-th multicast of p, to these members.                               *)
+(* The n-th multicast of p, to the members `to`.                            *)
 Multicast(p, n, to) ==
     /\ ~ Frozen(p)
     /\ p \in to => Settled(p)
@@ -291,9 +291,9 @@ TellStability(p, q) ==
     /\ heard' = [heard EXCEPT ![p][p][q] = time[p][q]]
     /\ UNCHANGED <<world, flushing, history, time, context, epoch, closing>>
 
-(* p receives that report. It notes that the destinations of the stable     *)
-(* messages have delivered them, so that it recognizes them as stable if    *)
-(* they arrive again.                                                       *)
+(* p receives the report of q on what is stable. It notes that the          *)
+(* destinations of the stable messages have delivered them, so that it      *)
+(* recognizes them as stable if they arrive again.                          *)
 ReceiveStability(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "stability")

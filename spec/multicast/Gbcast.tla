@@ -149,7 +149,7 @@ TellAll(p, Q, held) ==
         ELSE /\ SendTo(p, Q, ClosePacket(current[p], epoch[p], messages))
              /\ UNCHANGED awaited
 
-(* The n-th multicast of p is a GBCAST to these.                            *)
+(* The n-th multicast of p is a GBCAST to the members `to`.                 *)
 MulticastAlone(p, n, to) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)

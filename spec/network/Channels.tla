@@ -48,6 +48,7 @@ Accept(p, q, m) ==
     /\ net' = Send(net, p, {q} \ gone, <<m>>)
     /\ UNCHANGED <<up, gone, delivered>>
 
+(* p delivers the next message that is in flight from q to it.              *)
 Deliver(p, q) ==
     /\ p \in up
     /\ \E i \in Arriving(net, q, p) :

@@ -242,7 +242,7 @@ Forget(p, q) ==
     /\ oldest' = [oldest EXCEPT ![p][q[1]] = AfterForgetting(q)]
     /\ UNCHANGED <<ends, history, net>>
 
-(* p accepts a message for q. p accepts message m for q.                    *)
+(* p accepts the message m for q.                                           *)
 Accept(p, q, m) ==
     /\ p \in up
     /\ q \in linked[p]
@@ -260,7 +260,7 @@ Transmit(p, q) ==
     /\ receiver' = [receiver EXCEPT ![p][q].owing = FALSE]
     /\ UNCHANGED <<ends, peers, history>>
 
-(* p retransmits a fragment, after a timeout or for any other reason.       *)
+(* p retransmits fragment n to q, after a timeout or for any other reason.  *)
 Retransmit(p, q, n) ==
     /\ q \in linked[p]
     /\ MayRetransmit(p, q, n)
@@ -291,7 +291,7 @@ Arrives(p, s, i) ==
     /\ i \in Arriving(net, s, p[1])
     /\ net' = Take(net, s, p[1], i)
 
-(* p receives the packet at that place, which is from q.                    *)
+(* p receives a packet from q: number i of those in flight.                 *)
 Receive(p, q, i) ==
     LET packet == net[q[1]][p[1]][i]
     IN  /\ q \in linked[p]
@@ -311,8 +311,8 @@ Discard(p, s) ==
         /\ ~ Meant(p, net[s][p[1]][i]) \/ ~ Fresh(p, net[s][p[1]][i])
     /\ UNCHANGED <<ends, peers, sender, receiver, history>>
 
-(* p takes the next fragment from q; if it is the last of its message, p    *)
-(* delivers that.                                                           *)
+(* p takes the next fragment from q, and delivers its message if that is    *)
+(* complete.                                                                *)
 Assemble(p, q) ==
     /\ q \in linked[p]
     /\ \E x \in receiver[p][q].early :

@@ -37,9 +37,9 @@ Resolved(addresses, k) ==
     {p \in directories[k].processes : p \in addresses \/ \E g \in addresses \cap Group : In(p, g, k)}
 (* The view of g that p has to have, before it does anything else.          *)
 Due(p, g)   == IF In(p, g, installed[p]) THEN directories[installed[p]].views[g] ELSE NoView
-UpToDate(p) == \A g \in Group : view[p][g] = Due(p, g)
+UpToDate(p) == \A g \in Group : view[p][g] = Due(p, g)  \* p has installed all views that are due
 
-StableKept == \A m \in sent : m.id \in stable => Base!Kept(m)
+StableKept == \A m \in sent : m.id \in stable => Base!Kept(m)  \* What is reported as stable is kept.
 Guarantees == Base!Guarantees /\ StableKept
 -----------------------------------------------------------------------------
 Init == /\ directories = <<FirstDirectory>>

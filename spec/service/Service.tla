@@ -21,13 +21,13 @@ Orders(S) == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
 RECURSIVE Acyclic(_)   \* removing the pairs that no pair leads to empties R
 Acyclic(R) == R = {} \/ \E Q \in {{r \in R : \E s \in R : s[2] = r[1]}} : Q # R /\ Acyclic(Q)
 
-Has(p, m)     == m.id \in Range(delivered[p])
-MovedOn(p, m) == installed[p] > m.view
+Has(p, m)     == m.id \in Range(delivered[p])  \* p has delivered m
+MovedOn(p, m) == installed[p] > m.view         \* p has left the view of m
 (* p survives the view of m: it is not excluded, or has moved on anyway.    *)
 Survives(p, m) == p \notin excluded \/ MovedOn(p, m)
 (* No destination has installed a later view without delivering m.          *)
 Kept(m) == \A q \in m.to : MovedOn(q, m) => Has(q, m)
-(* p has delivered a, and b, which is for p, only later or not at all.      *)
+(* p has delivered `a` without having delivered b, which is also for p.     *)
 First(p, a, b) == p \in b.to /\ \E i \in DOMAIN delivered[p] :
     delivered[p][i] = a.id /\ \A j \in 1..i : delivered[p][j] # b.id
 (* The ids that p has multicast or delivered, and those of their causes.    *)
@@ -42,7 +42,7 @@ Uniform == {m \in sent : m.kind \in {"uniform", "gbcast"}}
 (* among those addressed to both.                                           *)
 Atomicity == \A m \in sent : Survives(m.from, m) => Kept(m)
 Agreement == \A m \in sent : \A p \in m.to : Has(p, m) /\ Survives(p, m) => Kept(m)
-(* So is a uniform ABCAST or a GBCAST that any process has delivered.       *)
+(* A uniform ABCAST or a GBCAST that any process has delivered is kept.     *)
 UniformAgreement == \A m \in Uniform : (\E p \in m.to : Has(p, m)) => Kept(m)
 
 (* No process delivers a message before a cause that is addressed to it,    *)
@@ -57,7 +57,7 @@ CausesKept == \A a, b \in sent : a.id \in b.causes =>
 TotalOrder == Acyclic(Causes \cup Pairs(sent, LAMBDA p, a, b :
     /\ "gbcast" \in {a.kind, b.kind} \/ "cbcast" \notin {a.kind, b.kind}
     /\ First(p, a, b) /\ Survives(p, a)))
-(* Uniform messages have one at all processes, though maybe against causes. *)
+(* All processes deliver uniform messages in one order, causal or not.      *)
 UniformOrder == Acyclic(Pairs(Uniform, First))
 
 (* A GBCAST is a consistent cut: the same messages, with all their causes,  *)
@@ -86,16 +86,16 @@ Agree == \E next \in Successors(views[Len(views)]) :
     /\ excluded' = excluded \cup (Range(views[Len(views)]) \ Range(next))
     /\ UNCHANGED <<installed, sent, delivered>>
 
-(* p installs the first later view that contains it: it skips none.         *)
 IsNextView(p, k) == {j \in (installed[p] + 1)..k : p \in Range(views[j])} = {k}
+(* p installs the first later view that contains it: it skips none.         *)
 Install(p) == \E k \in DOMAIN views :
     /\ IsNextView(p, k)
     /\ installed' = [installed EXCEPT ![p] = k]
     /\ UNCHANGED <<views, excluded, sent, delivered>>
 
+MayAddress(p, to) == installed[p] > 0 /\ to \subseteq Range(views[installed[p]])
 (* p begins a multicast to members of its view; a call may have to wait for *)
 (* this step. If p is a destination, it delivers a CBCAST at once.          *)
-MayAddress(p, to) == installed[p] > 0 /\ to \subseteq Range(views[installed[p]])
 Multicast(p, to, kind) ==
     /\ MayAddress(p, to)
     /\ LET id == <<p, Cardinality({m \in sent : m.from = p}) + 1>> IN
@@ -105,9 +105,9 @@ Multicast(p, to, kind) ==
                         THEN [delivered EXCEPT ![p] = Append(@, id)] ELSE delivered
     /\ UNCHANGED <<views, excluded, installed>>
 
-(* A destination delivers a message at most once, in the view in which it   *)
-(* was multicast. One step may deliver several.                             *)
 Pending(p) == {m \in sent : p \in m.to /\ m.view = installed[p] /\ ~ Has(p, m)}
+(* p delivers one or more messages for it. It delivers each at most once,   *)
+(* in the view in which that was multicast.                                 *)
 Deliver(p) == \E S \in SUBSET {m.id : m \in Pending(p)} \ {{}} : \E ids \in Orders(S) :
     /\ delivered' = [delivered EXCEPT ![p] = @ \o ids]
     /\ UNCHANGED <<views, excluded, installed, sent>>

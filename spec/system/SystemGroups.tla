@@ -248,7 +248,7 @@ Hint(s, to) == Idle /\ Begin(s, "cbcast", Content(s, to, {}, <<>>)) /\ UNCHANGED
 (* Up: what the multicast layer delivers and installs                       *)
 (****************************************************************************)
 
-(* The multicast layer of s has delivered these multicasts, and then these  *)
+(* The multicast layer of s hands up the multicasts `ids`. Then the         *)
 (* elements follow: none, or one.                                           *)
 HandUp(s, ids, elements) ==
     /\ handed' = [handed EXCEPT ![s] = @ \cup Range(ids)]

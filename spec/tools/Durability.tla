@@ -111,11 +111,11 @@ Advance(n, mark) ==
     /\ Set(replica, n, mark) /\ Set(raising, n, NoPosition)
     /\ UNCHANGED <<entering, log, writing, covered, knownHolders, replied>>
 
-(* Member n installs a view with these nodes.                               *)
+(* Member n installs view `view`, with the nodes `nodes`.                   *)
 Install(n, view, nodes, list) ==
     Advance(n, [replica[n] EXCEPT !.view = view, !.nodes = nodes, !.holders = HoldersInView(replica[n], nodes, list)])
 
-(* Member n applies so many updates.                                        *)
+(* Member n applies its next `count` updates.                               *)
 Apply(n, count) ==
     /\ count > 0 /\ Set(replica, n, [replica[n] EXCEPT !.updates = @ + count])
     /\ UNCHANGED <<entering, log, writing, covering, replied>>

@@ -100,7 +100,8 @@ PlaceOf(version) ==
     LET places == {i \in DOMAIN history : history[i] = version}
     IN  IF places = {} THEN Len(history) + 1 ELSE Greatest(places)
 
-(* The call c returns, and its client has then seen that version.           *)
+(* The call c returns the result `result`. Its client has then seen that    *)
+(* version.                                                                 *)
 Show(c, result, version) ==
     /\ c \notin DOMAIN replies /\ replies' = Store!With(replies, c, result)
     /\ seen' = [seen EXCEPT ![calls[c].client] = Larger(@, PlaceOf(version))]
@@ -136,7 +137,8 @@ ReturnUpdate(c, a) ==
     /\ \E p \in {calls[c].client} : Set(durable, p, IF EndsWith(p, c, a) THEN Len(data[p]) ELSE durable[p])
     /\ UNCHANGED <<vars, reads, everywhere>>
 
-(* Client p begins the read c, and takes the result from its replica.       *)
+(* Client p begins the `kind` read c, and takes the result from its         *)
+(* replica.                                                                 *)
 Read(p, c, kind) ==
     /\ phase[p] = "serving" /\ Record(p, c, kind)
     /\ reads' = reads \cup {[id |-> c, member |-> p, version |-> data[p], heard |-> {}]}
@@ -150,14 +152,14 @@ AnswerBarrier(n, k, r) ==
 
 Return(r) == Show(r.id, r.version, r.version) /\ reads' = reads \ {r} /\ UNCHANGED vars
 
-(* The read `r.id` returns after its barrier.                               *)
+(* The read `r.id` of client `r.member` returns after its barrier.          *)
 PassBarrier(r) ==
     /\ HasPassedBarrier(r) /\ Return(r)
     /\ Set(everywhere, r.member, Larger(everywhere[r.member], Len(r.version)))
     /\ Set(durable, r.member, Larger(durable[r.member], Len(r.version)))
 
-(* The read `r.id` returns without a barrier, because it has seen only      *)
-(* confirmed updates.                                                       *)
+(* The read `r.id` of client `r.member` returns without a barrier. It has   *)
+(* seen only confirmed updates.                                             *)
 PassGate(r) ==
     /\ IsDurable(r.member, Len(r.version))
     /\ calls[r.id].kind = "linearizable" => IsEverywhere(r.member, Len(r.version)) /\ PassesCheck(r.member)

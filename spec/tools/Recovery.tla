@@ -139,8 +139,8 @@ CopyLog(n) ==
     /\ log[n].starts > 0 /\ backup' = [node |-> n, mark |-> log[n], version |-> stored[n]]
     /\ UNCHANGED <<members, ordering, memory, stored, lost, rolledBack, cluster, promised>>
 
-(* The log of node n goes back to that copy. If it is short, the member can *)
-(* tell that it may lack its end.                                           *)
+(* The log of node n goes back to the copy that an operator has made. If it *)
+(* is short, the member can tell that it may lack its end.                  *)
 PutBack(n, short) ==
     /\ backup.node = n /\ Reopen(n, [backup.mark EXCEPT !.short = short], backup.version)
     /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}

@@ -68,11 +68,11 @@ def test_what_is_found_is_reported_state_by_state(vsync: CommandLine, clock: Pat
 
 def test_a_long_counterexample_is_shortened() -> None:
     """Its beginning and its end are printed, with how many steps are between them."""
-    lines = [Text(str(number)) for number in range(100)]
-    first, note, last = shortened(lines)[29:32]
-    assert (str(first), str(last)) == ("29", "70")
+    lines = [Text(str(number)) for number in range(190)]
+    first, note, last = shortened(lines)[74:77]
+    assert (str(first), str(last)) == ("74", "115")
     assert "40 steps" in str(note)
-    assert shortened(lines[:60]) == lines[:60]
+    assert shortened(lines[:150]) == lines[:150]
 
 
 @pytest.mark.java

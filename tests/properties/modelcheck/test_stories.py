@@ -1,5 +1,6 @@
 """A counterexample is told in sentences, and ends with an argument from its run. A verdict says what it is about."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -9,10 +10,11 @@ from support.command_line import CommandLine
 from vsync.check.narration import Names
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.stories.conclusion import FormulaArgument
+from vsync.modelcheck.stories.argument import FormulaArgument
 from vsync.modelcheck.stories.sentences import StepTeller
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.actions import Actions
+from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.comments import (
     filled,
     meanings_of_variables,
@@ -85,8 +87,7 @@ def words(vsync: CommandLine) -> str:
             [
                 "2 a is filled with 2 litres. 3 The valve is turned.",
                 "Safe is violated. It says: The valve is open only while all tanks are low.",
-                "It requires `Low(a)`, which says: a has at most one litre.",
-                "However, `level[a] <= 1` is false: `level[a]` is 2 since step 2.",
+                "However, it is not true that a has at most one litre (`level[a]` is 2 since step 2).",
                 "`level`: how many litres each tank has",
             ],
         ),
@@ -190,7 +191,7 @@ def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who
     specifications = {(path, "".join(each.get("SPECIFICATION") or each["NEXT"])) for path, each in sections}
     folders = module_folders()
     modules_of = {path: modules_used(path, folders) for path in {path for path, _ in specifications}}
-    checked, untold = set(), set()
+    checked, untold, vague = set(), set(), set()
     for path, specification in specifications:
         modules = modules_of[path]
         actions = Actions(modules, path.stem, {})
@@ -198,11 +199,14 @@ def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who
             if actions.stands_in_protocols(action.module) and action not in checked:
                 checked.add(action)
                 namesakes = [action, *(each for each in used if each.name == action.name)]
-                if not any(sentence_for_step(each, modules[each.module]) for each in namesakes):
+                sentence = "".join(sentence_for_step(each, modules[each.module]) for each in namesakes)
+                if not sentence:
                     untold.add(f"{action.module}!{action.name}")
+                if re.search(r"\b(?:these|so many|that (?:place|report|copy))\b", sentence):
+                    vague.add(f"{action.module}!{action.name}")
     assert {"Semaphores!P", "Recovery!RestartGroup"} <= {f"{each.module}!{each.name}" for each in checked}
-    by_events = {"Service!Install", "Service!Multicast", "Service!Deliver"}  # each step has an event of that name
-    assert untold == by_events, "the first sentence of the comment must say who does what, and name a parameter"
+    assert vague == set(), "put the name of a parameter in place of these words"
+    assert untold == set(), "the first sentence of the comment must say who does what, and name a parameter"
 
 
 @pytest.mark.parametrize(
@@ -212,6 +216,10 @@ def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who
         ("It loses the nodes Q.", {"Q": "{1}"}, "It loses node 1."),
         ("It loses the nodes `rest`.", {"rest": "{}"}, "It loses no nodes."),
         ("It has the status `now`.", {"now": "3"}, "It has the status 3."),
+        ("The disks of the nodes S are slow.", {"S": "{}"}, "No disks are slow."),
+        ("It answers its first k updates.", {"k": "1"}, "It answers its first update."),
+        ("It leaves view v.", {"v": "[id |-> 1, members |-> <<a>>]"}, "It leaves view 1 (a)."),
+        ("m is told.", {"m": "<<a, g>>"}, "<<a, g>> is told."),
         ("p crashes.", {"p": "<<s1, 2>>"}, "<<s1, 2>> crashes."),
         ("View `b.next.id` (last: `b.last`).", {"b": "[next |-> [id |-> 2], last |-> TRUE]"}, "View 2 (last: yes)."),
     ],
@@ -248,6 +256,25 @@ def test_an_argument_introduces_the_parameters_that_it_quotes(tmp_path: Path) ->
     argument = FormulaArgument(modules, ValueWords(Names({})), 1, None, False).conclusion("Safe", facts).argument
     assert argument[0].endswith("In that definition, `t` is <<1>>.")
     assert argument[1] == "However, after step 1, `level[t] <= 1` is false."
+
+
+def test_a_comparison_shows_both_values_although_they_were_told_before(tmp_path: Path) -> None:
+    (tmp_path / "Tanks.tla").write_text(TANKS)
+    terms = [Term(text="a", value="<<0, 2>>"), Term(text="b", value="<<0, 1>>")]
+    facts = [
+        Fact(role="element", text="claims", module="Tanks", truth=True, state=1, terms=terms),
+        Fact(role="failure", text="a = b", module="Tanks", truth=False, state=1, terms=terms),
+    ]
+    modules = {"Tanks": read_module(tmp_path / "Tanks.tla")}
+    argument = FormulaArgument(modules, ValueWords(Names({})), 1, None, False).conclusion("Safe", facts).argument
+    assert argument[-1] == "However, `a = b` is false: `a` is <<0, 2>>; `b` is <<0, 1>>."
+
+
+def test_a_variable_called_log_need_not_have_events() -> None:
+    before, after = (read_state(f"/\\ log = (a :> {n})\n/\\ history = <<{n}>>") for n in (1, 2))
+    assert describe_initial(before)[0].startswith("log = ")
+    assert describe_changes(before, after)[0] == "log[a] = 2"
+    assert describe_changes(before, after)[1].startswith("history = ")
 
 
 def test_each_planted_bug_violates_a_formula_that_a_sentence_states() -> None:

@@ -17,7 +17,7 @@ from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.stories.conclusion import Conclusion
 from vsync.modelcheck.stories.story import Step
 
-STEPS_MAX = 60
+STEPS_MAX = 150
 """Of a longer counterexample, only the beginning and the end are printed."""
 
 
@@ -64,8 +64,11 @@ def _tell(result: ModelResult, arguments: argparse.Namespace, terminal: Terminal
     if story.in_flight:
         terminal.show(Hanging(" " * (width + 4), Text(visible(story.in_flight))))
     terminal.show(Text(), *_of_conclusion(story.conclusion), Text())
-    if not arguments.variables:
-        more = {again(result, arguments, "--variables"): "adds the TLA+ actions and variables"}
+    if arguments.variables:
+        for formula in story.conclusion.formulas:
+            terminal.show(*(Text(visible(line), style="dim") for line in formula.split("\n")), Text())
+    else:
+        more = {again(result, arguments, "--variables"): "adds the TLA+ actions, variables and formulas"}
         terminal.show(suggested(more, terminal.columns))
     return {"found": [attrs.asdict(step) for step in story.steps], "conclusion": attrs.asdict(story.conclusion)}
 

@@ -12,9 +12,9 @@ JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.reports.results
 results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
 the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
 counterexample, a list of `state`, `action`, `changes`, `told` and `variables`, and `conclusion` has
-`finding`, `rule`, `argument`, `source` and `legend`: see `Step` and `Conclusion` in `vsync.modelcheck.stories`. With
-`--counterexamples` there is `counterexamples` instead, the paths of the files. `unread` has a sentence for each file of
-`--spec-directory` that should have been read, and was not.
+`finding`, `rule`, `argument`, `source`, `legend` and `formulas`: see `Step` and `Conclusion` in
+`vsync.modelcheck.stories`. With `--counterexamples` there is `counterexamples` instead, the paths of the files.
+`unread` has a sentence for each file of `--spec-directory` that should have been read, and was not.
 
 Spec: each `models.toml` below `spec/`.
 """
@@ -92,7 +92,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--time-limit", type=positive, metavar="SECONDS", help="with apalache: the limit per query (default: none)"
     )
     parser.add_argument(
-        "--variables", action="store_true", help="show the TLA+ action and the changed variables of each step"
+        "--variables", action="store_true", help="show each step's TLA+ action and variables, and the formulas"
     )
     parser.add_argument(
         "--counterexamples",

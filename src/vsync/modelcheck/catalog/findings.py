@@ -90,3 +90,4 @@ def _lines(result: ModelResult, story: Story) -> Iterator[str]:
     yield f"\n{story.conclusion.finding} {story.conclusion.stated}"
     yield from (f"  - {sentence}" for sentence in story.conclusion.argument)
     yield from (f"  {meaning}" for meaning in story.conclusion.legend)
+    yield from (f"\n{formula}" for formula in story.conclusion.formulas)

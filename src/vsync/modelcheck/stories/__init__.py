@@ -7,7 +7,7 @@ user's own model are told like a bundled one.
 - `story` puts a story together, and has the one function that turns a counterexample into a trace. Begin here.
 - `sentences` tells a step: the packet that arrives, the action, the events of the processes, and the packets sent.
 - `conclusion` argues from the run. If the trace violates the guarantee, the argument is that of `vsync explain`.
-  Otherwise it follows the formula down to the values that make it false.
+- `argument` has the argument for any other formula. It follows that down to the values that make it false.
 - `value_words` has the words for views, messages and packets.
 
 `picture` turns a counterexample and its story into a page of the viewer.

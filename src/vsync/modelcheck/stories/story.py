@@ -12,7 +12,8 @@ import attrs
 
 from vsync.check.narration import Names
 from vsync.errors import InputError
-from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, FormulaArgument, from_trace
+from vsync.modelcheck.stories.argument import FormulaArgument
+from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, from_trace
 from vsync.modelcheck.stories.sentences import StepTeller
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_header, with_lists_as_groups
@@ -135,12 +136,13 @@ class Counterexample:
         if self.tlc.verdict is TlcVerdict.DEADLOCK:
             return DEADLOCK
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
+        argument = FormulaArgument(
+            evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
+        )
+        conclusion = argument.conclusion(violated, evaluation.facts)
         with scratch_directory("vsync-story-") as scratch:
             trace = scratch / "counterexample.jsonl"
             steps = self.write_trace(trace, source="TLC")
             if steps and not is_wanted and (found := from_trace(trace, steps, violated, evaluation.facts)):
-                return found
-        argument = FormulaArgument(
-            evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
-        )
-        return argument.conclusion(violated, evaluation.facts)
+                return attrs.evolve(found, formulas=conclusion.formulas)
+        return conclusion

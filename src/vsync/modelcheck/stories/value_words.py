@@ -22,9 +22,13 @@ _OF_EPOCHS: Final = ("close", "handover", "settle", "taken", "all settled")
 
 @attrs.frozen
 class ValueWords:
-    """Puts values into words. `names` has the short names of the messages, such as m1 for "p1-1"."""
+    """Puts values into words. `names` has the short names of the messages, such as m1 for "p1-1".
+
+    A pair such as <<p1, 1>> need not be the identifier of a message. It gets that name only with `pairs_are_messages`.
+    """
 
     names: Names
+    pairs_are_messages: bool = False
 
     def of_text(self, text: str) -> str:
         """Returns the words for a value in TLC's notation. A set that TLC has not enumerated stays as it is."""
@@ -44,8 +48,9 @@ class ValueWords:
         return words
 
     def _with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
-        is_path = "." in name and isinstance(value, tuple)  # a field such as a key, whose parts are one thing
-        words = {name: self.of(value) if is_path else self._in_sentence(value)}
+        # The parts of a field such as a key, or of a member such as m, are one thing.
+        is_one = isinstance(value, tuple) and ("." in name or len(name) == 1 or not value)
+        words = {name: self.of(value) if is_one else self._in_sentence(value)}
         if isinstance(value, Function):
             for field, part in value.items():
                 words |= self._with_fields(f"{name}.{self.of(field)}", part)
@@ -70,6 +75,8 @@ class ValueWords:
             return str(value).upper()
         if isinstance(value, frozenset):
             return f"{{{', '.join(sorted(map(self.of, value)))}}}"
+        if self.pairs_are_messages and _is_identifier(value) and f"{value[0]}-{value[1]}" in self.names.known:
+            return self.message(value)
         if isinstance(value, tuple):
             return f"<<{', '.join(map(self.of, value))}>>"
         if isinstance(value, Function):

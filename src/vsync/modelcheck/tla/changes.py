@@ -27,9 +27,11 @@ BOUNDS: Final = "spent"
 def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """Returns a phrase for each change from `before` to `after`, events of processes first."""
     differing = [name for name in after if before.get(name) != after[name] and name != BOUNDS]
-    seen = [name for name in ("log", "history") if name in differing][:1]
-    phrases = [phrase for name in seen for phrase in _changes(name, before[name], after[name])]
-    described = {"log", "history", "net", *(["crashed"] if any(each.endswith(" crashes") for each in phrases) else [])}
+    seen = [name for name in _histories(after) if name in differing]
+    phrases = [
+        each for name in seen[:1] for p in after[name] for each in _new_events(p, before[name][p], after[name][p])
+    ]
+    described = {*seen, "net", *(["crashed"] if any(each.endswith(" crashes") for each in phrases) else [])}
     for name in (*(name for name in differing if name not in described), *({"net"} & set(differing))):
         phrases += _changes(name, before[name], after[name])
     return phrases
@@ -37,15 +39,25 @@ def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> lis
 
 def describe_initial(state: Mapping[str, Any]) -> list[str]:
     """Returns a phrase for each variable of an initial state that is not empty."""
-    phrases = []
+    phrases, histories = [], _histories(state)
     for name, value in state.items():
-        if name == "history" and "log" in state:
+        if name in histories[1:]:
             continue
-        if name in ("history", "log") and isinstance(value, Function):
+        if name in histories:
             phrases += [phrase for process in value for phrase in _new_events(process, (), value[process])]
         elif not is_empty(value):
             phrases.append(f"{name} = {_of_all(value)}")
     return phrases
+
+
+def _histories(state: Mapping[str, Any]) -> list[str]:
+    """Returns the variables that have the events of each process, the fuller one first. A name alone does not tell."""
+
+    def has_events(own: Any) -> bool:
+        return isinstance(own, tuple) and all(isinstance(e, Function) and e.keys() & {"event", "entry"} for e in own)
+
+    functions = (name for name in ("log", "history") if isinstance(state.get(name), Function))
+    return [name for name in functions if all(map(has_events, state[name].values()))]
 
 
 # ------------------------------------------------------------------------------------------------- one variable
@@ -57,9 +69,7 @@ def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
         for key in after:
             if before[key] == after[key]:
                 continue
-            if name in ("history", "log"):
-                yield from _new_events(key, before[key], after[key])
-            elif name == "net" and isinstance(after[key], Function):
+            if name == "net" and isinstance(after[key], Function):
                 for to in after[key]:
                     yield from _packet_changes(key, to, before[key][to], after[key][to])
             else:

@@ -29,12 +29,13 @@ _APPLIED: Final = re.compile(
 """A formula that applies one definition, perhaps to all elements of some sets, or to each step."""
 _NAME: Final = re.compile(r"`([\w.]+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
 """A name of one letter, or one in backticks. A longer name such as `view` is also an ordinary word."""
+_OF_PLURAL: Final = re.compile(r"\b([Tt])he (\w+s) of no \w+s\b")
 _PLURAL: Final = re.compile(r"\bthe (\w+)s (`[\w.]+`|[A-Z]\b)")
 """A set with a noun before it, such as "the nodes Q"."""
 
 
 def sentences_on(definition: Definition, module: Module) -> list[str]:
-    """Returns the sentences of the comment directly above a definition, without citations."""
+    """Returns the sentences of the comment directly above a definition, or behind its only line, without citations."""
     before = module.text.rfind("\n", 0, module.plain.rfind(f"\n{definition.name}", 0, definition.start) + 1)
     comment: list[str] = []
     lines = zip(module.text[:before].split("\n"), module.plain[:before].split("\n"), strict=True)
@@ -44,6 +45,9 @@ def sentences_on(definition: Definition, module: Module) -> list[str]:
             break
         if not _ANNOTATION.match(line):
             comment.insert(0, _MARKS.sub(" ", line))
+    line = module.text[before + 1 :].partition("\n")[0]
+    if not comment and "\n" not in definition.body.strip():
+        comment = [line.partition("\\*")[2]]
     text = " ".join(_CITATION.sub("", " ".join(comment)).split())
     return [each if each.endswith((".", "?")) else f"{each}." for each in _SENTENCE_END.split(text) if each]
 
@@ -76,6 +80,23 @@ def statement_of(definition: Definition, module: Module) -> str:
     return "".join(sentences[1:2] if has_title else sentences[:1])
 
 
+def claim_of(definition: Definition, module: Module) -> str:
+    """Returns the comment on a formula if it is a plain claim about a parameter, such as "p has delivered m"."""
+    sentence = statement_of(definition, module).removesuffix(".") if has_own_comment(definition, module) else ""
+    subject = " ".join(sentence.split()[:2]) + " x"
+    is_plain = not re.match(r"(?:Whether|If|When|What|The|No|Only|For|In)\b", sentence)
+    return sentence if is_plain and _names_in(subject).intersection(definition.parameters) else ""
+
+
+def shared_statement_of(definition: Definition, module: Module) -> str:
+    """Like `statement_of`, but a comment above several definitions counts for all of them."""
+    earlier = [each for each in module.definitions.values() if each.start < definition.start]
+    above = max(earlier, key=lambda each: each.start, default=None)
+    if (statement := statement_of(definition, module)) or above is None or has_own_comment(above, module):
+        return statement
+    return shared_statement_of(above, module)
+
+
 def rule_of(modules: Mapping[str, Module], name: str) -> str:
     """Returns what a formula of the first module says; empty if no comment states it.
 
@@ -94,8 +115,8 @@ def rule_of(modules: Mapping[str, Module], name: str) -> str:
 
 def has_own_comment(definition: Definition, module: Module) -> bool:
     """Whether no other definition follows it directly. If one does, the comment above both may be about that one."""
-    after = module.text[definition.start + len(definition.body) :].split("\n")[1:2]
-    return not re.match(r"\w", "".join(after))
+    rest, *after = module.text[definition.start + len(definition.body) :].split("\n")[:2]
+    return not re.match(r"\w", "".join(after)) or ("\\*" in rest and "\n" not in definition.body.strip())
 
 
 def meanings_of_variables(module: Module) -> dict[str, str]:
@@ -124,7 +145,10 @@ def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
         words = values.get(_name_in(name), name[0])
         return words if isinstance(words, str) else listed(words) or "none"
 
-    return _NAME.sub(value, _PLURAL.sub(in_number, sentence))
+    sentence = _PLURAL.sub(in_number, sentence)
+    sentence = _OF_PLURAL.sub(lambda found: f"{'No' if found[1] == 'T' else 'no'} {found[2]}", sentence)
+    sentence = re.sub(r"\b(first|next|last) 1 (\w+)s\b", r"\1 \2", _NAME.sub(value, sentence))
+    return re.sub(r"\b([Vv]iew) view\b", r"\1", sentence)  # the words for a view begin with that noun
 
 
 def _names_in(sentence: str) -> set[str]:

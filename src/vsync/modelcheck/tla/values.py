@@ -29,6 +29,7 @@ class Function(dict[Hashable, Any]):
 
 _VARIABLE: Final = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
 _WORD: Final = re.compile(r'\s*(?:"((?:[^"\\]|\\.)*)"|(-?\d+)|(<<|>>|\|->|:>|@@|\.\.|[][{}(),])|(\w+))')
+_GLANCE_MAX: Final = 100
 _CLOSES: Final = {"<<": ">>", "{": "}", "[": "]", "(": ")"}
 
 
@@ -57,6 +58,23 @@ def as_text(value: Value) -> str:
             return f"{{{', '.join(sorted(map(as_text, value)))}}}"
         case _:
             return str(value)
+
+
+def differences(one: Value, other: Value, path: tuple[Value, ...] = ()) -> Iterator[tuple[Value, Value, Value]]:
+    """Yields where two values differ: the arguments that lead there, and what each has there, or None.
+
+    An inner sequence differs as a whole, unless it is too long to be read at a glance.
+    """
+    if one == other:
+        return
+    are_functions = isinstance(one, Function | tuple) and isinstance(other, Function | tuple)
+    is_short = path and type(one) is type(other) is tuple and len(as_text(one) + as_text(other)) <= _GLANCE_MAX
+    if not are_functions or is_short:
+        yield path, one, other
+        return
+    ones, others = (each if isinstance(each, Function) else dict(enumerate(each, 1)) for each in (one, other))
+    for key in dict.fromkeys([*ones, *others]):
+        yield from differences(ones.get(key), others.get(key), (*path, key))
 
 
 def texts_of_state(text: str) -> dict[str, str]:

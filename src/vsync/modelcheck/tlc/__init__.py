@@ -10,7 +10,8 @@ These modules add to a plain run:
 - `reached` reports whether a run met the cases that its model is for. A model in which no process can ever crash
   satisfies every guarantee about crashes.
 - `steps` finds the action of each step of a counterexample, and the reason why its formula is false. It starts
-  `evaluator_process`, which takes the formulas apart as `expressions`, and answers with `facts`.
+  `evaluator_process`, which takes the formulas apart as `expressions`, and answers with `facts`. For a failed
+  refinement, `nearest` finds the one action that is worth explaining.
 - `distributed` runs TLC as a server with several workers.
 - `shared_jvm` runs many small models in one JVM, which lives in `shared_jvm_process`.
 

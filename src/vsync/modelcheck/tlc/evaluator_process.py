@@ -2,13 +2,14 @@
 
 Both are the same search. A conjunction is false because of one of its parts, and a formula about all elements of a set
 because of one element. So the search goes down from the whole formula, through the definitions that it uses, to the
-comparisons that decide it.
+comparisons that decide it. Of a choice between actions, it follows only the one that `nearest` picks.
 
 Its arguments are the JVM's library, the jar, and the JVM's options. It reads a `Question` from the file `QUESTION` of
 the working directory, and writes an `Answer` into `ANSWER`.
 """
 
 import os
+import re
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -22,8 +23,10 @@ import msgspec
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.expressions import (
     ALL,
+    AND,
     ANY,
     CONSTANT_LEVEL,
+    OR,
     QUANTIFIERS,
     STEP_LEVEL,
     TEMPORAL_LEVEL,
@@ -34,8 +37,11 @@ from vsync.modelcheck.tlc.expressions import (
     load,
 )
 from vsync.modelcheck.tlc.facts import ANSWER, MODULE, QUESTION, Answer, Call, Fact, Question, Term
+from vsync.modelcheck.tlc.nearest import assigned, nearest, offers_actions
 
 _LITERALS: Final = ("$SetEnumerate", "$Tuple", "TRUE", "FALSE", "")
+_OF_SETS: Final = ("\\intersect", "\\union", "\\")
+_TWO_VALUES: Final = re.compile(r'[\w"-]+ (?:=|#|/=|<|>|<=|>=) [\w"-]+')
 
 
 def answer(question: Question) -> Answer:
@@ -72,7 +78,7 @@ def _calls_of_step(run: Run, index: int) -> list[Call]:
 
 def _collect(true: Expression, caller: Call) -> None:
     """Adds the definitions and the choices that make a formula true to the call of the definition that has it."""
-    if true.operator in ("$ConjList", "\\land"):
+    if true.operator in AND:
         for part in true.parts():
             _collect(part, caller)
     elif true.operator in ANY:
@@ -118,7 +124,9 @@ def _written(expression: Expression) -> str | None:
 def _why(wrong: Expression) -> Iterator[Fact]:
     """Yields the reasons for the truth value of a formula that should have the other one."""
     operator, operands = wrong.operator, wrong.operands
-    if operator in (ANY if wrong.truth else ALL):
+    if wrong.is_declared or _is_recursive(wrong):
+        yield _fact("failure", wrong)
+    elif operator in (ANY if wrong.truth else ALL):
         part = next(part for part in wrong.parts() if part.truth == wrong.truth)
         yield from _elements(wrong, part)
         yield from _why(part)
@@ -130,26 +138,67 @@ def _why(wrong: Expression) -> Iterator[Fact]:
     elif operator in QUANTIFIERS and len(parts := list(islice(wrong.parts(), 2))) == 1:
         yield from _elements(wrong, parts[0])
         yield from _why(parts[0])
-    elif operator in ("$ConjList", "\\land", "$DisjList", "\\lor"):
+    elif operator in (*AND, *OR):
         for part in operands:
-            yield from _why(part)
+            # In `forced \/ Safe`, the flag is only an exception that does not apply.
+            is_exception = operator in OR and part is not operands[-1] and re.fullmatch(r"[a-z]\w*", part.text)
+            yield from _premises(part) if is_exception else _why(part)
     elif operator == "=>" and not wrong.truth:
         yield from _premises(operands[0])
         yield from _why(operands[1])
     elif operator == "\\lnot":
         yield from _why(operands[0])
     elif operator == "$SquareAct" and not wrong.truth:
-        yield from (_about_step(fact, wrong.index + 1) for fact in _why(operands[0]))
+        facts = _why_not_allowed(operands[0]) if offers_actions(operands[0]) else _why(operands[0])
+        yield from (_about_step(fact, wrong.index + 1) for fact in facts)
     elif operator == "'":
-        yield from _why(operands[0].at(wrong.run.after(wrong.index)))
+        yield from _why(operands[0].in_next_state)
     elif wrong.meaning is None or (wrong.truth and wrong.level == STEP_LEVEL and _call(wrong)):
         yield _fact("failure", wrong)  # of an action that must not happen, it is enough to say that it does
     else:
+        within = list(_why(wrong.meaning))
         if _call(wrong):
-            yield _fact("definition", wrong, terms=[])
+            yield msgspec.structs.replace(_fact("definition", wrong), size=len(within))
         elif operator == "$IfThenElse":
             yield from _premises(operands[0])
-        yield from _why(wrong.meaning)
+        yield from within
+
+
+def _is_recursive(formula: Expression) -> bool:
+    """Whether it applies a recursive definition, whose last round says less than its arguments do."""
+    call = _call(formula)
+    body = formula.run.modules[call.module].definitions[call.name].body if call else ""
+    return call is not None and re.search(rf"(?<![\w!]){call.name}\(", body) is not None
+
+
+def _why_not_allowed(choice: Expression) -> Iterator[Fact]:
+    """Yields which action a step is or comes closest to, what it changes, and what is wrong with it."""
+    miss = nearest(choice)
+    if miss.action is None or not (miss.guards or miss.effects):
+        yield from _why(choice)
+        return
+    action, call, state = miss.action, _call(miss.action), choice.index + 1
+    truth = _written(action) == "TRUE"
+    # Other conjuncts beside the action may set further variables.
+    beside = (each for each in assigned(choice) if call and each.module == call.module)
+    variables = {each.text: each for each in (*beside, *assigned(action))}
+    changed = {name: each for name, each in variables.items() if _written(each) != _written(each.in_next_state)}
+    read = {} if truth or not action.meaning else {each.text: _written(each) for each in action.meaning.state_names()}
+    terms = [Term(text=name, value=value) for name, value in read.items() if value and name not in changed]
+    yield Fact(role="action", text="", module=action.module, truth=truth, state=state, terms=terms, call=call)
+    yield from (_values("change", state, each, each.in_next_state) for each in changed.values())
+    if not miss.guards:
+        yield from (_values("effect", state, variable.in_next_state, right) for variable, right in miss.effects)
+    elif miss.guards[0].operator == "$BoundedExists" and not any(miss.guards[0].parts()):
+        empty = next((each for each in miss.guards[0].sets if _written(each) == "{}"), miss.guards[0].sets[0])
+        yield _fact("empty", empty)
+    else:
+        yield from _why(miss.guards[0])
+
+
+def _values(role: Any, state: int, variable: Expression, other: Expression) -> Fact:
+    terms = [Term(text=each.text, value=str(each.value)) for each in (variable, other)]
+    return Fact(role=role, text=variable.text, module=variable.module, truth=True, state=state, terms=terms)
 
 
 def _about_step(fact: Fact, state: int) -> Fact:
@@ -168,10 +217,10 @@ def _never(awaited: Expression) -> Iterator[Fact]:
 
 def _premises(condition: Expression) -> Iterator[Fact]:
     """Yields a condition, or each of its conjuncts."""
-    if condition.operator in ("$ConjList", "\\land") and condition.truth:
+    if condition.operator in AND and condition.truth:
         for part in condition.operands:
             yield from _premises(part)
-    else:
+    elif not _is_bare(condition):
         yield _fact("premise", condition)
 
 
@@ -179,9 +228,16 @@ def _elements(quantifier: Expression, part: Expression) -> Iterator[Fact]:
     """Yields the elements for which a quantifier fails, if the run has put them into their sets."""
     for elements, values in quantifier.bound(part):
         # `\A x \in {e}` only gives e a name. A member of a constant set, or an index, shows in the later facts.
-        is_constant = elements.level == CONSTANT_LEVEL and all(is_a(each, "ModelValue") for each in values.values())
-        is_index = all(is_a(each, "IntValue") for each in values.values())
-        if elements.operator != "$SetEnumerate" and not is_constant and not is_index:
+        is_constant = elements.level == CONSTANT_LEVEL and all(
+            is_a(each, "ModelValue", "IntValue") for each in values.values()
+        )
+        is_index = elements.operator in ("DOMAIN", "..") and all(is_a(each, "IntValue") for each in values.values())
+        named = elements.operands if elements.operator == "$SetEnumerate" else []
+        if len(named) == 1 and named[0].operator in ("$SetOfAll", *_OF_SETS):
+            sources = {each.text: value for each in elements.state_names() if (value := _written(each))}
+            terms = [Term(text=name, value=value) for name, value in sources.items()]
+            yield _fact("source", part, terms=terms, text=", ".join(values))
+        elif elements.operator != "$SetEnumerate" and not is_constant and not is_index:
             terms = [Term(text=name, value=str(value)) for name, value in values.items()]
             yield Fact(
                 role="element",
@@ -193,17 +249,34 @@ def _elements(quantifier: Expression, part: Expression) -> Iterator[Fact]:
             )
 
 
-def _fact(role: Any, formula: Expression, terms: list[Term] | None = None) -> Fact:
+def _fact(role: Any, formula: Expression, terms: list[Term] | None = None, text: str = "") -> Fact:
+    text = text or formula.text
+    if terms is None and _is_bare(formula):
+        # Two bare values do not say what is compared, so their variables keep their names.
+        named = [_argument(each) for each in formula.operands]
+        names = [each.operator if each.is_variable else each.text for each in named]
+        text = f" {text.split()[1]} ".join(names)
+        terms = [Term(text=name, value=str(each.value)) for name, each in zip(names, named, strict=True)]
     return Fact(
         role=role,
-        text=formula.text,
+        text=text,
         module=formula.module,
-        truth=formula.truth,
+        truth=role != "empty" and formula.truth,
         state=formula.index + 1,
         is_about_step=formula.level == STEP_LEVEL,
         terms=list(_terms(formula)) if terms is None else terms,
         call=_call(formula),
     )
+
+
+def _is_bare(formula: Expression) -> bool:
+    """Whether it only compares two names or numbers, as `2 = 1` does."""
+    return bool(_TWO_VALUES.fullmatch(formula.text)) and not any(_terms(formula))
+
+
+def _argument(parameter: Expression) -> Expression:
+    """Returns the expression that was passed for a parameter."""
+    return _argument(parameter.meaning) if parameter.is_variable and parameter.meaning else parameter
 
 
 def _terms(formula: Expression) -> Iterator[Term]:
@@ -213,16 +286,23 @@ def _terms(formula: Expression) -> Iterator[Term]:
         return
     operands = formula.operands
     if formula.operator in QUANTIFIERS:
-        sets = (
-            Expression(formula.run, node, formula.context, formula.index) for node in formula.node.getBdedQuantBounds()
-        )
-        operands = list(sets)
+        operands = [*formula.sets, *formula.operands[0].state_names()]
     elif formula.operator in ("$FcnApply", "$RcdSelect", "ENABLED", "UNCHANGED"):
         operands = []  # the whole function is of no interest, and an action has no value of its own
+    operands = [each for operand in operands for each in list(_counted(operand)) or [operand]]
     for term in {each.text: each for each in (*formula.variables(), *operands) if _is_open(each)}.values():
         value = _written(term)
         if value not in (None, term.text, "TRUE", "FALSE"):
             yield Term(text=term.text, value=str(value), since=_since(term))
+
+
+def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression]:
+    """Yields the sets behind a number such as `2 * Cardinality(S \\cap T)`, which say who is counted."""
+    if number.operator in _OF_SETS or number.operator in ("*", "+", "-", "Cardinality"):
+        for operand in number.operands:
+            yield from _counted(operand, in_set=in_set or number.operator == "Cardinality")
+    elif in_set:
+        yield number
 
 
 def _is_open(operand: Expression) -> bool:

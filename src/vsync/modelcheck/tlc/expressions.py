@@ -16,12 +16,15 @@ from jpype import JClass
 
 from vsync.modelcheck.tla.tla_source import Module
 
-ALL: Final = ("$ConjList", "\\land", "$BoundedForall", "[]")
+AND: Final = ("$ConjList", "\\land")
+OR: Final = ("$DisjList", "\\lor")
+ALL: Final = (*AND, "$BoundedForall", "[]")
 """The operators that are true if all their parts are."""
-ANY: Final = ("$DisjList", "\\lor", "$BoundedExists", "<>")
+ANY: Final = (*OR, "$BoundedExists", "<>")
 """The operators that are true if one of their parts is."""
 QUANTIFIERS: Final = ("$BoundedForall", "$BoundedExists")
 CONSTANT_LEVEL: Final = 0
+STATE_LEVEL: Final = 1
 STEP_LEVEL: Final = 2
 TEMPORAL_LEVEL: Final = 3
 _BULLETS: Final = {"$ConjList": " /\\ ", "$DisjList": " \\/ "}
@@ -105,6 +108,11 @@ class Expression:
         """Returns the same expression in another state."""
         return attrs.evolve(self, index=index)
 
+    @property
+    def in_next_state(self) -> Expression:
+        """The same expression with a prime."""
+        return self.at(self.run.after(self.index))
+
     # -- parts
 
     @cached_property
@@ -128,11 +136,16 @@ class Expression:
         else:
             yield from self.operands
 
+    @property
+    def sets(self) -> list[Expression]:
+        """The sets of a quantifier."""
+        return [self._other(node) for node in self.node.getBdedQuantBounds()]
+
     def bound(self, part: Expression) -> Iterator[tuple[Expression, dict[str, Any]]]:
         """Yields each set of a quantifier, with the values that its variables have in one of the quantifier's parts."""
         if self.operator in QUANTIFIERS:
-            for symbols, node in zip(self.node.getBdedQuantSymbolLists(), self.node.getBdedQuantBounds(), strict=True):
-                yield self._other(node), {str(each.getName()): part.context.lookup(each) for each in symbols}
+            for symbols, elements in zip(self.node.getBdedQuantSymbolLists(), self.sets, strict=True):
+                yield elements, {str(each.getName()): part.context.lookup(each) for each in symbols}
 
     @cached_property
     def definition(self) -> Any | None:
@@ -182,7 +195,7 @@ class Expression:
         """Its text on one line. Variables that stand for a name or a number are replaced by that."""
         if self.is_variable and is_a(self.value, *_SIMPLE_VALUES):
             # Under a prime, an argument such as `count[p]` stands for its next value, so neither value may replace it.
-            is_steady = self.value.equals(self.at(self.run.after(self.index)).value)
+            is_steady = self.value.equals(self.in_next_state.value)
             return str(self.value) if is_steady else self.operator
         if self.operator in _BULLETS:
             # The bullets of a list are grouped by their columns, which one line does not have.
@@ -203,6 +216,11 @@ class Expression:
             return False
         return self.context.lookup(self.node.getOperator()) is not None
 
+    @property
+    def is_declared(self) -> bool:
+        """Whether its module declares it as a variable or a constant. An instance may have substituted something."""
+        return bool(self.operator) and is_a(self.node.getOperator(), "OpDeclNode")
+
     def variables(self) -> Iterator[Expression]:
         """Yields the parameters and quantified variables that occur in it."""
         if self.is_variable:
@@ -210,9 +228,19 @@ class Expression:
         for inner in self._inner():
             yield from inner.variables()
 
+    def state_names(self) -> Iterator[Expression]:
+        """Yields the variables that it reads, and the definitions without parameters that depend on them."""
+        if not self.operator:
+            yield from self.meaning.state_names() if self.meaning else ()
+        elif not self.operands and self.level == STATE_LEVEL:
+            yield self
+        elif self.operator not in ("'", "UNCHANGED"):
+            for inner in self._inner():
+                yield from inner.state_names()
+
     @property
     def _is_loose(self) -> bool:
-        return self.operator in (*_BULLETS, *QUANTIFIERS, "\\land", "\\lor", "=>", "\\equiv", "$IfThenElse")
+        return self.operator in (*AND, *OR, *QUANTIFIERS, "=>", "\\equiv", "$IfThenElse")
 
     def _inner(self) -> list[Expression]:
         children = (

@@ -56,9 +56,15 @@ class Fact(msgspec.Struct, frozen=True, kw_only=True):
 
             - "definition": the formula fails within the definition `text`;
             - "element": it fails for `terms`, which are elements of the set `text`;
+            - "source": the set `text` is computed from `terms`;
             - "premise": `text` is a condition under which the formula demands something;
             - "never": `text` should become true in `state` or later, and does not;
-            - "failure": `text` has the wrong truth value.
+            - "failure": `text` has the wrong truth value;
+            - "action": the step is the action `call`; or, if that is false, comes closest to it, and `terms` are what
+              the action reads;
+            - "change": the step changes the variable `text` from the first of `terms` to the second;
+            - "effect": it gives `text` the first of `terms`, but the action demands the second;
+            - "empty": the action has to choose an element of the set `text`, which has none.
         text: A part of the formula, with the values of simple variables filled in.
         module: The module that has this text.
         truth: Its truth value.
@@ -66,9 +72,12 @@ class Fact(msgspec.Struct, frozen=True, kw_only=True):
         is_about_step: Whether it is about the step from that state to the next.
         terms: The values of its operands.
         call: The definition that `text` applies, if it applies one.
+        size: For a definition, how many of the facts after it are about its body.
     """
 
-    role: Literal["definition", "element", "premise", "never", "failure"]
+    role: Literal[
+        "definition", "element", "source", "premise", "never", "failure", "action", "change", "effect", "empty"
+    ]
     text: str
     module: str
     truth: bool
@@ -76,6 +85,7 @@ class Fact(msgspec.Struct, frozen=True, kw_only=True):
     is_about_step: bool = False
     terms: list[Term] = []
     call: Call | None = None
+    size: int = 0
 
 
 class Answer(msgspec.Struct, frozen=True, kw_only=True):
