@@ -5,10 +5,10 @@ import sys
 import pytest
 
 from vsync.conform import Scenario, Settings, protocol, run_scenario
-from vsync.conform.moves import Restart, Wait
+from vsync.conform.moves import Join, Multicast, Restart
 
-# n2 and n3 pass a packet back and forth. After its restart, n1 is ready once they have done so a number of times.
-SLOW_TO_RESTART = """
+# n2 and n3 pass a packet back and forth. A node that restarts or joins is ready once they have done so often enough.
+SLOW_TO_START = """
 import json, os, sys, time
 def send(dest, **body):
     print(json.dumps({"src": line["dest"], "dest": dest, "body": body}), flush=True)
@@ -19,7 +19,9 @@ for text in sys.stdin:
             file.write("x")
         send(line["src"], type="ball")
         continue
-    while "stored" in line["body"] and os.path.getsize(sys.argv[1]) < int(sys.argv[2]):
+    if line["body"]["type"] != "init":
+        continue
+    while ("stored" in line["body"] or not line["body"]["view"]) and os.path.getsize(sys.argv[1]) < int(sys.argv[2]):
         time.sleep(0.01)
     send("c1", type="features", features=["restart"])
     send("c1", type="init_ok")
@@ -28,20 +30,26 @@ for text in sys.stdin:
 """
 
 
-def restart(folder, packets, **settings):
+def play(folder, packets, *moves, level="fifo", **settings):
     (folder / "packets").touch()
-    command = [sys.executable, "-S", "-c", SLOW_TO_RESTART, folder / "packets", str(packets)]
-    scenario = Scenario(3, (Wait(1), Restart("n1")))
-    return run_scenario(command, Settings(level="fifo", real_time=True, **settings), scenario)
+    command = [sys.executable, "-S", "-c", SLOW_TO_START, folder / "packets", str(packets)]
+    return run_scenario(command, Settings(level=level, real_time=True, **settings), Scenario(3, moves))
 
 
 def test_packets_travel_while_a_node_starts_and_the_run_waits_for_it(tmp_path):
-    run = restart(tmp_path, 200)
+    run = play(tmp_path, 200, Restart("n1"))
     assert run.failure is None
     assert sum(protocol.InitOk() in step.outputs for step in run.steps if step.node == "n1") == 2
 
 
+def test_the_moves_after_a_join_wait_for_the_joiner(tmp_path):
+    """Otherwise they would all be over before it asks to join."""
+    steps = play(tmp_path, 20, Join(), Multicast("n1"), level="state", patience_ms=1).steps
+    ready = next(n for n, step in enumerate(steps) if step.node == "n4" and protocol.InitOk() in step.outputs)
+    assert ready < next(n for n, step in enumerate(steps) if b'"multicast"' in step.line)
+
+
 @pytest.mark.long
 def test_a_node_that_never_gets_ready_fails_the_run(tmp_path):
-    failure = restart(tmp_path, 10**9, step_seconds=1).failure
+    failure = play(tmp_path, 10**9, Restart("n1"), step_seconds=1).failure
     assert failure.sentence.startswith("n1 did not write init_ok within 3 s")

@@ -8,7 +8,7 @@ from typing import Final
 
 from vsync.conform import protocol
 from vsync.conform.levels import Settings
-from vsync.conform.moves import Scenario
+from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour, Output
 from vsync.conform.run.engine import START_FACTOR, TOO_BUSY, Engine
@@ -30,6 +30,14 @@ class RealTime(Engine):
         self._processes = nodes
         self._began: float | None = None
         self._starting: dict[str, float] = {}  # by when each has to write init_ok
+
+    def make(self, move: Move) -> None:
+        """Make a move. If it starts a new node, let time pass until that is ready, so that the next moves meet it."""
+        self._began = self._began or time.monotonic()
+        joiner = self.next_joiner()
+        super().make(move)
+        while joiner in self._starting and self.is_running(joiner) and not self.has_failed:
+            self._next(self.now_ms + _START_POLL_MS)
 
     def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
         node = self._processes.running[name]
