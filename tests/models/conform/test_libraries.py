@@ -1,45 +1,70 @@
-"""The quick ones among the real bugs of `libraries/`. Its README says how to search for all."""
+"""The searches in published libraries, which `libraries/README.md` describes."""
 
 import pytest
 
-from models.conform.libraries.catalog import BUGS, SETTINGS, NotInstalled
+from models.conform.libraries.catalog import LIBRARIES, SEARCHES, SOURCE
 from support.paths import ROOT
-from support.programs import require_program, skip_unless_in_ci
-from vsync.conform import check_program, run_scenario
+from vsync.conform import Scenario, Settings, check_program, run_scenario
+from vsync.conform.moves import Crash, Lose, Multicast, Until
+
+BUGS = [name for name, search in SEARCHES.items() if search.script or search.fixed_in]
 
 
-def adapter(bug, folder, release=""):
-    try:
-        return bug.adapter(folder, release)
-    except NotInstalled as error:
-        skip_unless_in_ci(str(error))
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("libraries")
 
 
-@pytest.mark.parametrize(("name", "program"), [("pysyncobj-snapshot", "env"), ("liferaft-empty-log", "npm")])
+def broken_rule(run):
+    return run.failure.rule if run and run.failure else ""
+
+
 @pytest.mark.long
-def test_the_search_finds_a_bug_that_a_script_confirms(name, program, tmp_path, monkeypatch):
-    require_program(program)
+@pytest.mark.parametrize("name", [name for name, search in SEARCHES.items() if search.runs != 0])
+def test_the_search_finds_what_the_manual_says(name, folder, monkeypatch):
     monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
-    bug = BUGS[name]
-    command = adapter(bug, tmp_path)
-    assert check_program(command, SETTINGS).failed.failure.rule == bug.breaks
-    assert run_scenario(command, SETTINGS, bug.scenario).failure.rule == bug.breaks
-    assert bug.is_shown_by_script(tmp_path)
+    search, settings = SEARCHES[name], Settings(**SEARCHES[name].settings)
+    report = check_program(search.adapter(folder), settings, runs=search.runs)
+    print(f"{name}: {broken_rule(report.failed) or 'nothing'} after {report.runs} runs")
+    if search.breaks and settings.real_time:  # chance decides which guarantee breaks first
+        assert report.failed.failure.kind == "safety"
+    else:
+        assert broken_rule(report.failed) == search.breaks
 
 
 @pytest.mark.long
-def test_a_stale_read_of_etcd_is_gone_with_its_fix(tmp_path):
-    require_program("go")
-    bug = BUGS["etcd-stale-read"]
-    assert run_scenario(adapter(bug, tmp_path), SETTINGS, bug.scenario).failure.rule == bug.breaks
-    assert run_scenario(adapter(bug, tmp_path, bug.fixed_in), SETTINGS, bug.scenario).failure is None
+@pytest.mark.parametrize("name", BUGS)
+def test_a_bug_is_confirmed_by_its_fix_or_by_a_script(name, folder):
+    bug, settings = SEARCHES[name], Settings(**SEARCHES[name].settings)
+    if bug.run:
+        assert broken_rule(run_scenario(bug.adapter(folder), settings, bug.run)) == bug.breaks
+    if bug.fixed_in:
+        assert run_scenario(bug.adapter(folder, bug.fixed_in), settings, bug.run).failure is None
+    else:
+        assert bug.is_shown_by_script(folder)
 
 
-def test_the_manual_has_a_row_for_each_bug():
+@pytest.mark.long
+def test_the_lost_write_of_omnipaxos_is_shrunk(folder):
+    failed = check_program(SEARCHES["omnipaxos-snapshot"].adapter(folder), Settings(level="log")).failed
+    assert failed.failure.rule == "Agreement"
+    assert len(failed.scenario.moves) <= 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "rule"), [("jgroups", ""), ("jgroups-no-flush", "VirtualSynchrony")])
+def test_only_with_flush_jgroups_passes_on_the_last_message_of_a_crashed_member(name, rule, folder):
+    settings = Settings(**SEARCHES[name].settings | {"faults": ["loss", "crash"]})
+    scenario = Scenario(3, (Lose("n3", "n2", 3000), Multicast("n3"), Until("n1", "deliver"), Crash("n3")))
+    assert broken_rule(run_scenario(SEARCHES[name].adapter(folder), settings, scenario)) == rule
+
+
+def test_the_manual_has_a_row_for_each_search():
     section = (ROOT / "docs/guides/conformance.md").read_text().partition("## What it finds")[2]
     rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")][1:]
-    for row, bug in zip(rows, BUGS.values(), strict=True):
-        assert bug.library in row[0].lower()
-        assert bug.release in row[1]
-        assert row[2].startswith(bug.breaks)
-        assert bug.fixed_in in row[4]
+    for (library, lines, _, _, found, fix), search in zip(rows, SEARCHES.values(), strict=True):
+        assert search.library in library
+        assert search.release in library
+        assert int(lines) == (SOURCE / LIBRARIES[search.library].adapter).read_text().count("\n")
+        assert found.startswith(search.breaks or "Nothing")
+        assert search.fixed_in in fix

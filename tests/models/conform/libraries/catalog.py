@@ -1,35 +1,30 @@
-"""Reads the table of real bugs, and installs each library from its registry into a scratch folder."""
+"""Reads the table of searches, and installs each library from its registry into a scratch folder."""
 
 import os
 import shutil
 import subprocess
 import sys
 import tomllib
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
-import attrs
 import msgspec
 
-from vsync.conform import Scenario, Settings
+from support.programs import require_program, skip_unless_in_ci
+from vsync.conform import Scenario
+from vsync.conform.starters import write_log_starter
 
 SOURCE = Path(__file__).parent
-SETTINGS = Settings(level="log")
-
-_ADAPTERS = {
-    "pysyncobj": "pysyncobj_node.py",
-    "consensual": "consensual_node.py",
-    "@markwylde/liferaft": "liferaft_node.js",
-    "etcd": "etcd_node.go",
-}
 
 # These releases of etcd are older than Go's modules, so they name no versions of what they import.
-_GO_MOD = """module libraries
+_ETCD_MODULE = """module libraries
 
 go 1.26
 
 require (
-    github.com/coreos/etcd v{release}+incompatible
+    {}+incompatible
     github.com/gogo/protobuf v1.1.1
     github.com/golang/protobuf v1.2.0
     golang.org/x/net v0.65.0
@@ -37,71 +32,132 @@ require (
 """
 
 
-class NotInstalled(Exception):
-    """A library could not be fetched or built."""
+def _pip(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    _fetch(folder, sys.executable, "-m", "pip", "install", "--disable-pip-version-check", "--target", ".", *packages)
+    return ["env", f"PYTHONPATH={folder}", sys.executable, str(source)]
 
 
-@attrs.frozen(kw_only=True)
-class Bug:
-    """A bug in a release of a library. README.md describes the fields."""
+def _npm(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    _fetch(folder, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", ".", *packages)
+    return ["env", f"NODE_PATH={folder / 'node_modules'}", "node", str(source)]
+
+
+def _etcd(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    shutil.copytree(SOURCE.parent / "designs" / "harness", folder / "harness")
+    shutil.copy(source, folder)
+    (folder / "go.mod").write_text(_ETCD_MODULE.format(*packages))
+    _fetch(folder, "go", "mod", "download")
+    _build(folder, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w", source.name)
+    return [str(folder / source.stem)]
+
+
+def _go(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    write_log_starter("go", folder)
+    shutil.copy(source, folder / "adapter.go")
+    if source.stem.endswith("_script"):
+        (folder / "harness.go").unlink()
+    _fetch(folder, "go", "get", *packages)
+    _build(folder, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w", "-o", "adapter", ".")
+    return [str(folder / "adapter")]
+
+
+def _cargo(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    write_log_starter("rust", folder)
+    shutil.copy(source, folder / "src/main.rs")
+    for package in packages:
+        _fetch(folder, "cargo", "add", *package.split())
+    shared = folder.parent / "target"  # so that each dependency is compiled once
+    _build(folder, "cargo", "build", "--config", "profile.dev.debug=false", "--target-dir", str(shared))
+    return [shutil.copy(shared / "debug/adapter", folder)]
+
+
+def _maven(folder: Path, source: Path, packages: list[str]) -> list[str]:
+    for package in [*packages, "com.google.code.gson:gson:2.11.0"]:
+        _fetch(folder, "mvn", "-q", "-B", "dependency:copy", f"-Dartifact={package}", "-DoutputDirectory=.")
+    _build(folder, "javac", "-cp", "*", "-d", ".", str(SOURCE / "Harness.java"), str(source))
+    quick_start = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+    return ["java", *quick_start, "-cp", f"{folder}{os.pathsep}{folder / '*'}", source.stem]
+
+
+class Library(NamedTuple):
+    """How to run a library. `install` returns the command of a source file; `{}` in a package is the release."""
+
+    adapter: str
+    install: Callable[[Path, Path, list[str]], list[str]]
+    packages: list[str]
+
+
+LIBRARIES = {
+    "PySyncObj": Library("pysyncobj_node.py", _pip, ["pysyncobj=={}"]),
+    "consensual": Library("consensual_node.py", _pip, ["consensual=={}"]),
+    "liferaft": Library("liferaft_node.js", _npm, ["@markwylde/liferaft@{}", "memdown@6.1.1"]),
+    "etcd": Library("etcd_node.go", _etcd, ["github.com/coreos/etcd v{}"]),
+    "hashicorp/raft": Library("hashicorp_node.go", _go, ["github.com/hashicorp/raft@v{}"]),
+    "OmniPaxos": Library("omnipaxos_node.rs", _cargo, ["omnipaxos@={} --features serde", "omnipaxos_storage@={}"]),
+    "raft-rs": Library(
+        "raftrs_node.rs",
+        _cargo,
+        ["raft@={} --no-default-features --features protobuf-codec", "protobuf@2 slog@2 rand@0.8 hex@0.4"],
+    ),
+    "MicroRaft": Library(
+        "MicroRaftNode.java",
+        _maven,
+        ["io.microraft:microraft:{}", "org.slf4j:slf4j-api:1.7.36", "org.slf4j:slf4j-simple:1.7.36"],
+    ),
+    "JGroups": Library("JGroupsNode.java", _maven, ["org.jgroups:jgroups:{}.Final"]),
+}
+
+
+class Search(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A search in a release of a library. README.md describes the fields."""
 
     library: str
     release: str
-    breaks: str
-    run: dict[str, object]
-    arguments: list[str] = attrs.field(factory=list)
+    arguments: list[str] = []
+    settings: dict[str, object] = msgspec.field(default_factory=lambda: {"level": "log"})
+    runs: int | None = None
+    breaks: str = ""
+    run: Scenario | None = None
     fixed_in: str = ""
-    script: str = ""
-
-    @property
-    def scenario(self) -> Scenario:
-        return msgspec.convert(self.run, Scenario)
+    script: list[str] = []
 
     def adapter(self, folder: Path, release: str = "") -> list[str]:
-        """Return the command of the adapter, with the faulty release or another."""
-        return [*_command(folder, self.library, release or self.release, _ADAPTERS[self.library]), *self.arguments]
+        """Return the command of the adapter, with this release or another."""
+        source = LIBRARIES[self.library].adapter
+        return [*_command(folder, self.library, release or self.release, source), *self.arguments]
 
     def is_shown_by_script(self, folder: Path) -> bool:
         """Run the script that needs no vsync."""
-        ended = subprocess.run(_command(folder, self.library, self.release, self.script), capture_output=True)
+        source, *arguments = self.script
+        command = [*_command(folder, self.library, self.release, source), *arguments]
+        ended = subprocess.run(command, capture_output=True, timeout=300)
         return ended.returncode == 1 and not ended.stderr  # an exception gives that code, too
 
 
-BUGS = {name: Bug(**fields) for name, fields in tomllib.loads((SOURCE / "bugs.toml").read_text()).items()}
+SEARCHES = msgspec.convert(tomllib.loads((SOURCE / "searches.toml").read_text()), dict[str, Search])
 
 
 @cache
 def _command(folder: Path, library: str, release: str, source: str) -> list[str]:
     """Return the command that runs one of our source files with a release of a library."""
-    target = _installed(folder, library, release)
-    if source.endswith(".py"):
-        return ["env", f"PYTHONPATH={target}", sys.executable, str(SOURCE / source)]
-    if source.endswith(".js"):
-        return ["env", f"NODE_PATH={target / 'node_modules'}", "node", str(SOURCE / source)]
-    shutil.copy(SOURCE / source, target)
-    _run(target, "go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w", source)
-    return [str(target / Path(source).stem)]
+    _, install, packages = LIBRARIES[library]
+    target = folder / f"{Path(source).stem}-{release}"
+    shutil.rmtree(target, ignore_errors=True)  # left by an attempt that has failed
+    target.mkdir()
+    return install(target, SOURCE / source, [package.format(release) for package in packages])
 
 
-@cache
-def _installed(folder: Path, library: str, release: str) -> Path:
-    target = folder / f"{Path(library).name}-{release}"
-    target.mkdir(exist_ok=True)
-    if _ADAPTERS[library].endswith(".py"):
-        pip = [sys.executable, "-m", "pip", "install", "--disable-pip-version-check"]
-        _run(target, *pip, "--target", ".", f"{library}=={release}")
-    elif library == "etcd":  # Go fetches it when it builds
-        shutil.copytree(SOURCE.parent / "designs" / "harness", target / "harness")
-        (target / "go.mod").write_text(_GO_MOD.format(release=release))
-    else:
-        npm = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", "."]
-        _run(target, *npm, f"{library}@{release}", "memdown@6.1.1")
-    return target
-
-
-def _run(folder: Path, *command: str) -> None:
+def _fetch(folder: Path, *command: str) -> None:
+    """Run a package manager. Without it or its registry, the test is skipped."""
+    require_program(command[0])
     # pip passes this on when it installs the tools that build a package. Compiling those would take most of the time.
     environment = os.environ | {"PIP_COMPILE": "false"}
     ended = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
     if ended.returncode:
-        raise NotInstalled(f"{folder.name} cannot be installed: {ended.stderr.strip()}")
+        skip_unless_in_ci(f"{folder.name} cannot be installed: {ended.stderr.strip() or ended.stdout.strip()}")
+
+
+def _build(folder: Path, *command: str) -> None:
+    """Run a compiler. If our source does not compile, the test fails."""
+    require_program(command[0])
+    subprocess.run(command, cwd=folder, check=True)
