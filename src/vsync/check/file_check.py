@@ -117,9 +117,9 @@ class FileCheck:
         if whole:
             original = self._original or record_of(self.path)[1]
             named = {line for each in self.check_result.violations for line in each.lines}  # a gap may have hidden one
-            events = {e.line: e for e in original.events if isinstance(e, Marked | JoinAsked) or e.line in named}
+            events = {e.line: e for e in original.events if isinstance(e, (Marked, JoinAsked)) or e.line in named}
             events |= {event.line: event for event in self.normalized.events_of(original)}
-            return Record(events.values(), original.fields, self._original)
+            return Record(events.values(), original.fields, self._original, has_steps=original.has_steps)
         return Record(self.events, self._fields([event.line for event in self.events]), self._original)
 
     def _check(self) -> None:

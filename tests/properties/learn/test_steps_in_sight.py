@@ -20,7 +20,7 @@ EVERY_STEP = [f"{n}.{k}" for n, lesson in enumerate(ALL, start=1) for k in range
 CROWDED = ["6.4", "8.5", "9.4", "10.3", "12.4", "13.3", "13.4", "13.6"]
 """The steps with the longest histories, the highest cards, and the most that their text speaks of."""
 NOT_DRAWN = {"13.2": {"disk"}}
-"""What a text names although its run does not have it."""
+"""What a text names although its run does not have it: the answer of 13.2 leads over to the next step."""
 _VISIT = """
   const all = selector => [...document.querySelectorAll(selector)].filter(each => each.checkVisibility());
   const pixels = text => (text.getScreenCTM ? text : text.closest("foreignObject")).getScreenCTM().a
@@ -58,7 +58,7 @@ OUT_OF_SIGHT = (
   });
   if (all(".goal").length) return [missed, []];  // what a lab names is for the student to bring about
   const text = all("#text, #question").map(each => each.innerText).join(" ").replaceAll("′", "'");
-  const processes = text.match(/\\b([B-E](\\d|'(?!s))?(?!\\w)|the disk)/g) ?? [];
+  const processes = text.match(/\\b([B-E](\\d|'(?!s))?(?![\\p{L}\\d])|the disk)/gu) ?? [];
   const named = [...all("#text code, #question code").map(each => each.textContent), ...processes];
   return [missed, named.map(each => each.replace("the ", "")).filter(name => !seen.has(name))];
 }"""
@@ -95,7 +95,7 @@ def test_all_that_a_step_speaks_of_is_in_sight_on_a_laptop(height, places):
         found = {place: page.evaluate(OUT_OF_SIGHT, place) for place in places}
     assert [each for missed, _ in found.values() for each in missed] == []
     absent = {place: {*names} for place, (_, names) in found.items() if names}
-    assert absent == {place: names for place, names in NOT_DRAWN.items() if place in places}, str(absent)
+    assert absent == {place: names for place, names in NOT_DRAWN.items() if place in places}
 
 
 @pytest.mark.parametrize(

@@ -70,17 +70,17 @@ def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
     The events of each process stay in their order. So if a delivers m1 before m2, and b does the opposite, the result
     still shows that.
     """
-    shared: list[Sentence] = []
+    shared: list[tuple[Sentence, list[str]]] = []  # the first sentence of each kind, and the subjects of all
     for sentence in sentences:
-        place = _place_to_share(shared, sentence)
-        if place is None:
-            shared.append(sentence)
+        if (subjects := _subjects_to_join(shared, sentence)) is None:
+            shared.append((sentence, [*sentence.subjects]))
         else:
-            subjects = sorted((*shared[place].subjects, *sentence.subjects), key=_natural_order)
-            shared[place] = Sentence(tuple(subjects), sentence.verb, sentence.rest)
+            subjects += sentence.subjects
 
     result: list[Sentence] = []
-    for sentence in shared:
+    for sentence, subjects in shared:
+        if len(subjects) > len(sentence.subjects):
+            sentence = Sentence(tuple(sorted(subjects, key=_natural_order)), sentence.verb, sentence.rest)
         if result and sentence.verb == result[-1].verb == "delivers" and sentence.subjects == result[-1].subjects:
             result[-1] = attrs.evolve(sentence, rest=f"{result[-1].rest}, {sentence.rest}")
         else:
@@ -171,14 +171,14 @@ def _group_text(group: object, names: Names, within: str) -> str:
     return names.of_group(group)
 
 
-def _place_to_share(earlier: list[Sentence], sentence: Sentence) -> int | None:
-    """Return the index of an earlier sentence that says the same of other processes, if it can take this one in."""
-    for place in reversed(range(len(earlier))):
-        other = earlier[place]
-        if not set(other.subjects).isdisjoint(sentence.subjects):
-            return None  # moving the sentence further up would swap two events of one process
-        if (other.verb, other.rest) == (sentence.verb, sentence.rest):
-            return place
+def _subjects_to_join(earlier: list[tuple[Sentence, list[str]]], sentence: Sentence) -> list[str] | None:
+    """Return the subjects of an earlier sentence that says the same of other processes, if it can take this one in."""
+    for other, subjects in reversed(earlier):
+        for name in sentence.subjects:
+            if name in subjects:
+                return None  # moving the sentence further up would swap two events of one process
+        if other.rest == sentence.rest and other.verb == sentence.verb:
+            return subjects
     return None
 
 
@@ -189,7 +189,7 @@ def _natural_order(name: str) -> list[str]:
 
 
 def _fields_of(event: ServiceEvent) -> Event:
-    return {"event": event.kind, **attrs.asdict(event, recurse=False)}
+    return {"event": event.kind} | {field.name: getattr(event, field.name) for field in event.__attrs_attrs__}
 
 
 def _list(value: object) -> list[object]:

@@ -44,7 +44,7 @@ class Stage:
                     layers[str(seat)] = self._frame(seat, state)
                     if state.name in self._model.mechanism.hosts:
                         layers["!hosts"] = self._hosts(processes)
-                layers[f"{seat} rows"] = rows + "</g>"
+                layers[f"{seat} rows"] = rows
             yield layers
 
     def _content(self, state: ProcessState) -> Content:
@@ -53,7 +53,8 @@ class Stage:
         # The model keeps each `inside`, so its identity can stand for it.
         key = host, state.status, state.delivered, state.deliveries, state.given, state.facts, id(state.inside)
         if (content := self._contents.get(key)) is None:
-            content = self._contents[key] = content_of(self._model, self._width, state, host)
+            svg, height = content_of(self._model, self._width, state, host)
+            content = self._contents[key] = f"{svg}</g>", height
         return content
 
     def _frame(self, seat: int, state: ProcessState) -> str:

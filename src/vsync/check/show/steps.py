@@ -239,7 +239,7 @@ def _exclusions(events: Sequence[ServiceEvent], group: str | None) -> dict[str, 
             current[event.process, event.group] = event.view
         elif isinstance(event, Left):
             current.pop((event.process, event.group), None)
-    crashed = {event.process for event in events if isinstance(event, Crashed | Stopped)}
+    crashed = {event.process for event in events if isinstance(event, (Crashed, Stopped))}
     found: dict[str, Installed] = {}
     for name, before, install in dropped:
         last = current.get((name, install.group))

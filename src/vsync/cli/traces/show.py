@@ -250,9 +250,7 @@ def _read(path: Path, header: Header, record: Record, part: Part, with_addresses
     with open_trace(path) as reader:
         has_moves = any("move" in fields for _, fields in islice(reader.objects(), 1))
     with open_trace(path) as reader:
-        has_steps = any("action" in fields for _, fields in reader.objects())
-    with open_trace(path) as reader:
-        flushes = flushes_in(reader) if has_steps else []
+        flushes = flushes_in(reader) if record.has_steps else []
     run = _Run(header, record, Names() if with_addresses else names_in(header, record), flushes)
     if with_packets:
         run.mechanism = _mechanism_beside(path, header, record)
