@@ -9,7 +9,7 @@ from support.effort import sample
 
 BANK = r"""
 ---- MODULE Bank ----
-EXTENDS Naturals, FiniteSets
+EXTENDS Naturals
 CONSTANT Client
 VARIABLES
     balance,  \* what each client has

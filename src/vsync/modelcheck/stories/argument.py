@@ -153,7 +153,9 @@ class FormulaArgument:
         action, module = self._definition(fact.call), self.modules[fact.call.module]
         arguments = [self._short(fact.call.names.get(name, name)) or name for name in action.parameters]
         name = action.name + (f"({', '.join(arguments)})" if arguments else "")
-        comment = sentence_for_step(action, module)
+        # A comment that it shares with its helpers is about the action if it names who acts.
+        shared = shared_statement_of(action, module)
+        comment = sentence_for_step(action, module) or (shared if self._filled(shared, fact.call) != shared else "")
         is_complete = comment and not choices_in(comment, action) and set(action.parameters) <= fact.call.names.keys()
         says = f": {self._filled(comment, fact.call)}" if is_complete else "."
         done = [

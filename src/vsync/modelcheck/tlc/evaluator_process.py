@@ -299,6 +299,8 @@ def _terms(formula: Expression) -> Iterator[Term]:
 def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression]:
     """Yields the sets behind a number such as `2 * Cardinality(S \\cap T)`, which say who is counted."""
     if number.operator in _OF_SETS or number.operator in ("*", "+", "-", "Cardinality"):
+        if number.operator == "Cardinality" and number.operands[0].operator in _OF_SETS:
+            yield number.operands[0]
         for operand in number.operands:
             yield from _counted(operand, in_set=in_set or number.operator == "Cardinality")
     elif in_set:
