@@ -30,9 +30,9 @@ and shows where they diverged, and ``service_states`` describes the difference f
 ``nodes_machine``, ``machine_search`` lets Hypothesis draw the faults and the calls, and ``programs`` records them,
 makes them again, and prints them as Python. ``failures`` has the shrinking loop of both searches.
 
-Each run records its faults, views and calls in a ``timeline``. If it fails, ``timeline_text`` puts them into words, and
-``failed_runs`` adds them to the error and saves the run. A search does that for each smaller run at once, so that
-nothing is lost if it is killed.
+Each run records its faults, views and calls in a ``timeline``. If it fails, ``journal_steps`` tells them like a
+journal, ``timeline_text`` picks from those steps, and ``failed_runs`` adds them to the error and saves the run.
+A search does that for each smaller run at once, so that nothing is lost if it is killed.
 
 Shrinking relies on the same seed giving the same run, down to details that asyncio leaves open. When a ``TaskGroup``
 cancels two tasks, it takes them from a set, ordered by their addresses in memory. If each sends a message as it ends,

@@ -10,7 +10,10 @@ journals takes time, so a search begins with it only when it repeats a run that 
 
 from __future__ import annotations
 
+import inspect
 import io
+import os
+import re
 import shlex
 import shutil
 import time
@@ -19,10 +22,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from attrs import astuple, evolve, field, frozen
+from attrs import evolve, field, frozen
 
+from vsync.check.narration.steps import ToldStep
+from vsync.check.show.applications import as_stored
 from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
+from vsync.node.client.journal_format import Entry
 from vsync.testing.failures import (
     SECONDS_MAX,
     TRACES,
@@ -34,8 +40,8 @@ from vsync.testing.failures import (
     with_own_frames,
 )
 from vsync.testing.timeline import Timeline
-from vsync.testing.timeline_text import all_lines, line_of, names_for, rows_of, short_lines
-from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, Header, TraceReader
+from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
+from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
 
 S = TypeVar("S")
@@ -53,6 +59,7 @@ class FailedRun:
         timeline: What has happened until then.
         traces: One for each bootstrap of the cluster, the latest last.
         journals: The content of each journal, by the name of its file, if they were written.
+        entries: The same journals, decoded.
         steps: The steps that a search has drawn for it, in words.
         how_to_repeat: The instructions for making this run again.
     """
@@ -61,19 +68,17 @@ class FailedRun:
     timeline: Timeline
     traces: Sequence[bytes]
     journals: Mapping[str, bytes] = field(factory=dict)
+    entries: Sequence[Sequence[Entry]] = ()
     steps: Sequence[str] = ()
     how_to_repeat: str = ""
 
-    def timeline_lines(self, *, is_short: bool, with_bodies: bool) -> list[str]:
-        """Return the timeline, up to the failure."""
-        rows = rows_of(self.timeline, with_bodies=with_bodies)
-        lines = short_lines(rows) if is_short else all_lines(rows)
-        return [*lines, line_of(self.timeline.seconds, f"the run fails with {type(self.error).__name__}")]
+    def told(self, *, with_bodies: bool) -> list[ToldStep]:
+        """Return what has happened, up to the failure."""
+        return steps_of(self.timeline, self.entries, self.error, with_bodies=with_bodies)
 
-    def story(self, *, is_short: bool, with_bodies: bool) -> list[str]:
-        """Return the paragraphs that say what has happened."""
-        dropped = "" if self.timeline.is_complete else ", without the earliest calls of this long run"
-        lines = self.timeline_lines(is_short=is_short, with_bodies=with_bodies)
+    def story(self, lines: Sequence[str]) -> list[str]:
+        """Return the paragraphs that say what has happened, with these lines as the timeline."""
+        dropped = "" if self.timeline.is_complete or self.entries else ", without the earliest calls of this long run"
         timeline = "\n".join([f"The timeline{dropped}:", *lines])
         return [numbered(self.steps), timeline] if self.steps else [timeline]
 
@@ -107,16 +112,17 @@ class FailureReport:
             command = f"To replay its calls: vsync replay {shlex.quote(str(journals))} --step --bodies"
         else:
             command = f"The trace is in {trace}: see vsync show {shlex.quote(str(trace))} -o page.html"
+        told = run.told(with_bodies=False)
         try:
             TRACES.mkdir(parents=True, exist_ok=True)
-            write_whole(text, _report_text(run, command))  # first, since it says how to get everything else again
-            earlier = _write_traces(run, trace, TRACES / f"{self._names[1]}.jsonl")
+            write_whole(text, _report_text(run, told, command))  # first, since it says how to get all else again
+            earlier = _write_traces(run, told, _name_for_replay(self._test), trace, TRACES / f"{self._names[1]}.jsonl")
             _write_journals(run, journals, trace)
         except (OSError, InputError) as problem:  # the failure of the application matters more than this one
             self._files = f"The run cannot be saved in {TRACES}: {problem}"
             saved = f"but cannot save it in {TRACES}"
         else:
-            self._files = f"The whole timeline is in {text}.\n"
+            self._files = f"The whole timeline, without arguments, is in {text}.\n"
             if earlier:
                 self._files += f"The cluster was bootstrapped again. The traces before that: {', '.join(earlier)}.\n"
             self._files += command
@@ -176,7 +182,8 @@ class FailureReport:
         """Add to the error of a run what has happened, where its files are, and how to repeat it. Return the error."""
         progress = self._progress
         early_end = progress.how_far() if progress and progress.stopped_by else self._why_not_smaller
-        for note in (*run.story(is_short=True, with_bodies=True), early_end, self._files, run.how_to_repeat):
+        story = run.story(short_lines(run.told(with_bodies=True)))
+        for note in (*story, early_end, self._files, run.how_to_repeat):
             if note:
                 run.error.add_note(note)
         return run.error
@@ -201,11 +208,18 @@ def report_failure(run: FailedRun, test: Any, *, saves: bool = True) -> None:
     report.add_notes(run)
 
 
-def _report_text(run: FailedRun, command: str) -> str:
+def _report_text(run: FailedRun, told: Sequence[ToldStep], command: str) -> str:
     error = "".join(traceback.format_exception(run.error)).rstrip()
-    paragraphs = [error, run.how_to_repeat, command, *run.story(is_short=False, with_bodies=False)]
+    paragraphs = [error, run.how_to_repeat, command, *run.story(all_lines(told))]
     text = "\n\n".join(filter(None, paragraphs)) + "\n"
     return text.encode(errors="backslashreplace").decode()  # an error may quote a lone surrogate
+
+
+def _name_for_replay(main: Any) -> str:
+    """Return a name such as ``shop.py:main``. A machine has none, and nor has a function inside another."""
+    if not (inspect.isfunction(main) and main.__qualname__.isidentifier() and Path(inspect.getfile(main)).is_file()):
+        return ""
+    return f"{os.path.relpath(inspect.getfile(main))}:{main.__name__}"
 
 
 def _write_journals(run: FailedRun, folder: Path, trace: Path) -> None:
@@ -222,20 +236,16 @@ def _write_journals(run: FailedRun, folder: Path, trace: Path) -> None:
         partial.rename(folder)
 
 
-def _write_traces(run: FailedRun, path: Path, copy: Path) -> list[str]:
+def _write_traces(run: FailedRun, told: Sequence[ToldStep], main: str, path: Path, copy: Path) -> list[str]:
     """Write the latest trace with the failure in its header, and any earlier ones beside it. Return their paths."""
     for stale in path.parent.glob(f"{path.stem}.before-*.jsonl"):
         stale.unlink(missing_ok=True)
     *earlier, latest = run.traces or [encoded(header_fields(Header()))]
     reader = TraceReader(io.BytesIO(latest), path.name)
-    for_pages = {SHUT_DOWN: sorted({*run.timeline.shut_down}), NAMES: names_for(run.timeline, reader)}
+    for_pages = {SHUT_DOWN: sorted({*run.timeline.shut_down}), NAMES: run.timeline.groups, TIMELINE: as_stored(told)}
     header = evolve(reader.header, configuration={**reader.header.configuration, **for_pages})
-    steps = [line.strip() for line in run.timeline_lines(is_short=True, with_bodies=False)]
-    header = with_failure(header, run.error, steps)
-    rows = [row for row in rows_of(run.timeline, with_bodies=False) if row.kind == "fault"]
-    faults = [(row.seconds, *astuple(row.sentence)) for row in rows]
-    failure = header.configuration[FAILURE]
-    failure["faults"] = [*faults, (run.timeline.seconds, ("the run",), "fails", f"with {failure['error']}")]
+    header = with_failure(header, run.error, [re.sub(r"^(\d+) ", r"\1.", line.strip()) for line in short_lines(told)])
+    header.configuration[FAILURE].update(faults=faults_of(run.timeline, run.error), main=main)
     latest = encoded(header_fields(header)) + latest.partition(b"\n")[2]
     others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}
     for place, trace in {path: latest, copy: latest, **others}.items():

@@ -130,12 +130,16 @@ def smallest(steps: Sequence[S], fails: Callable[[Sequence[S]], bool], simpler: 
             return left
 
 
+def summary_of(error: BaseException) -> str:
+    """Return the type of an error, and the first line of its text."""
+    return f"{type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
+
+
 def with_failure(header: Header, error: BaseException | None, steps: Sequence[str]) -> Header:
     """Return the header of a trace with a description of the failure."""
     if error is None:
         return header
-    summary = f"{type(error).__name__}: {error}".splitlines()[0]
-    table = error.table if isinstance(error, ReplicasDiffer) else ()
+    summary, table = summary_of(error), error.table if isinstance(error, ReplicasDiffer) else ()
     return attrs.evolve(
         header, configuration={**header.configuration, FAILURE: {"error": summary, "steps": steps, "table": table}}
     )

@@ -78,7 +78,7 @@ class JournalReplay(Generic[T]):
     player: ExactPlayer
 
     def __init__(self, main: Main[T], path: Path, *, may_use_disk: bool = False) -> None:
-        self.reader = Reader(path)
+        self.path, self.reader = path, Reader(path)
         self.result: T | None = None
         self.has_returned = self.is_stopped = False
         self._main = main
@@ -118,7 +118,7 @@ class JournalReplay(Generic[T]):
     def _settings(self, scratch: str) -> Settings:
         """Return the recorded settings, with an empty data directory: the application may keep its own files there."""
         if self.reader.opened is None:
-            return Settings(socket=os.fspath(self.reader.path), directory="" if self._uses_disk else scratch)
+            return Settings(socket=os.fspath(self.path), directory="" if self._uses_disk else scratch)
         recorded = self.reader.opened.settings
         known: dict[str, Any] = {name: recorded[name] for name in Settings.__struct_fields__ if name in recorded}
         known.update(journal="", directory=scratch if known.get("directory") else "")
@@ -130,7 +130,7 @@ class JournalReplay(Generic[T]):
             if not player.is_over:
                 self.result, self.has_returned = result, True
 
-        self.player = player = ExactPlayer(self.reader)
+        self.player = player = ExactPlayer(self.reader, self.path)
         node = Node(settings, ReplayedAccess(player, uses_disk=self._uses_disk))
         application = asyncio.create_task(served(keep_result, node, lambda: player.was_cancelled))
         self._playing = playing = asyncio.create_task(player.play(application))

@@ -212,7 +212,7 @@ class NodesMachine(RuleBasedStateMachine):
                 return await function()
             except kinds() as error:
                 if node in self.cluster.nodes:
-                    self.cluster._fail(error, f"in a call at node {node}, ")
+                    self.cluster._fail(error, node, "in a call ")
                 raise asyncio.CancelledError from None
 
         async def start(cluster: Cluster) -> asyncio.Task[T] | None:

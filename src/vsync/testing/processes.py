@@ -221,9 +221,12 @@ class NodeProcesses(Hosts):
     def _is_paused(self, number: int) -> bool:
         return any(self._running[key].process.is_paused for key in self._parts([number], None))
 
-    def _fail(self, error: BaseException, where: str = "") -> None:
+    def _fail(self, error: BaseException, node: int | None = None, how: str = "") -> None:
         """End the run with this error, unless it has one already."""
         if not any(error is each for each in self._errors):  # it may pass through several tasks
+            where = "" if node is None else f"{how}at node {node}, "
+            if not self._errors:
+                self._timeline.failed_node = node
             error.add_note(f"{where}after {asyncio.get_running_loop().time():.3f} s")
             self._errors.append(error)
             self._timeline.stop()
@@ -341,11 +344,11 @@ class NodeProcesses(Hosts):
         settings = self._settings_of(number)
         if self.has_daemons:
             plug = Plug(self._wires, f"application {number}", settings.address)
-            node = Node(settings, self._timeline.watched(Attached(settings.socket, plug), number))
+            node = Node(settings, self._timeline.watched(Attached(settings.socket, plug)))
         else:
             plug = Plug(self._wires, settings.address)
             self.sites[number] = Embedded(settings, plug)
-            node = Node(settings, self._timeline.watched(self.sites[number], number))
+            node = Node(settings, self._timeline.watched(self.sites[number]))
         if self._journals and node._recorder:
             node._recorder.records_reads = True
         self.nodes[number] = node
@@ -367,7 +370,7 @@ class NodeProcesses(Hosts):
                 elif isinstance(error, StorageError) and running.process in running.process.disk.refused:
                     self._timeline.fault([number], "exits", "because its disk is full")
                 else:
-                    self._fail(error, f"at node {number}, ")
+                    self._fail(error, number)
                     return
                 self._kill([number], only=part if self.has_daemons and part == "application" else None)
 
@@ -375,7 +378,7 @@ class NodeProcesses(Hosts):
             """It is no ``Exception``, so it ends a task of a tool without reaching ``main``."""
             if not is_pytest_failure(error):
                 return False
-            self._fail(error, f"at node {number}, ")
+            self._fail(error, number)
             return True
 
         if number in self.wire_versions and (part == "daemon" or not self.has_daemons):

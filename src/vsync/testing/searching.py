@@ -229,7 +229,8 @@ class _Application:
                 failed = simulation.failed_run(error, f"To repeat this run, call search with: {repeat}")
                 if failed is None:
                     raise
-                return evolve(failed, steps=[f"{self.nodes} nodes start (seed={seed})", *map(_described, schedule)])
+                start = f"{self.nodes} nodes start (seed={seed}){'' if schedule else '; no fault is injected'}"
+                return evolve(failed, steps=[start, *map(_described, schedule)])
 
 
 class _Comparison:

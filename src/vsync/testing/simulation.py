@@ -18,6 +18,7 @@ from attrs import frozen
 from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
 from vsync.errors import InputError, VsyncError
+from vsync.node.client.journal_format import HEAD, Entry, entries_of
 from vsync.node.running import Main, report_briefly
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
@@ -185,8 +186,18 @@ class Simulation:
         with contextlib.suppress(VsyncError):  # a log that cannot be read must not hide the error of the run
             order = {f"{system}.trace": place for place, system in enumerate(timeline.systems)}
             traces = [path.read_bytes() for path in sorted(self.traces(), key=lambda path: order.get(path.name, -1))]
-        journals = {path.name: path.read_bytes() for path in self._folder.glob("journals/*")}
-        return FailedRun(error=error, timeline=timeline, traces=traces, journals=journals, how_to_repeat=how_to_repeat)
+        journals = {path: path.read_bytes() for path in sorted(self._folder.glob("journals/*"))}
+        entries: list[list[Entry]] = []
+        with contextlib.suppress(VsyncError):  # rotation may have deleted a part
+            entries = [[*entries_of(path)] for path, data in journals.items() if data.startswith(HEAD)]
+        return FailedRun(
+            error=error,
+            timeline=timeline,
+            traces=traces,
+            journals={path.name: data for path, data in journals.items()},
+            entries=entries,
+            how_to_repeat=how_to_repeat,
+        )
 
     def close(self) -> None:
         """Kill the nodes that still run, end the loop, and remove the folder."""

@@ -78,9 +78,12 @@ class SteppedCluster:
             raise InputError("this SteppedCluster is closed: make a new one")
         with OwnFrames():
             try:
-                return self._simulation.run(lambda: self._step(action, seconds))
-            finally:
-                self.cluster._raise_first_error()
+                result = self._simulation.run(lambda: self._step(action, seconds))
+            except BaseException:
+                if not self.cluster._errors:  # else this only follows from the first, and must not seem its cause
+                    raise
+            self.cluster._raise_first_error()
+            return result
 
     def wait(self, seconds: float) -> None:
         """Run the nodes for so many seconds of virtual time."""

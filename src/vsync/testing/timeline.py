@@ -1,29 +1,38 @@
-"""Records what happens in a simulated run: its faults, and the views and calls of each process.
+"""Records what happens in a simulated run: its faults, and the calls and notices of each process.
 
-A simulation cannot know that it will fail, so every run is recorded. That must be cheap: nothing is decoded or put into
-words before there is a failure (``timeline_text``), and of a long run only the end is kept.
+A simulation cannot know that it will fail, so every run is recorded. That must be cheaper than a journal: nothing is
+encoded or put into words before there is a failure (``timeline_text``), and of a long run only the end is kept.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections import Counter, deque
-from collections.abc import Callable, Iterable
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import count
-from operator import attrgetter
 from typing import Any, Final, NamedTuple, cast
 
-from vsync.check.narration import Names, Sentence
+from vsync.check.narration import Sentence, merged
 from vsync.check.narration.names import node_name
+from vsync.node.client.journal_format import Entry
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of
 from vsync.types import Address
 
 EVENTS_MAX: Final = 5000
 """How many faults are kept, and how many changes of membership."""
-MESSAGE_BYTES_MAX: Final = 2_000_000
+MESSAGE_BYTES_MAX: Final = 4_000_000
 BODY_OVERHEAD_BYTES: Final = 400
-"""What a body counts besides its own bytes, so that no more than 5,000 small ones are kept."""
+"""What a body counts besides its own bytes, so that no more than 10,000 small ones are kept."""
+NODE_CLOSED: Final = "the node is closed"
+"""What a process is told when its own node ends. The faults have the cause of that."""
+
+_CHANGES: Final = frozenset((
+    calls.Ready, calls.Join, calls.Joined, calls.View, calls.Leave, calls.Configure, calls.Add, calls.Kill,
+    calls.Majority, calls.Excluded,
+))  # fmt: skip
+"""The calls and notices that are told, apart from messages."""
 
 
 class Cut(NamedTuple):
@@ -32,35 +41,14 @@ class Cut(NamedTuple):
     pairs: set[tuple[int, int]]
 
 
-class Sent(NamedTuple):
-    """A process multicasts a batch. ``to`` has the names of the groups and of the other processes that it goes to.
-
-    ``earlier`` is the number of bodies that the process has multicast to the same addresses before.
-    """
-
-    sender: Address
-    to: tuple[str, ...]
-    batch: calls.Multicast
-    is_from_member: bool
-    system: str
-    earlier: int
-
-
-class Entry(NamedTuple):
-    """Something that has happened. A fault has no ``process``; ``calls.Messages`` may hold replies to its calls."""
-
-    number: int
-    seconds: float
-    process: str
-    what: Sentence | Cut | Sent | calls.View | calls.Left | calls.Excluded | calls.Messages
-
-
 class Timeline:
     """The record of one run.
 
     Attributes:
         systems: The names of the bootstraps of the cluster, in their order. Each has a trace of its own.
-        names: The names of its nodes, and of the groups of the latest bootstrap.
+        groups: The names of the groups of the latest bootstrap, by address.
+        faults: Each with its time.
+        failed_node: The node whose application has raised the error of the run, if one has.
         shut_down: The addresses of the processes that were killed after the record had stopped.
         is_complete: False once the beginning of a long run has been dropped.
     """
@@ -69,12 +57,15 @@ class Timeline:
         self.systems: list[str] = []
         self.shut_down: list[str] = []
         self.is_complete = True
-        self._faults: deque[Entry] = deque()
-        self._changes: deque[Entry] = deque()
-        self._messages: deque[tuple[Entry, int]] = deque()  # each with its weight in bytes
+        self.failed_node: int | None = None
+        self.groups: dict[str, str] = {}
+        self.faults: deque[tuple[float, Sentence | Cut]] = deque(maxlen=EVENTS_MAX)
+        self._changes: deque[tuple[int, int, Entry]] = deque(
+            maxlen=EVENTS_MAX
+        )  # after their number and their journal's
+        self._messages: deque[tuple[int, int, Entry, int]] = deque()  # and with their weight in bytes
         self._message_bytes = 0
         self._numbers = count()
-        self.names = Names(by_node=True)
         self._clock: Callable[[], float] | None = None
         self._stopped_at: float | None = None
 
@@ -87,10 +78,12 @@ class Timeline:
             self._clock = loop.time  # between the steps of a SteppedCluster, no loop is running
         return self._clock() if self._clock else 0.0
 
-    def entries(self) -> list[Entry]:
-        """Return all that is recorded, in its order."""
-        messages = (entry for entry, _ in self._messages)
-        return sorted((*self._faults, *self._changes, *messages), key=attrgetter("number"))
+    def journals(self) -> list[list[Entry]]:
+        """Return for each start of an application what is recorded of it, like the entries of a journal."""
+        journals: defaultdict[int, list[Entry]] = defaultdict(list)
+        for _, journal, entry in sorted((*self._changes, *(each[:3] for each in self._messages))):
+            journals[journal].append(entry)
+        return [*journals.values()]
 
     def stop(self) -> None:
         """Record nothing more. What follows a failure, or belongs to the shutdown, would only distract."""
@@ -106,85 +99,61 @@ class Timeline:
         subjects = [nodes] if isinstance(nodes, str) else [node_name(number) for number in dict.fromkeys(nodes)]
         if only:
             subjects = [f"{name}'s {only}" for name in subjects]
-        if subjects:
-            self._add(self._faults, "", Sentence(tuple(subjects), verb, rest))
+        if not subjects or self._stopped_at is not None:
+            return
+        sentence, last = Sentence(tuple(subjects), verb, rest), self._fault_just_now()
+        if isinstance(last, Sentence) and len(both := merged([last, sentence])) == 1:  # the same at other nodes
+            self.faults[-1] = self.seconds, both[0]
+        else:
+            self.faults.append((self.seconds, sentence))
 
     def cut(self, pairs: Iterable[tuple[int, int]]) -> None:
         """Record that links are cut. Those that are cut at the same moment are one partition."""
-        last = self._faults[-1] if self._faults and self._stopped_at is None else None
-        if last and isinstance(last.what, Cut) and last.seconds == self.seconds:
-            last.what.pairs.update(pairs)
-        else:
-            self._add(self._faults, "", Cut(set(pairs)))
+        if self._stopped_at is None:
+            if not isinstance(last := self._fault_just_now(), Cut):
+                self.faults.append((self.seconds, last := Cut(set())))
+            last.pairs.update(pairs)
 
-    def watched(self, access: calls.Access, node: int) -> calls.Access:
+    def watched(self, access: calls.Access) -> calls.Access:
         """Return an access to the same site, whose processes are recorded."""
-        return cast(calls.Access, _WatchedAccess(access, self, node_name(node)))
+        return cast(calls.Access, _WatchedAccess(access, partial(self._record, next(self._numbers)), count()))
 
-    def _notice(self, process: _WatchedProcess, notice: calls.Notice) -> None:
-        match notice:
-            case calls.Messages():
-                if process.address in notice.to and len(notice.to) == 1:
-                    self._add_message(process.name, notice, notice.bodies)
-            case calls.Ready():
-                if notice.system not in self.systems:
-                    self.systems.append(notice.system)
-            case calls.Joined():
-                self.names.known[str(notice.address)] = notice.group
-                process.groups.add(notice.group)
-            case calls.View():
-                self._add(self._changes, process.name, notice)
-            case calls.Left():
-                self._leave(process, notice.group)
-            case calls.Excluded():
-                self._add(self._changes, process.name, notice)
+    def _fault_just_now(self) -> Sentence | Cut | None:
+        return self.faults[-1][1] if self.faults and self.faults[-1][0] == self.seconds else None
 
-    def _leave(self, process: _WatchedProcess, group: str) -> None:
-        """Record a leave once. A process may ask twice, and it may not stay for the answer."""
-        if group in process.groups:
-            process.groups.remove(group)
-            self._add(self._changes, process.name, calls.Left(group))
-
-    def _multicast(self, process: _WatchedProcess, batch: calls.Multicast) -> None:
-        assert process.address is not None
-        others = [each for each in batch.to if each != process.address]  # a request also goes to its own sender
-        to = tuple(self.names.of_all(others or batch.to))  # at once, because a bootstrap uses addresses again
-        earlier = process.multicasts[batch.to]
-        process.multicasts[batch.to] += 0 if batch.kind == "reply" else count_of(batch.bodies)
-        sent = Sent(process.address, to, batch, not process.groups.isdisjoint(to), process.system, earlier)
-        self._add_message(process.name, sent, batch.bodies)
-
-    def _add(self, entries: deque[Entry], process: str, what: Any) -> None:
-        if self._stopped_at is None:
-            entries.append(Entry(next(self._numbers), self.seconds, process, what))
-            if len(entries) > EVENTS_MAX:
-                entries.popleft()
-                self.is_complete = False
-
-    def _add_message(self, process: str, what: Sent | calls.Messages, bodies: bytes) -> None:
-        if self._stopped_at is None:
-            weight = len(bodies) + BODY_OVERHEAD_BYTES * count_of(bodies)
-            self._messages.append((Entry(next(self._numbers), self.seconds, process, what), weight))
+    def _record(self, journal: int, spawn: int, what: calls.Call | calls.Notice) -> None:
+        if type(what) is calls.Ready and what.system not in self.systems:
+            self.systems.append(what.system)
+        elif type(what) is calls.Joined:
+            self.groups[str(what.address)] = what.group
+        if self._stopped_at is not None or (type(what) is calls.Excluded and what.reason == NODE_CLOSED):
+            return
+        if type(what) is calls.Multicast or type(what) is calls.Messages:
+            weight = len(what.bodies) + BODY_OVERHEAD_BYTES * count_of(what.bodies)
+            self._messages.append((next(self._numbers), journal, Entry(self.seconds, what, spawn=spawn), weight))
             self._message_bytes += weight
             while self._message_bytes > MESSAGE_BYTES_MAX and len(self._messages) > 1:
-                self._message_bytes -= self._messages.popleft()[1]
+                self._message_bytes -= self._messages.popleft()[-1]
                 self.is_complete = False
+        elif type(what) in _CHANGES:
+            self.is_complete &= len(self._changes) < EVENTS_MAX
+            self._changes.append((next(self._numbers), journal, Entry(self.seconds, what, spawn=spawn)))
 
 
 class _WatchedAccess:
     """An ``Access`` that puts a ``_WatchedProcess`` between each of its processes and the site."""
 
-    def __init__(self, access: calls.Access, timeline: Timeline, node: str) -> None:
-        self._access, self._timeline, self._node = access, timeline, node
+    def __init__(self, access: calls.Access, record: Callable[..., None], spawns: Iterator[int]) -> None:
+        self._access, self._record, self._spawns, self._spawn = access, record, spawns, next(spawns)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._access, name)
 
     def another(self) -> _WatchedAccess:
-        return _WatchedAccess(self._access.another(), self._timeline, self._node)
+        return _WatchedAccess(self._access.another(), self._record, self._spawns)
 
     async def start(self, listener: calls.NoticeListener) -> _WatchedProcess:
-        process = _WatchedProcess(listener, self._timeline, self._node)
+        process = _WatchedProcess(listener, partial(self._record, self._spawn))
         process.line = await self._access.start(process)
         return process
 
@@ -192,29 +161,18 @@ class _WatchedAccess:
 class _WatchedProcess:
     """The ``Line`` of a process, and the ``NoticeListener`` of its site. It passes everything on unchanged."""
 
-    def __init__(self, listener: calls.NoticeListener, timeline: Timeline, node: str) -> None:
+    def __init__(self, listener: calls.NoticeListener, record: Callable[[calls.Call | calls.Notice], None]) -> None:
         self.congested, self.unread = listener.congested, listener.unread
-        self.name = node
-        self.address: Address | None = None
-        self.system = ""
-        self.groups: set[str] = set()
-        self.multicasts = Counter[tuple[Address, ...]]()  # how many bodies, by their destinations
         self.line: Any = None
-        self._listener, self._timeline = listener, timeline
+        self._listener, self._record = listener, record
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.line, name)
 
     def notify(self, notice: calls.Notice) -> None:
-        if type(notice) is calls.Ready:
-            self.address, self.system = notice.process, notice.system
-            self.name = self._timeline.names.of(notice.process)
-        self._timeline._notice(self, notice)
+        self._record(notice)
         self._listener.notify(notice)
 
     def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
-        if type(call) is calls.Multicast:
-            self._timeline._multicast(self, call)
-        elif type(call) is calls.Leave:
-            self._timeline._leave(self, call.group)
+        self._record(call)
         self.line.submit(call, at_once=at_once)

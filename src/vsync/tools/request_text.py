@@ -111,6 +111,12 @@ def envelope_in(body: bytes) -> Ask | Answer | Answers | None:
     return envelope
 
 
+def is_internal(body: bytes) -> bool:
+    """Return whether the application never sees a body: it is a reply, or a request that a tool makes by itself."""
+    envelope = envelope_in(body)
+    return describe_request(envelope).is_internal if isinstance(envelope, Ask) else envelope is not None
+
+
 def body_text(body: bytes, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
     """Return any one body of a message in words: a request as its call, an answer as such, and else its value."""
     match envelope_in(body):
@@ -240,7 +246,7 @@ def _map_update(name: str, change: map_data.Put | map_data.Transact | map_data.D
         return Call(f"{name}.compare_and_set", arguments, keywords, result_of=_is_true)
     if change.value is None:
         return Call(f"{name}.delete", (change.key,), result_of=_is_true)
-    return Call(f"{name}.put", (change.key, Encoded(change.value)), keywords, result_name="revision")
+    return Call(f"{name}.put", (change.key, Encoded(change.value)), keywords, result_name=f"{name} at revision")
 
 
 def _map_read(name: str, query: map_data.Get | map_data.Scan) -> Call:

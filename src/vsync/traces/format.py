@@ -60,10 +60,12 @@ FAILURE: Final = "failure of the application"
 """In the configuration of a trace of `vsync.testing`: its `error`, its `steps`, and a `table` of two states."""
 SHUT_DOWN: Final = "shut down"
 """Beside `FAILURE`: the processes that ran until the run failed. Their crashes are only the end of the simulation."""
+TIMELINE: Final = "timeline"
+"""Beside `FAILURE`: the steps of the run in the application's terms, without bodies. `vsync show` draws these."""
 CONFORM: Final = "conform"
 """In the configuration of a trace of `vsync conform`: the settings and the scenario of the run."""
 NAMES: Final = "names"
-"""In the configuration of a trace: the names of its processes, groups or messages; empty for what is internal."""
+"""In the configuration of a trace: the names of its processes or groups."""
 SETUP_MOVES: Final = "setup moves"
 """In the configuration of a trace of `vsync scenario`: how many of its first moves only set the scene."""
 CBCAST: Final = "cbcast"
@@ -299,14 +301,20 @@ def failure_of(header: Header) -> "Failure | None":
         return None
 
 
+Fault = tuple[float, tuple[str, ...], str, str]
+"""The time of a fault, and the subjects, the verb and the rest of its sentence."""
+
+
 class Failure(msgspec.Struct):
     """How an application failed in a simulated run: the error, the steps, and a table of two differing states."""
 
     error: str
     steps: list[str]
     table: list[tuple[str, str]]
-    faults: list[tuple[float, tuple[str, ...], str, str]] = msgspec.field(default_factory=list)
-    """Each with its time, and the subjects, the verb and the rest of its sentence. The failure itself is the last."""
+    faults: list[Fault] = msgspec.field(default_factory=list)
+    """The failure itself is the last."""
+    main: str = ""
+    """The application as `vsync replay --main` takes it, if it is a function that can be imported."""
 
 
 def of_other_protocols(header: Header) -> str:

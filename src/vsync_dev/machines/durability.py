@@ -276,7 +276,7 @@ class DurabilitySearch(NodesMachine):
                 is_removed = isinstance(error, InputError) and node.settings.address in self._removals
                 is_full = isinstance(error, tools.StorageError) and "disk is full" in str(error)
                 if isinstance(error, AssertionError) or (is_open and not is_removed and not is_full):
-                    self.cluster._fail(error, f"in a client at node {node.number}, ")
+                    self.cluster._fail(error, node.number, "in a client ")
 
         return asyncio.create_task(run())
 

@@ -39,8 +39,9 @@ def note_of(error: BaseException, beginning: str) -> str:
 
 
 def timeline_of(error: BaseException) -> list[str]:
-    """Return the lines of the timeline, without their times."""
-    return [line[11:] for line in note_of(error, "The timeline").splitlines()[1:]]
+    """Return the lines of the timeline, without numbers and times."""
+    lines = note_of(error, "The timeline").splitlines()[1:]
+    return [re.sub(r"^ *(\d+  \d+\.\d+ s|\.\.\.)  | in step \d+", "", line) for line in lines]
 
 
 async def shop(node) -> None:
@@ -68,15 +69,15 @@ def test_the_timeline_has_faults_views_and_calls_in_the_words_of_the_application
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(shop, faults=fail_after_a_partition, daemons=daemons)
     lines = timeline_of(caught.value)
-    first_call = lines.index('n1 calls stock.put("sold", "a secret") at service shop, which returns revision 1')
+    first_call = lines.index('n1 calls stock.put("sold", "a secret")   (reply (stock at revision 1))')
     assert lines[0] == "n1, n2 and n3 start"
-    assert re.fullmatch(r"n1, n2 and n3 install view 3 \(n., n., n.\) of group shop", lines[first_call - 1])
+    assert re.fullmatch(r"n. installs view 3 \(n., n., n.\) of group shop", lines[first_call - 1])
     assert lines[first_call + 1 : first_call + 3] == [
-        'n1 multicasts "another secret" to shop',
+        'n1 calls cbcast("another secret") to "shop"',
         "n3 is partitioned from n1 and n2",
     ]
-    assert any(re.fullmatch(r"n1 and n2 install view 4 \(n[12], n[12]\) of group shop", line) for line in lines)
-    assert lines[-3:] == ["the network heals", "n2 loses power", "the run fails with ValueError"]
+    assert any(re.fullmatch(r"n[12] installs view 4 \(n[12], n[12]\) of group shop", line) for line in lines)
+    assert lines[-3:] == ["the network heals", "n2 loses power", "the run fails with ValueError: a mistake"]
     assert "  1.000 s  n3 is partitioned" in note_of(caught.value, "The timeline")
 
 
@@ -104,10 +105,10 @@ def test_only_a_call_that_is_known_to_wait_is_said_to_have_no_reply() -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(serve_or_call, nodes=2, faults=pause_the_member)
     assert timeline_of(caught.value)[2:-1] == [
-        "n1 calls total.add(5) at service till",
-        "n2 calls total.add(1) at service till, which returns 6",
+        "n1 calls total.add(5)",
+        "n2 calls total.add(1)   (reply 6)",
         "n1 is paused",
-        "n2 calls total.add(2) at service till (no reply)",
+        "n2 calls total.add(2)   (no reply)",
     ]
 
 
@@ -115,7 +116,7 @@ def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(shop, faults=fail_after_a_partition)
     (text,) = saved.glob("*.txt")
-    assert "n1 calls stock.put(...) at service shop" in text.read_text()
+    assert "n1 calls stock.put(...)" in text.read_text()
     assert not [path for path in saved.iterdir() if "secret" in path.read_text()]
     _, *words = note_of(caught.value, "The whole timeline").rpartition(": see ")[2].split()
     assert command(words) == 1
@@ -166,9 +167,9 @@ def test_the_calls_of_a_busy_application_do_not_crowd_out_an_early_fault() -> No
     lines = timeline_of(caught.value)
     assert len(lines) <= 35
     assert {"n1 is partitioned from n3", "n2 loses all packets to n3"} < {*lines}
-    assert lines[-2] == "n1 multicasts 199 to \\x1b[2J"
+    assert lines[-2] == 'n1 calls cbcast(199) to "\\x1b[2J"'
     left_out = sum(int(found[1]) for line in lines if (found := re.fullmatch(r"\((\d+) calls\)", line)))
-    assert left_out + sum("multicasts" in line for line in lines) == 200
+    assert left_out + sum("cbcast" in line for line in lines) == 200
 
 
 def test_the_trace_is_that_of_the_bootstrap_in_which_the_run_fails(saved: Path) -> None:
@@ -280,6 +281,9 @@ def test_a_failure_has_only_own_frames_and_one_command_that_shows_the_calls(fail
     assert shown.count('accounts.get("ada"), which returns None') == 2
     assert 'accounts.put("ada", 1)' in shown
     assert 'accounts.put("ada", 2)' in shown
+    steps = re.findall(r"^ *\d+  \d.*?(?=   \(|$)", note_of(caught.value, "The timeline"), re.MULTILINE)
+    assert len(steps) > 5
+    assert {*steps} < {*shown.splitlines()}, "the timeline has the numbers and the sentences of the command"
     assert not [path for path in saved.iterdir() if 'put("ada"' in path.read_text()]
 
 
@@ -306,6 +310,23 @@ def test_the_command_shows_a_read_in_a_call_of_a_machine(capsys) -> None:
         pass
     command(shlex.split(note_of(caught.value, "The whole timeline").rpartition("vsync ")[2]))
     assert 'stock.get("pears"), which returns None' in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", ["Bank", "Bank.main"])
+def test_a_machine_is_refused_as_the_program_of_its_journals(name: str, capsys) -> None:
+    with pytest.raises(AssertionError, match="a deposit is lost"):
+        run_a_block()
+    (folder,) = map(str, Path("saved-journals").iterdir())
+    assert command(["replay", folder]) == 1
+    assert "--main" not in capsys.readouterr().out
+    assert command(["replay", folder, "--main", f"{__file__}:{name}"]) == 2
+    assert "Bank is a NodesMachine" in capsys.readouterr().err
+
+
+def test_a_step_that_hangs_after_a_failure_is_not_shown_as_its_cause() -> None:
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught, SteppedCluster(bank, nodes=2) as stepped:
+        stepped.step(lambda cluster: asyncio.Event().wait(), seconds=2)
+    assert caught.value.__context__ is None
 
 
 def test_a_failure_that_does_not_come_again_is_reported_as_not_shrunk() -> None:
@@ -400,7 +421,7 @@ def test_the_test_case_of_a_machine_searches_alike() -> None:
     with pytest.raises(AssertionError, match="counted twice") as caught:
         case.runTest()
     assert note_of(caught.value, "The run, to paste").split()[-3:] == ["state:", "state.count()", "state.count()"]
-    assert timeline_of(caught.value)[-1] == "the run fails with AssertionError"
+    assert timeline_of(caught.value)[-1] == "the run fails with AssertionError: counted twice"
 
 
 @pytest.mark.parametrize("later_run", [1, 2, 3])
@@ -423,7 +444,7 @@ def test_ctrl_c_gives_the_program_of_a_machine_from_the_first_failure_on(later_r
     assert program.startswith("with Interrupted() as state:")
     with pytest.raises(AssertionError, match="counted twice") as repeated:
         exec(program, {"Interrupted": type("Repeated", (Counting,), {})})
-    assert timeline_of(repeated.value)[-1] == "the run fails with AssertionError"
+    assert timeline_of(repeated.value)[-1] == "the run fails with AssertionError: counted twice"
 
 
 def test_ctrl_c_before_any_failure_speaks_of_none(capsys) -> None:

@@ -7,7 +7,10 @@ import pytest
 
 from support.effort import sample
 from support.pictures import cards_at, history_in, playbacks_in, steps_in, text_of, words
-from vsync import tools
+from vsync import Trace, tools
+from vsync.check.explanations.explain import Explanation
+from vsync.check.narration import Names
+from vsync.check.show.naming import named
 from vsync.sim.scenario import bundled_scenarios
 from vsync.testing import failed_runs, search, simulate
 
@@ -127,7 +130,7 @@ def saved(tmp_path, monkeypatch):
 
 
 def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide_and_its_error(vsync, saved):
-    """Its times are those of the timeline."""
+    """The page of its trace has as many steps."""
     with pytest.raises(AssertionError, match="a deposit is lost") as caught:
         search(deposit, directories=True, schedule=[("partition", 3, 0.1, 0.01)])
     notes = "\n".join(caught.value.__notes__)
@@ -136,28 +139,81 @@ def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide
     assert {'n1 calls accounts.put("alice", 10).', 'n2 calls accounts.put("alice", 10).', "the network heals."} < {
         *captions
     }
-    assert captions[playback["opens_at"]] == "the run fails with AssertionError: a deposit is lost."
-    calls = re.findall(r"\d\.\d+ s  n\d calls accounts.put", notes)
-    assert calls == re.findall(r"\d\.\d+ s  n\d calls accounts.put", vsync.out) != []
+    last = r"(n\d) raises AssertionError: a deposit is lost \(test_one_narrator.py:\d+\)\."
+    assert f"at node {re.fullmatch(last, captions[playback['opens_at']])[1][1]}," in notes
+    assert "raises AssertionError" in words(history_in(playback))
+    assert 'n1 delivers accounts.put("alice", 10) from n1.' in captions
+    assert vsync("show", saved / "deposit.jsonl", "-o", saved / "run.html") == 1
+    assert len(drawn(playbacks_in(saved / "run.html")[0])) == len(captions)
 
 
-def test_the_page_of_a_failing_simulation_has_its_calls_but_nothing_internal(vsync, saved):
-    """The node whose assertion fails has ended, and not crashed."""
+def test_the_steps_of_a_failing_search_do_not_depend_on_bodies_and_its_hint_names_the_function(vsync, saved):
+    """The heading of a journal counts the calls that the steps show, including reads."""
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught:
+        search(deposit, directories=True, schedule=[])
+    assert "no fault is injected" in "\n".join(caught.value.__notes__)
+    (folder,) = saved.with_name("saved-journals").iterdir()
+    vsync("replay", folder)
+    counted = sum(map(int, re.findall(r"It made (\d+) call", " ".join(vsync.out.split()))))
+    vsync("replay", folder, "--step")
+    bare = [(number, text.split()[:2]) for number, text in printed(vsync.out.partition("\n  vsync replay")[0])]
+    assert counted >= sum(verb == "calls" for _, (_, verb) in bare) > counted - 3, "a few follow the failure"
+    (main,) = re.findall(r"--main (\S+)", vsync.out)
+    vsync("replay", folder, "--step", "--bodies", "--main", main)
+    steps = re.findall(r"^ *(\d+)  \d\.\d+ s  (.*)", vsync.out, re.MULTILINE)
+    assert [(int(number), text.split()[:2]) for number, text in steps] == bare
+
+
+def test_the_page_of_a_failing_simulation_has_the_steps_of_its_timeline(vsync, saved):
+    """Nothing is internal, and the node whose assertion fails has not crashed."""
 
     async def crash(cluster):
         await asyncio.sleep(1.2)
         cluster.crash(3)
 
-    with pytest.raises(AssertionError, match="a deposit is lost"):
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught:
         simulate(deposit, directories=True, faults=crash)
     assert vsync("show", saved / "deposit.jsonl", "-o", saved / "run.html") == 1
-    steps = [step for playback in playbacks_in(saved / "run.html") for step in steps_in(playback)]
-    captions = " ".join(step["caption"] for step in steps)
-    sent = {*re.findall(r"(n\d) (?:calls|multicasts) (\S+?)\.?(?: |$)", captions)}
-    assert sent == {("n1", "accounts.put(...)"), ("n2", "accounts.put(...)"), ("n3", "m1")}
-    assert {*re.findall(r"(n\d) crash", captions)} == {"n3"}
+    (playback,) = playbacks_in(saved / "run.html")
+    (report,) = saved.glob("*.txt")
+    assert drawn(playback) == printed(report.read_text().partition("The timeline:")[2])
+    vsync("replay", saved / "deposit.jsonl", "--step")
+    assert printed(vsync.out) == drawn(playback)
+    number = re.search(r"(\d+)  \S+ s  n2 calls accounts.put", "\n".join(caught.value.__notes__))[1]
+    assert dict(drawn(playback))[int(number)] == "n2 calls accounts.put(...)."
+    assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["n3"]
+    assert "accounts.put(...)" in Trace(saved / "deposit.jsonl")._repr_html_()
+    captions = " ".join(caption for _, caption in drawn(playback))
     assert not re.search(r"\d\.\d|vsync", captions)
     assert "alice" not in text_of(saved / "run.html")
+
+
+@pytest.mark.parametrize("is_broken", [False, True])
+def test_the_page_of_a_nodes_trace_has_no_addresses_even_with_a_violation(vsync, tmp_path, is_broken):
+    """The JSON keeps them. The trace is broken by a second delivery of a message."""
+
+    async def chat(node):
+        async with node.join("chat") as group:
+            await group.cbcast("hello")
+            await asyncio.sleep(0.1)
+
+    lines = simulate(chat, nodes=2).traces[0].splitlines(keepends=True)
+    last = max(place for place, line in enumerate(lines) if b'"deliver"' in line)
+    (trace := tmp_path / "run.jsonl").write_bytes(b"".join(lines[: last + is_broken] + lines[last:]))
+    page = tmp_path / "run.html"
+    assert vsync("show", trace, "-o", page, "--json") == is_broken
+    assert bool(re.search(r"\d\.1\.1:\d", str(vsync.json["explanations"]))) == is_broken
+    playback = playbacks_in(page)[0]
+    explanation = re.findall(r'<section class="contradiction">.*?</section>', page.read_text())
+    shown = [*explanation, words(history_in(playback)), *(caption for _, caption in drawn(playback))]
+    assert (len(explanation), re.findall(r"\d\.\d\.\d", " ".join(shown))) == (is_broken, [])
+    assert ("delivers m1" in " ".join(shown), "leaves g1" in " ".join(shown)) == (True, True)
+
+
+def test_an_explanation_keeps_the_addresses_that_tell_two_processes_apart():
+    found = Explanation(guarantee="", group="", rule="", events=(), because=("2.1.1 and 3.1.1",), however="2.2.1, 1.5")
+    explained = named(found, Names(by_node=True))
+    assert (*explained.because, explained.however) == ("2.1.1 and n3", "2.2.1, 1.5")
 
 
 @pytest.mark.parametrize(("option", "events"), [("--from", 7), ("--to", 7)])

@@ -138,7 +138,7 @@ def test_a_recording_shows_names_and_calls_but_no_bodies(vsync, logs):
 def test_bodies_are_shown_on_request_as_text(vsync, logs):
     assert vsync("replay", logs, "--step", "--bodies") == 0
     assert 'n2 calls stock.put("sold", 2) at service shop' in sentences(vsync.out)
-    assert len(re.findall(r'n2 gets the reply \(revision 2\) to stock.put\("sold", 2\) from', vsync.out)) == 1
+    assert len(re.findall(r'n2 gets the reply \(stock at revision 2\) to stock.put\("sold", 2\) from', vsync.out)) == 1
     assert r'("<b>invoice</b>\x1b[2J-2") to group orders' in vsync.out
     assert "\x1b" not in vsync.out
 

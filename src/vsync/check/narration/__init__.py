@@ -11,10 +11,12 @@ here, so that an event reads the same wherever a user meets it::
 - `names` says what the processes, groups and messages of a run are called.
 - `events` has the sentence for each service event, and merges those that several processes see.
 - `packets` says which kind of packet travels between two sites, and what it carries.
+- `script_words` has the older wordings, which stay in JSON.
 """
 
 from vsync.check.narration.events import Sentence, merged, sentence_of, view_text
 from vsync.check.narration.names import Names, listed
-from vsync.check.narration.packets import PacketWords, words_for
+from vsync.check.narration.packets import PacketWords
+from vsync.check.narration.script_words import words_for
 
 __all__ = ["Names", "PacketWords", "Sentence", "listed", "merged", "sentence_of", "view_text", "words_for"]

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import evolve, field, frozen
-
-from vsync.traces.format import ServiceEvent
 
 
 @frozen
@@ -20,7 +19,7 @@ class Told:
         line: The number of the event's line in the trace, if that is to be shown.
         is_crash: Whether a process or a site fails here. One that merely ends does not.
         is_hidden: Whether it is internal, and the user has not asked for that.
-        drawn: What a page draws for it, if the page has no trace to draw. ``label`` is then the name of its message.
+        drawn: What a page without a trace draws for it, as lines of a trace. The ``label`` of a message is its name.
     """
 
     text: str
@@ -29,8 +28,7 @@ class Told:
     line: int | None = None
     is_crash: bool = False
     is_hidden: bool = False
-    drawn: tuple[ServiceEvent, ...] = ()
-    label: str = ""
+    drawn: tuple[dict[str, Any], ...] = ()
 
 
 @frozen(kw_only=True)
@@ -76,6 +74,15 @@ class ToldStep:
     def caption(self) -> str:
         """The step as one paragraph."""
         return " ".join(f"{each.text}." for each in self.shown)
+
+    def rows(self) -> Iterator[tuple[str, Told, str]]:
+        """Yield the sentences as they are printed. The first has the number and the time before it, and the place."""
+        margin = f"{'' if self.number is None else self.number:4}  {self.time}{'  ' * bool(self.time)}"
+        place = self.place
+        for told in self.shown:
+            place = f"line {told.line}" if told.line else place
+            yield margin, told, place and f"   ({place})"
+            margin, place = " " * len(margin), ""
 
     def events_as_json(self) -> list[str]:
         """Return the events that are shown."""

@@ -23,7 +23,7 @@ delivers it at 10:00:03 by a slower one, the arrow would point into the past.
 A caller that knows more passes a `Mechanism` (`mechanism`), with the packets and the state of the
 protocols, and the steps then follow its real order. Mechanisms are built where runs are made, for instance in
 `vsync.sim.replaying.narrator` and `vsync.conform.packets`. A run that `vsync replay` can tell has the steps of
-`vsync.check.narration.steps` instead, with their numbers and sentences.
+`vsync.check.narration.steps` instead, with their numbers and sentences. `applications` draws those without a trace.
 
 Only the names that `vsync.public` lists are public.
 """

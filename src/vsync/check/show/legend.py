@@ -27,6 +27,7 @@ _KEYS: Final = {
          "a stripe for each message held back"),
         ('<rect class="flush" x="2" y="2" width="30" height="16" rx="4"/>', "flush, until the next view"),
         (cross(17, 10, 6), "a crash, or a lost packet"),
+        ('<rect class="plain" x="12" y="5" width="10" height="10"/>', "a process leaves, or stops"),
         ('<circle class="muted" cx="17" cy="10" r="3.5"/>', "a step inside a process"),
         ('<path class="plain" d="M17 3l7 7l-7 7l-7 -7z"/>', "any other event"),
         ('<circle class="violation" cx="17" cy="10" r="8"/>', "events that together break a guarantee"),

@@ -1,18 +1,23 @@
 """Finds the names that a trace has for its processes, groups and messages, such as alpha for 1.1.1."""
 
+import re
+from collections import Counter
+from itertools import count
 from typing import Any, Final, TypeVar
 
 import attrs
 
+from vsync.check.explanations.explain import Explanation
 from vsync.check.narration import Names
 from vsync.traces.format import NAMES, Header, Installed, Multicasted, ServiceEvent
-from vsync.traces.record import Record
+from vsync.traces.record import Record, causally_sorted
 
 E = TypeVar("E", bound=ServiceEvent)
 
 OF_NODES: Final = "vsync node"
 """The source of a trace of whole nodes, real or simulated."""
 NAME_CHARACTERS_MAX: Final = 24
+_ADDRESS: Final = re.compile(r"\bg?\d+\.\d+\.\d+(?::\d+(?:\+\d+)?)?")
 
 
 class MessageNames:
@@ -29,20 +34,38 @@ class MessageNames:
 
 
 def given_names(header: Header) -> dict[str, str]:
-    """Returns the names in a header, by identifier. That of something internal is empty."""
+    """Returns the names in a header, by identifier."""
     names = header.configuration.get(NAMES)
     return {identifier: str(name) for identifier, name in names.items()} if isinstance(names, dict) else {}
 
 
 def names_in(header: Header, record: Record) -> Names:
-    """Returns the names for a trace that is not replayed."""
-    known = {identifier: name for identifier, name in given_names(header).items() if name}
-    names = Names(known, by_node=header.source.startswith(OF_NODES))
-    messages = MessageNames(names)
-    for event in record.events if known else ():
+    """Returns the names for a trace that is not replayed. Nodes record none, so their groups are g1, g2 and so on."""
+    names = Names(given_names(header), by_node=header.source.startswith(OF_NODES))
+    messages, numbers, groups = MessageNames(names), count(1), count(1)
+    for event in causally_sorted(record.events) if names.by_node else record.events if names.known else ():
         if isinstance(event, Multicasted):
-            messages.learn(event.message, event.payload)
+            messages.learn(event.message, f"m{next(numbers)}" if names.by_node else event.payload)
+        elif isinstance(event, Installed) and names.by_node and event.group not in names.known:
+            names.known[event.group] = f"g{next(groups)}"
     return names
+
+
+def named(explanation: Explanation, names: Names) -> Explanation:
+    """Returns an explanation with names in place of addresses. An address stays if it tells two things apart."""
+    addresses = {*_ADDRESS.findall(repr(explanation))}
+    uses = Counter(names.of_all(addresses))
+
+    def substituted(text: str) -> str:
+        return _ADDRESS.sub(lambda found: name if uses[name := names.of(found[0])] == 1 else found[0], text)
+
+    return attrs.evolve(
+        explanation,
+        group=names.of(explanation.group),
+        events=tuple(attrs.evolve(event, sentence=substituted(event.sentence)) for event in explanation.events),
+        because=tuple(map(substituted, explanation.because)),
+        however=substituted(explanation.however),
+    )
 
 
 def renamed(event: E, names: Names) -> E:

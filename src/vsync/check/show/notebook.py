@@ -5,11 +5,12 @@ from pathlib import Path
 from vsync.check.explanations.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
+from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.model import Model
-from vsync.check.show.naming import names_in
-from vsync.check.show.selection import as_it_ends, groups_of, is_in_line_order, of_group, still_part_of
+from vsync.check.show.naming import named, names_in
+from vsync.check.show.selection import as_it_ends, groups_of, is_in_line_order, of_group, still_part_of, stops_in
 from vsync.check.show.svg import as_file
-from vsync.traces.format import DEFAULT_GROUP
+from vsync.traces.format import DEFAULT_GROUP, open_trace
 
 
 class Trace:
@@ -35,16 +36,24 @@ class Trace:
         self._found = next(iter(explanations(checked.record(), self.check_result)), None)
         groups = groups_of(self.record) or [DEFAULT_GROUP]
         self._group = group or (self._found.group or None if self._found and groups[1:] else groups[0])
+        self._is_whole = not (group or self._found)
+        with open_trace(path) as reader:
+            self._stops = {*stops_in(reader.objects())}
 
     def __repr__(self) -> str:
         return f"<Trace {self.name}: {len(self.events)} events>"
 
     def _repr_html_(self) -> str:
         marked = [event.line for event in self._found.events] if self._found else []
-        record = as_it_ends(self.record, self._header, marked)
+        record = as_it_ends(self.record, self._header, marked, self._stops)
         events, in_line_order = of_group(record, self._group), is_in_line_order(self._header)
-        names = None if self._found else names_in(self._header, record)  # an explanation speaks of addresses
-        model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order, names=names)
+        names = names_in(self._header, record)
+        if self._is_whole and (timeline := stored_steps(self._header)):
+            model = model_of_steps(timeline)
+        else:
+            model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order, names=names)
         shown, note = still_part_of(model)
-        picture = as_file(model, f"{self.name}: {note}".removesuffix(": "), self._found, shown=shown)
+        picture = as_file(
+            model, f"{self.name}: {note}".removesuffix(": "), self._found and named(self._found, names), shown=shown
+        )
         return f'<div style="overflow: auto">{picture}</div>'

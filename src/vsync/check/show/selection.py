@@ -7,16 +7,16 @@ Spec: VSGroups.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate
-from typing import Final
+from typing import Any, Final
 
 import attrs
 
 from vsync.check.narration import Names
 from vsync.check.show.mechanism import Entry, Mechanism, Note, Packet
 from vsync.check.show.model import Model
-from vsync.check.show.naming import OF_NODES, given_names
+from vsync.check.show.naming import OF_NODES
 from vsync.check.show.steps import Exclusion, Stopped
 from vsync.errors import InputError
 from vsync.traces.format import SHUT_DOWN, Crashed, Header, Installed, JoinAsked, Left, Marked, ServiceEvent, Stated
@@ -94,11 +94,15 @@ def _stops_at_nodes(record: Record, *, may_be_shutdown: bool) -> set[int]:
     return {end.line for end in ends if (end.process in views or may_be_shutdown) and is_orderly(end)}
 
 
-def without_internal(record: Record, header: Header) -> Record:
-    """Returns a run without the groups and messages that the header calls internal."""
-    hidden = {identifier for identifier, name in given_names(header).items() if not name}
-    events = (e for e in record.events if hidden.isdisjoint((getattr(e, "group", None), getattr(e, "message", None))))
-    return Record(events, record.fields) if hidden else record
+def stops_in(lines: Iterable[tuple[int, Mapping[str, Any]]]) -> Iterator[int]:
+    """Yields the lines of a simulator's trace at which something shuts down by itself, as an excluded site does."""
+    is_forced = True  # by the present move, or by an earlier one that has planned the crash
+    for number, line in lines:
+        if "move" in line:
+            is_forced = line["move"] in ("crash_site", "crash_process")
+        is_forced |= line.get("action") == "SiteViews!Crash"
+        if line.get("event") == Crashed.kind and not is_forced:
+            yield number
 
 
 def with_crashes(

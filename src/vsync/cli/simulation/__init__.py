@@ -5,9 +5,8 @@
   `replay_inputs` puts their steps into words, and `replay_summary` says when each of their nodes ran.
   `replay_steps` prints a step of any run, and `replay_page` draws them all. `replay_navigation` finds where to stop
   and follows a reader's keys.
-- `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_timeline` says
-  whose a journal is, and what its process did and saw. `journal_steps` makes one list of that. `journal_stops` stops
-  the program at a line, in the debugger.
+- `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_contents` says
+  whose a journal is. `journal_stops` stops the program at a line, in the debugger.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations.
 

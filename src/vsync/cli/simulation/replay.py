@@ -29,6 +29,7 @@ from rich.text import Text
 
 from vsync.check.narration import sentence_of
 from vsync.check.narration.steps import ToldStep
+from vsync.check.show.applications import stored_steps
 from vsync.check.unused import CUT_OFF, MISSING_LOGS
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import add_addresses, refuse_alone
@@ -209,6 +210,9 @@ def _told(steps: TraceSteps, replay: Replay, reader: TraceReader, arguments: arg
             details = (*actions.texts(step.source.recorded), *_notes(step.source, replay)) if step.source else ()
             yield attrs.evolve(step, details=details)
     except NoMoves as error:
+        if not (arguments.until or arguments.only or arguments.addresses) and (timeline := stored_steps(reader.header)):
+            yield from timeline
+            raise
         for line in chain([error.first] if error.first else [], reader.objects()):
             events, details = tuple(steps.events_in([line]).values()), tuple(actions.texts([line]))
             if events or details:

@@ -16,8 +16,8 @@ import attrs
 from vsync.actions import as_json
 from vsync.check.narration import Names, listed, sentence_of, view_text, words_for
 from vsync.check.narration.packets import label_for
+from vsync.check.narration.script_words import event_words, input_words
 from vsync.check.narration.steps import Told, ToldStep, seconds_text
-from vsync.check.show.steps import Stopped
 from vsync.cli.simulation.replay_steps import ActionFormatter
 from vsync.effects import Cease, Deliver, DeliverReply, ForProcess, RecordMulticast, RecordSiteView
 from vsync.messages import Heartbeat, NumberGiven, NumberProposed, ProcessMessage, Unheard
@@ -34,10 +34,10 @@ from vsync.tools.request_text import (
     describe_request,
     envelope_in,
     group_title,
+    is_internal,
     reply_text,
 )
 from vsync.tools.rpc.envelopes import Answer, Ask
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Marked, Multicasted, ServiceEvent, View
 from vsync.types import Address, Kind, MessageId
 
 Line = dict[str, Any]
@@ -184,11 +184,10 @@ class RecordingTeller:
         for name, body in zip(names, bodies if len(bodies) == len(names) else bodies * len(names), strict=False):
             envelope = envelope_in(body)
             call = describe_request(envelope) if isinstance(envelope, Ask) else None
-            is_internal = is_in_internal_groups or (call.is_internal if call else envelope is not None)
-            self._sent[name] = Sent(body, groups, call, is_internal)
-            if call and isinstance(envelope, Ask) and not is_internal:
+            self._sent[name] = sent = Sent(body, groups, call, is_in_internal_groups or is_internal(body))
+            if call and isinstance(envelope, Ask) and not sent.is_internal:
                 self._awaited[message.id.sender, envelope.number] = call
-            elif self._by_node and not is_internal:
+            elif self._by_node and not sent.is_internal:
                 self._plain_messages += 1
                 self._names.known[name] = f"m{self._plain_messages}"
         first = self._message_text(names[0], _Style(self._groups, with_bodies=False))
@@ -206,7 +205,7 @@ class RecordingTeller:
     def _event(self, step: Replayed, line: Line, place: int) -> Told:
         process, kind, group = line["process"], line["event"], line.get("group")
         if kind in ("multicast", "deliver"):
-            told, is_internal = self._message_event(line)
+            told, is_unseen = self._message_event(line)
         else:
             if kind == "install":
                 self._members.add((process, line["group"]))
@@ -214,29 +213,16 @@ class RecordingTeller:
                 self._members.discard((process, line["group"]))
             elif kind == "crash":
                 line = line | {"is_orderly": not self._is_crash(step, line)}
-            told = self._told(process, lambda style: str(sentence_of(line, style.names)), drawn=self._drawn(line))
-            is_internal = group in self._internal_groups
+            drawn = (line | {"group": self._names.of(group)},) if kind in ("install", "leave", "crash") else ()
+            told = self._told(process, lambda style: str(sentence_of(line, style.names)), drawn=drawn)
+            is_unseen = group in self._internal_groups
         return attrs.evolve(
             told,
-            wordings=(*told.wordings, _wording_with_addresses(line)),
+            wordings=(*told.wordings, event_words(line)),
             line=place if self._actions.is_on else None,  # only a reader of actions looks into the derived trace
             is_crash=kind == "crash" and not line["is_orderly"],
-            is_hidden=is_internal and not self._with_internal,
+            is_hidden=is_unseen and not self._with_internal,
         )
-
-    def _drawn(self, line: Line) -> tuple[ServiceEvent, ...]:
-        process, group = self._names.of(line["process"]), self._names.of(line.get("group"))
-        match line:
-            case {"event": "install", "view": view}:
-                view = View(id=view["id"], members=tuple(self._names.of_all(view["members"])))
-                return (Installed(line=0, process=process, group=group, view=view),)
-            case {"event": "leave"}:
-                return (Left(line=0, process=process, group=group),)
-            case {"event": "crash", "is_orderly": is_orderly}:
-                return ((Stopped if is_orderly else Crashed)(line=0, process=process),)
-            case {"event": "multicast" | "deliver" as kind, "message": message}:
-                return ((Delivered if kind == "deliver" else Multicasted)(line=0, process=process, message=message),)
-        return ()
 
     def _is_crash(self, step: Replayed, end: Line) -> bool:
         """A trace calls each end of a process a crash. Return whether a user would, too."""
@@ -265,8 +251,9 @@ class RecordingTeller:
 
         is_member = any((process, group) in self._members for group in sent.groups)
         is_own_copy = bool(sent.call) and sender == process and not is_member
-        told = self._told(process, say, drawn=self._drawn(line), label=self._message_text(name, self._shown))
-        return told, sent.is_internal or is_own_copy
+        label = self._message_text(name, self._shown)
+        drawn = {"event": line["event"], "process": process, "message": name, "label": label}
+        return self._told(process, say, drawn=(drawn,)), sent.is_internal or is_own_copy
 
     def _reply(self, process: str, sender: object, body: bytes) -> Told | None:
         """Return the replies in a message that are the first to one of the application's calls at this process."""
@@ -278,7 +265,7 @@ class RecordingTeller:
             return f"{style.names.of(process)} gets {listed(texts)} from {style.names.of(sender)}"
 
         labels = (self._shown.reply(call, answer)[0].partition(" ")[2] for call, answer in replies)
-        drawn = tuple(Marked(line=0, process=self._names.of(process), label=label) for label in labels)
+        drawn = tuple({"event": "mark", "process": process, "label": label} for label in labels)
         return self._told(process, say, drawn=drawn) if replies else None
 
     def _message_text(self, name: str, style: _Style) -> str:
@@ -292,7 +279,7 @@ class RecordingTeller:
         """Yield what happens to the site itself, and the direct replies. A trace has no line for those."""
         site, name = step.site.start.site, self._names.of(step.site.start.site)
         if step.number == 1 and not step.site.start.is_witness and self._replay.is_restart(step.site):
-            drawn = (Marked(line=0, process=name, label="starts"),) if self._by_node else ()
+            drawn = ({"event": "mark", "process": name, "label": "starts"},) if self._by_node else ()
             yield Told(f"{name} restarts", name, (f"node {site.site} restarts as site {site}",), drawn=drawn)
         for effect in step.effects:
             if type(effect) is RecordSiteView:
@@ -309,7 +296,7 @@ class RecordingTeller:
         running = step.site.running_processes() if step.site.next is None else []
         if running and not step.site.cut_off and not step.error:
             why = "its recording ends here, without a shutdown"
-            crashes = tuple(Crashed(line=0, process=process) for process in self._names.of_all(running))
+            crashes = tuple({"event": "crash", "process": process} for process in running)
             wordings = (f"site {site} crashes with {listed(running)}: {why}",)
             yield Told(f"{name} crashes: {why}", name, wordings, is_crash=True, drawn=crashes)
 
@@ -335,39 +322,10 @@ class RecordingTeller:
             return f"A datagram from {entry.source} arrives at {site}{f': {packets}' if packets else ''}"
         if step.site.start.is_witness:
             return f"The stored votes of site {site} answer a coordinator"
-        match entry.name.partition(".")[2], entry.keywords:
-            case "multicast", {"process": process}:
-                return f"Process {process} hands a multicast to its site"
-            case "reply", {"process": process, "to": to}:
-                return f"Process {process} hands its site a reply to {to}"
-            case "join_group" | "create_group", {"process": process, "name": name}:
-                return f"Process {process} asks to join group {name}"
-            case "leave_group", {"process": process, "group": group}:
-                return f"Process {process} asks to leave {self._groups.of_group(group)}"
-            case "process_crashed" | "crashed", {"process": process}:
-                return f"Process {process} ends"
-            case "timer_fired", {"timer": str(timer)} if timer.startswith("link "):
-                return f"A timer of the links of {site} fires"
-            case "timer_fired", {"timer": timer}:
-                return f"The timer {timer} of {site} fires"
-            case "outgoing", _:
-                return f"Site {site} sends its packets"
+        if words := input_words(site, entry.name.partition(".")[2], entry.keywords, self._groups):
+            return words
         given = [f"{key} = {shown(as_json(value))}" for key, value in entry.keywords.items() if key not in _NOT_SHOWN]
         return f"Site {site}: {entry.name.removeprefix('site.')}({', '.join(given)}){f': {packets}' if packets else ''}"
-
-
-def _wording_with_addresses(line: Line) -> str:
-    """Return an event as earlier releases wrote it. Scripts give `--until` words from these sentences."""
-    match line:
-        case {"event": "install", "process": process, "view": view, "group": group}:
-            return f"{process} installs {shown(view)} of {group}"
-        case {"event": "multicast" | "deliver" as verb, "process": process, "message": message}:
-            return f"{process} {verb}s {message}"
-        case {"event": "leave", "process": process, "group": group}:
-            return f"{process} has left {group}"
-        case {"event": "crash", "process": process}:
-            return f"{process} has stopped"
-    return f"{line['process']} {line.get('label')}"
 
 
 def _time_of_day(microseconds: int) -> str:

@@ -16,20 +16,22 @@ import linecache
 import reprlib
 import sys
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from itertools import count
 from pathlib import Path
 from types import FrameType
 from typing import Any, Final
 
+import attrs
 from rich.text import Text
 
 from vsync.check.narration.steps import ToldStep
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.journal_steps import JournalSteps, is_selected
+from vsync.cli.simulation.journal_contents import Contents, contents_of
 from vsync.cli.simulation.journal_stops import Debugger, LineWatch, is_quit
-from vsync.cli.simulation.journal_timeline import Contents, Timeline, contents_of, recorded_steps
-from vsync.cli.simulation.replay_navigation import Target
+from vsync.cli.simulation.replay_navigation import Target, narrowed
+from vsync.cli.simulation.replay_page import draw_steps
 from vsync.cli.simulation.replay_steps import text_of
 from vsync.cli.simulation.user_main import imported_main
 from vsync.cli.terminal import Terminal
@@ -37,9 +39,12 @@ from vsync.errors import InputError
 from vsync.node.client.journal_format import Entry, head_of
 from vsync.node.running import Main
 from vsync.node.storage.append_file import as_part, uncompressed
+from vsync.testing.failed_runs import FAILURE_TRACE
+from vsync.testing.journal_steps import Detail, JournalTeller, in_order, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
 from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
-from vsync.testing.players.reader import Observer
+from vsync.testing.players.reader import Observer, Reader
+from vsync.traces.format import Failure, failure_of, open_trace
 
 RESULTS: Final = ("exact", "stopped", "equivalent", "differs", "failed")
 """From the best to the worst."""
@@ -53,12 +58,12 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
             raise InputError(f"--{option} does not apply to journals: leave it out, or replay the recordings")
     names = [arguments.file, *arguments.program]
     journals = sorted(map(contents_of, _journals_in(names)), key=lambda each: (each.node, each.began or 0))
-    steps = JournalSteps(arguments, terminal)
+    steps = _Steps(arguments, terminal)
     if not arguments.main:
         return _describe(journals, steps, arguments, terminal)
     reports: list[dict[str, Any]] = []
     # The steps of one journal are shown as they happen. Those of several are merged, so that a race can be seen.
-    are_merged, kept = bool(journals[1:] or steps.error) and not arguments.until, list[list[ToldStep]]()
+    are_merged, kept = bool(journals[1:] or steps.failure) and not arguments.until, list[list[ToldStep]]()
     line = LineWatch.named_by(arguments.until or "")
     prints_to = sys.stderr if terminal.json else sys.stdout  # what the application prints is no part of the JSON
     for contents in journals:
@@ -89,6 +94,48 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     return Outcome(exit=Exit.VIOLATED if is_wrong else Exit.HOLDS, fields=fields)
 
 
+class _Steps:
+    """Prints and draws the steps. If the journals are those of a failing simulation, it also has that `failure`."""
+
+    def __init__(self, arguments: argparse.Namespace, terminal: Terminal) -> None:
+        self._arguments, self._terminal = arguments, terminal
+        self._numbers, self._for_page = count(1), list[ToldStep]()
+        self.failure: Failure | None = None
+        if (trace := Path(arguments.file, FAILURE_TRACE)).is_file():
+            with open_trace(trace) as reader:
+                self.failure = failure_of(reader.header)
+
+    def show(self, step: ToldStep) -> None:
+        """Take the next step."""
+        step = attrs.evolve(step, number=next(self._numbers))
+        if self._arguments.page:
+            self._for_page.append(step)
+        if self._arguments.step and _is_selected(step, self._arguments.only):
+            self._terminal.show(text_of(step))
+
+    def show_merged(self, journals: Iterable[Iterable[ToldStep]]) -> None:
+        """Take the steps of all journals."""
+        self._terminal.show(*[Text()] * self._arguments.step)
+        for step in in_order(journals, self.failure.faults if self.failure else ()):
+            self.show(step)
+
+    def draw(self) -> None:
+        """Write the page, if the user has asked for one."""
+        if self._arguments.page:
+            failure = self.failure
+            verdict = f"The application fails. {failure.error}" if failure else "What the application did and saw."
+            draw_steps(self._for_page, verdict, self._arguments, self._terminal, fails=bool(failure))
+
+
+def _is_selected(step: ToldStep, only: list[str] | None) -> bool:
+    """Return whether a step has the words of `--only`. A fault always has."""
+    return not step.events or not next(narrowed([step], only)).is_hidden
+
+
+def _detail(arguments: argparse.Namespace) -> Detail:
+    return Detail(arguments.bodies, arguments.internal, arguments.addresses)
+
+
 def _why_not_found(target: Target) -> str:
     if target.at_ms is not None:
         return f"no call is made at {target.words} or later: --step shows the times of the calls"
@@ -117,32 +164,29 @@ def _journals_in(names: list[str]) -> list[Path]:
     return [*{path.resolve(): path for path in paths if not goes_with_first(path)}.values()]
 
 
-def _describe(
-    journals: list[Contents], steps: JournalSteps, arguments: argparse.Namespace, terminal: Terminal
-) -> Outcome:
+def _describe(journals: list[Contents], steps: _Steps, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Say what the journals contain. With `--step`, show their steps as one list, in the order of time."""
     if arguments.until:
         raise InputError("--until stops in your program, so name that too, as in --main app.py")
     reports: list[dict[str, Any]] = [each.as_json() | ({"steps": []} if arguments.step else {}) for each in journals]
 
     def steps_of(contents: Contents, report: dict[str, Any]) -> Iterator[ToldStep]:
-        for step in recorded_steps(contents, arguments):
-            if arguments.step and terminal.json and is_selected(step, arguments.only):
+        for step in recorded_steps(Reader(contents.path, compares=False), _detail(arguments)):
+            if arguments.step and terminal.json and step.words and _is_selected(step, arguments.only):
                 report["steps"].append(_as_json(step))
             yield step
 
-    for contents in journals if not (steps.error and arguments.step) else ():
+    for contents in journals if not (steps.failure and arguments.step) else ():
         terminal.show(*contents.heading())
     if arguments.step or arguments.page:
         steps.show_merged(map(steps_of, journals, reports))
     steps.draw()
     typed = command("vsync", "replay", arguments.file, *arguments.program)
     fields = {"file": arguments.file, "result": None, "journals": reports}
-    if steps.error:
-        next_steps = {
-            f"{typed} --step --bodies --only KEY": "shows only the steps with a key or a name",
-            f"{typed} --step --bodies --main app.py": "adds the line of each call",
-        }
+    if steps.failure:
+        next_steps = {f"{typed} --step --bodies --only KEY": "shows only the steps with a key or a name"}
+        if steps.failure.main:
+            next_steps[f"{typed} --step --bodies --main {command(steps.failure.main)}"] = "adds the line of each call"
         terminal.show(Text(), suggested(next_steps, terminal.columns))
         return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "failed"})
     next_steps = {f"{typed} --main app.py": "runs the main of your program on each journal"}
@@ -177,7 +221,7 @@ class _Run(Observer):
         self._clean_up = contextlib.ExitStack()
         self._contents, self._arguments, self._terminal = contents, arguments, terminal
         self._replay = replay = JournalReplay(main, contents.path)
-        self._timeline = Timeline(replay.reader, contents, self._show, arguments)
+        self._teller = JournalTeller(replay.reader, self._show, _detail(arguments))
         self._target = Target(arguments.until or "")
         self._steps: list[ToldStep] = []
         self._stop: ToldStep | None = None
@@ -207,24 +251,24 @@ class _Run(Observer):
             place = difference.actual and difference.actual.place and str(difference.actual.place)
             fields["difference"] = {"seconds": difference.seconds, "expected": expected, "came": came, "place": place}
         departure = None if result == "stopped" else self._departure()
-        fields["departure"] = departure and _as_json(self._timeline.step(departure[0], 0, *departure[1:]))
+        fields["departure"] = departure and _as_json(self._teller.step(*departure))
         fields["stop"] = self._stop and _as_json(self._stop)
         return fields | ({"steps": [*map(_as_json, self._steps)]} if self._arguments.step else {})
 
     def call_made(self, call: MadeCall) -> None:
         if self._arguments.step or self._arguments.page:
-            self._timeline.call_made(call)
+            self._teller.call_made(call)
         if self._arguments.until and self._is_target(call):
             self._stop_at(call)
 
     def notice_read(self, entry: Entry) -> None:
         if self._arguments.step or self._arguments.page:
-            self._timeline.notice_read(entry)
+            self._teller.notice_read(entry)
 
     def journal_ended(self) -> None:
         if self._target.words != "crash" or self._contents.end == "closed":
             return
-        self._stop = self._timeline.step(self._contents.seconds, 0, "is at the end of its journal")
+        self._stop = self._teller.step(self._contents.seconds, "is at the end of its journal")
         self._print(text_of(self._stop))
         if self._replay.has_returned:
             self._print(Text("main has returned."))
@@ -233,7 +277,7 @@ class _Run(Observer):
         self._replay.stop()
 
     def _show(self, step: ToldStep) -> None:
-        if self._terminal.json and is_selected(step, self._arguments.only):
+        if self._terminal.json and step.words and _is_selected(step, self._arguments.only):
             self._steps.append(step)
         with self._printing():
             self._show_step(step)
@@ -264,7 +308,7 @@ class _Run(Observer):
         return target.is_in(call.text(characters_max=None))
 
     def _stop_at(self, call: MadeCall) -> None:
-        self._stop = self._timeline.step(call.seconds, call.spawn, f"{call.verb} {call.text()}", call.place)
+        self._stop = self._teller.step(call.seconds, f"{call.verb} {call.text()}", call.place, call.spawn)
         frames = list(application_frames()) or self._replay.player.waiting_frames()
         if not self._arguments.step or not self._arguments.bodies:  # else this line has just been shown
             self._print(text_of(self._stop))
@@ -275,7 +319,7 @@ class _Run(Observer):
         if self._replay.player.is_over:  # the line runs only because the replay cancels the application
             return
         place = Place(frame.f_code.co_filename, frame.f_lineno)
-        self._stop = self._timeline.step(self._replay.player.seconds, 0, "reaches the line", place)
+        self._stop = self._teller.step(self._replay.player.seconds, "reaches the line", place)
         self._print(text_of(self._stop))
         if debugger := self._debugger_in(list(application_frames()), "the next time that this line runs"):
             debugger.break_at(frame)
@@ -316,10 +360,10 @@ class _Run(Observer):
         if isinstance(failure, Diverged):
             show(Text(f"The replay cannot continue: {failure}.", "bold red"))
         elif failure:
-            is_as_recorded = not difference and not contents.is_old and replay.player.departure is None
+            is_as_recorded = not difference and contents.opened and replay.player.departure is None
             how = ", after the same calls as in the recorded run" if is_as_recorded else ""
             show(Text(f"The application raises an exception{how}:", "bold red"), Text(_traceback_of(failure)))
-        if difference or replay.player.departure is not None or contents.is_old:
+        if difference or replay.player.departure is not None or not contents.opened:
             show(*self._causes())
         if failure and not isinstance(failure, Diverged):
             return "failed"
@@ -328,7 +372,7 @@ class _Run(Observer):
         returned = " main has returned." if replay.has_returned else ""
         if replay.has_returned and self._arguments.bodies:
             returned = f" main has returned {_short(replay.result)}."
-        if contents.is_old or replay.player.departure is not None:
+        if not contents.opened or replay.player.departure is not None:
             show(Text(f"No call differs from the journal.{returned}", "green"))
             return "equivalent"
         show(Text(f"Replayed exactly: the application made every call as recorded.{returned}", "green"))

@@ -4,18 +4,13 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
-from itertools import count
 from pathlib import Path
 
-import attrs
 from rich.text import Text
 
-from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.traces.format import Installed, ServiceEvent
-from vsync.traces.record import Record
 from vsync.traces.writer import write_whole
 
 
@@ -41,19 +36,11 @@ def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal) -> 
 def draw_steps(
     steps: Sequence[ToldStep], verdict: str, arguments: argparse.Namespace, terminal: Terminal, *, fails: bool = False
 ) -> None:
-    """Write the page of an application's run. It has no more than the steps, so it has bodies only if they do."""
-    from vsync.check.show.model import Model
+    """Write the page of an application's run."""
+    from vsync.check.show.applications import model_of_steps
     from vsync.check.show.page import Sheet, as_page
 
-    names, events, told, lines = Names(by_node=not arguments.addresses), list[ServiceEvent](), [], count(1)
-    for step in steps:
-        told.append(attrs.evolve(step, line=next(lines)))
-        for sentence in step.shown:
-            events += [attrs.evolve(event, line=next(lines)) for event in sentence.drawn]
-            names.known |= {event.message: sentence.label for event in sentence.drawn if hasattr(event, "message")}
-    groups = {event.group for event in events if isinstance(event, Installed)}
-    group = groups.pop() if len(groups) == 1 else None
-    model = Model(Record(events), events, group=group, told=told, names=names, has_trace=False)
+    model = model_of_steps(steps, with_addresses=arguments.addresses)
     sheet = Sheet(name=arguments.file, model=model, opens_at_end=fails)
     write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict))
     terminal.show(Text(f"{arguments.page}: the page is written. {verdict}"))

@@ -76,7 +76,7 @@ class _Walk:
         self.stop: ToldStep | None = None
         self.for_page: list[ToldStep] = []
 
-    def steps(self, write_trace: WriteLines, write_page: WriteLines) -> Iterator[ToldStep]:
+    def steps(self, write_trace: WriteLines) -> Iterator[ToldStep]:
         """Repeat the inputs, and yield them in words. If nobody will read them, only a faulty one is put into words."""
         for replayed in self.replay:
             self.inputs += 1
@@ -93,7 +93,6 @@ class _Walk:
                 continue
             step = self.teller.tell(replayed, first_line)
             write_trace(self.teller.with_payloads(replayed.lines))
-            write_page([line for line in replayed.lines if "event" in line])
             if is_faulty and not self.faulty:
                 self.faulty = step = step.revealed()
             self.stop = self.target.reached_by(step) if self.target else None
@@ -115,7 +114,7 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outc
     """Repeat the recordings that the arguments name."""
     paths = recordings_in([arguments.file, *arguments.program])
     with tempfile.TemporaryDirectory() as folder:
-        trace = Path(folder, "run.jsonl") if arguments.page else None  # for the verdict on the page
+        trace = arguments.output or (arguments.page and str(Path(folder, "run.jsonl")))  # a page needs its verdict
         try:
             return _replay(paths, arguments, terminal, trace)
         except _OnlyInternalError:
@@ -123,14 +122,12 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outc
             return _replay(paths, argparse.Namespace(**vars(arguments) | {"internal": True}), terminal, trace)
 
 
-def _replay(
-    paths: list[Path], arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None
-) -> Outcome:
+def _replay(paths: list[Path], arguments: argparse.Namespace, terminal: Terminal, trace: str | None) -> Outcome:
     walk = _Walk(paths, arguments)
     replay, is_whole = walk.replay, not arguments.until
     steps_as_json = []
-    with _trace(arguments.output, replay, is_whole) as write, _trace(trace_for_page, replay, is_whole) as write_page:
-        steps = walk.steps(write, write_page)
+    with _trace(trace, replay, is_whole) as write:
+        steps = walk.steps(write)
         if arguments.step and terminal.json:
             steps_as_json = [_step_as_json(step) for step in narrowed(steps, arguments.only)]
         elif arguments.step:
@@ -144,15 +141,14 @@ def _replay(
             if walk.target.is_in_hidden_event and not arguments.internal:
                 raise _OnlyInternalError
             raise InputError(walk.target.why_not_found())
-        write(gaps := walk.gaps())
-        write_page(gaps)
+        write(walk.gaps())
     if walk.target and walk.target.is_in_hidden_event:
         terminal.say(f"An earlier, internal event also contains {arguments.until!r}. To stop there, add --internal.")
     if arguments.output and walk.has_omitted_bodies:
         terminal.say(f"The actions in {arguments.output} lack the bodies of messages. To include them, add --bodies.")
-    if trace_for_page and check_file(trace_for_page).violations:  # that page explains them
-        draw_trace(str(trace_for_page), arguments, terminal)
-    elif trace_for_page:
+    if trace and arguments.page and check_file(trace).violations:  # that page explains them
+        draw_trace(trace, arguments, terminal)
+    elif arguments.page:
         draw_steps(walk.for_page, "No guarantee is violated.", arguments, terminal, fails=bool(walk.faulty))
     ends = replay.early_ends()
     unused = lost_events(ends)
@@ -228,7 +224,7 @@ def _step_as_json(step: ToldStep) -> dict[str, Any]:
 
 
 @contextmanager
-def _trace(file: str | Path | None, replay: ClusterReplay, is_whole: bool) -> Iterator[WriteLines]:
+def _trace(file: str | None, replay: ClusterReplay, is_whole: bool) -> Iterator[WriteLines]:
     """Yield a function that writes lines of the derived trace. The file is private, because it may have bodies."""
     if not file:
         yield lambda lines: None

@@ -19,13 +19,10 @@ _MULTICAST_MODULES = ("Flush", "CbcastLists", "Abcast", "Gbcast")
 
 def text_of(step: ToldStep) -> Text:
     """Return the lines of a step, without its introduction. Its events are green."""
-    margin = f"{'' if step.number is None else step.number:4}  {step.time}{'  ' * bool(step.time)}"
-    lines: list[Text] = []
-    for told in step.shown:
-        place = f"line {told.line}" if told.line else "" if lines else step.place
-        words = told.text, "green" if told.process else ""
-        lines.append(Text.assemble((margin, "bold"), words, (place and f"   ({place})", "dim")))
-        margin = " " * len(margin)
+    lines = [
+        Text.assemble((margin, "bold"), (told.text, "green" if told.process else ""), (place, "dim"))
+        for margin, told, place in step.rows()
+    ]
     return Text("\n").join([*lines, *step.details])
 
 

@@ -83,6 +83,8 @@ def _function_in(module: ModuleType, name: str) -> Any:
     found: Any = module
     for part in name.split("."):
         found = getattr(found, part, None)
+        if isinstance(found, type) and any(each.__name__ == "NodesMachine" for each in found.__mro__):
+            raise InputError(f"{part} is a NodesMachine, whose calls only the machine can make: leave out --main")
     if not callable(found):
         others = [key for key, value in vars(module).items() if inspect.iscoroutinefunction(value)]
         advice = f"its async functions are {', '.join(others)}" if others else "it needs an `async def main(node)`"

@@ -29,10 +29,11 @@ from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.results import CheckResult, Status
+from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model
-from vsync.check.show.naming import names_in
+from vsync.check.show.naming import named, names_in
 from vsync.check.show.page import Sheet, as_page
 from vsync.check.show.selection import (
     EVENTS_MAX,
@@ -44,8 +45,8 @@ from vsync.check.show.selection import (
     on_lines_of,
     part_of,
     still_part_of,
+    stops_in,
     with_crashes,
-    without_internal,
     without_setup,
 )
 from vsync.check.show.svg import as_file
@@ -132,10 +133,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
         part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
-        with_addresses = arguments.addresses or bool(found)  # an explanation speaks of addresses
-        shown_run = _read(path, loaded.header, record, part, with_addresses, with_packets=arguments.packets)
-    if part.whole and not (with_addresses or arguments.group):
-        shown_run.record = without_internal(record, loaded.header)
+        shown_run = _read(path, loaded.header, record, part, arguments.addresses, with_packets=arguments.packets)
     groups = _groups(shown_run.record, arguments.group, violations, shown_run.names)
     marked = [event.line for event in found[0].events] if found else []
     record = shown_run.record = as_it_ends(shown_run.record, loaded.header, marked, shown_run.stops)
@@ -144,7 +142,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     is_still = str(output).endswith(".svg")
     if is_still and len(record.events) > EVENTS_MAX and not arguments.packets:  # its part is chosen by events
         shown_run.told = ()
-    sheets = [_sheet(shown_run, group, part, found) for group in groups]
+    is_whole = part.whole and not (found or arguments.group or arguments.addresses)
+    if timeline := stored_steps(loaded.header) if is_whole else []:
+        sheets = [Sheet(name=ALL_GROUPS, model=model_of_steps(timeline), steps=range(len(timeline)))]
+    else:
+        sheets = [_sheet(shown_run, group, part, found) for group in groups]
+    explained = [named(each, shown_run.names) for each in found]
     failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
@@ -160,12 +163,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if is_still:
         steps, which = still_part_of(first.model) if part.whole else (steps, "")
         title = f"{name}: {(_note(first.model, steps, which) if part.whole else first.note) or verdict}"
-        text = as_file(first.model, title, next(iter(found), None), shown=steps)
+        text = as_file(first.model, title, next(iter(explained), None), shown=steps)
     else:
-        text = as_page(sheets, name, verdict, found, failure)
+        text = as_page(sheets, name, verdict, explained, failure)
     _write(output, text)
     shown = _events_in(first.model, steps)
-    terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_other_groups(sheets, output)}."))
+    total = len(first.model.step_of if timeline else record.events)
+    terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if holds:
         show_unused(check_result.unused, terminal)
@@ -252,6 +256,8 @@ def _read(path: Path, header: Header, record: Record, part: Part, with_addresses
     with open_trace(path) as reader:
         flushes = flushes_in(reader) if record.has_steps else []
     run = _Run(header, record, Names() if with_addresses else names_in(header, record), flushes)
+    with open_trace(path) as reader:
+        run.stops = {*stops_in(reader.objects() if has_moves else ())}
     if with_packets:
         run.mechanism = _mechanism_beside(path, header, record)
     why_not = f"{path} has no moves of the simulator"
@@ -267,7 +273,7 @@ def _read(path: Path, header: Header, record: Record, part: Part, with_addresses
             elif with_packets:
                 run.mechanism = steps.mechanism()
             if not (other and steps.replay.is_strict):  # else the replay has stopped there
-                run.told, run.names, run.stops = told, steps.names, steps.stops
+                run.told, run.names = told, steps.names
     if with_packets and not run.mechanism:
         raise NoPackets(f"{why_not}, so its packets are unknown")
     return run

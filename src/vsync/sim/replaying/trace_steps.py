@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any, Final
 
 import attrs
@@ -12,6 +12,7 @@ from vsync.check.narration.steps import Told, ToldStep, seconds_text
 from vsync.check.show.captions import with_packets_told
 from vsync.check.show.mechanism import Inside, Mechanism, Move
 from vsync.check.show.naming import MessageNames, given_names
+from vsync.check.show.selection import stops_in
 from vsync.check.show.steps import Sending
 from vsync.messages import ProcessMessage
 from vsync.sim.environment import moves
@@ -19,7 +20,7 @@ from vsync.sim.replaying.comparison import NumberedLine
 from vsync.sim.replaying.move_words import describe_step
 from vsync.sim.replaying.narrator import Narrator
 from vsync.sim.replaying.replay import Replay, Step
-from vsync.sim.world import ENVIRONMENT_ACTIONS, SITES, Line
+from vsync.sim.world import SITES, Line
 from vsync.site.arrivals import Arrivals
 from vsync.traces.format import SETUP_MOVES, TraceReader
 from vsync.types import MessageId
@@ -39,7 +40,6 @@ class TraceSteps:
     Attributes:
         replay: The replay that makes the moves.
         names: What the steps call processes, groups and messages.
-        stops: The lines at which a process or a site ends without failing.
     """
 
     def __init__(self, reader: TraceReader, *, with_setup: bool = False, with_addresses: bool = False) -> None:
@@ -50,7 +50,6 @@ class TraceSteps:
         self._narrator = Narrator(self.replay.world, self.names.of, self._text_of)
         setup = reader.header.configuration.get(SETUP_MOVES)
         self._setup_moves, self._with_setup = setup if isinstance(setup, int) else 0, with_setup
-        self.stops: set[int] = set()
         self._arrivals = Arrivals()
         self._contents: dict[MessageId, str] = {}
         self._views: dict[str, Any] = {}  # the latest of each group
@@ -72,28 +71,26 @@ class TraceSteps:
         entries = [*self._narrator.mechanism.entries, *(packet for _, packet in self._narrator.in_flight())]
         return Mechanism(entries=entries, moves=[m for m, _ in self._moves], numbers=[n for _, n in self._moves])
 
-    def events_in(self, lines: Iterable[NumberedLine], *, is_crash: bool = True) -> dict[int, Told]:
-        """Return the events among some lines of the trace, by line."""
+    def events_in(self, lines: Iterable[NumberedLine], stops: Collection[int] = ()) -> dict[int, Told]:
+        """Return the events among some lines of the trace, by line. The ends on the lines ``stops`` are orderly."""
         found: dict[int, Told] = {}
         for number, line in lines:
             if "event" not in line:
                 continue
-            told = line | {"is_orderly": not is_crash}
-            if line["event"] == "crash" and not is_crash:
-                self.stops.add(number)
+            told = line | {"is_orderly": number in stops}
             has_text = line["event"] == "multicast" and "payload" in line
             body = f": {line['payload']!r}" if has_text and str(line.get("message")) not in self._given.known else ""
             sentence = sentence_of(told, self.names)
             wordings = f"{sentence_of(told, self._given)}{body}", str(sentence_of(line))
             if line["event"] == "crash" and any(wordings[0] in each.wordings[:1] for each in found.values()):
                 continue  # a site that has the name of its process
-            fails = is_crash and line["event"] == "crash"
+            fails = line["event"] == "crash" and number not in stops
             found[number] = Told(f"{sentence}{body}", sentence.subjects[0], wordings, number, is_crash=fails)
         return found
 
     def _step(self, made: Step) -> ToldStep:
         self._learn_names(made.recorded)
-        events = self.events_in(made.recorded, is_crash=_is_crash(made))
+        events = self.events_in(made.recorded, {*stops_in([(made.line, made.fields), *made.recorded])})
         # The events are shown as they were recorded, even if this version makes others.
         entries, first = self._narrator.mechanism.entries, self._narrator.move_began
         lines = (number for number, line in made.recorded if "event" in line)
@@ -156,9 +153,3 @@ class TraceSteps:
                 case {"event": "install", "group": str(group), "view": {"id": int(number)} as view} if group != SITES:
                     if group not in self._views or number > self._views[group]["id"]:
                         self._views[group] = view
-
-
-def _is_crash(step: Step) -> bool:
-    """Return whether a step ends a site or a process by force. Otherwise one that ends has shut down by itself."""
-    is_planned = any(line.get("action") in ENVIRONMENT_ACTIONS for _, line in step.recorded)  # by an earlier move
-    return is_planned or str(step.fields["move"]) in ("crash_site", "crash_process")

@@ -18,6 +18,7 @@ from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterator
 from contextvars import Context
 from itertools import count
+from pathlib import Path
 from types import FrameType
 from typing import Any, Final, NamedTuple, TypeVar
 from weakref import WeakKeyDictionary, ref
@@ -94,10 +95,10 @@ class ExactPlayer:
 
     is_replay = True
 
-    def __init__(self, reader: Reader) -> None:
+    def __init__(self, reader: Reader, path: Path) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, VirtualLoop)
-        self.reader = reader
+        self.reader, self._path = reader, path
         self.tolerant = TolerantPlayer(reader, self._apply_sample)
         self.is_exact = reader.opened is not None
         self.is_over = self.was_cancelled = False
@@ -433,7 +434,7 @@ class ExactPlayer:
 
     def _read_ahead(self, name: str, number: int) -> Resumed | None:
         if name not in self._results:
-            whats = (entry.what for entry in entries_of(self.reader.path))
+            whats = (entry.what for entry in entries_of(self._path))
             self._results[name] = (each for each in whats if type(each) is Resumed and each.name == name)
         with contextlib.suppress(InputError):  # the reader reports a damaged journal, if it gets that far
             return next((each for each in self._results[name] if each.number >= number), None)

@@ -23,6 +23,7 @@ from vsync.tools.request_text import (
     describe_request,
     envelope_in,
     group_title,
+    is_internal,
     reply_text,
     value_text,
 )
@@ -83,11 +84,7 @@ class MadeCall:
         """Whether vsync makes it for purposes of its own, so that the author of the application has never seen it."""
         match self.call:
             case calls.Multicast(bodies=body):
-                envelope = envelope_in(body)
-                if isinstance(envelope, Ask) and describe_request(envelope).is_internal:
-                    return True
-                is_reply = envelope is not None and not isinstance(envelope, Ask)
-                return is_reply or any(isinstance(name, str) and not group_title(name) for name in self.to)
+                return is_internal(body) or any(isinstance(name, str) and not group_title(name) for name in self.to)
             case calls.Join(group) | calls.Leave(group) | calls.Configure(group) | calls.Add(group) | calls.Kill(group):
                 return group_title(group) is None
         return True

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
@@ -57,11 +57,12 @@ class Reader:
         difference: The first call that differs, once that is known.
     """
 
-    def __init__(self, path: Path, *, compares: bool = True) -> None:
-        self.path = path
+    def __init__(self, journal: Path | Iterable[Entry], *, compares: bool = True) -> None:
+        entries = entries_of(journal) if isinstance(journal, Path) else journal
         self.observer = Observer()
+        self._is_alone = not compares  # no application runs, so the observer is told of the journal's calls
         # An application that is replayed makes its reads itself.
-        self._entries = (each for each in entries_of(path) if not (compares and _is_read(each)))
+        self._entries = (each for each in entries if not (compares and _is_read(each)))
         first = next(self._entries, None)
         match first and first.what:
             case Opened() as opened:
@@ -109,6 +110,9 @@ class Reader:
                 self.note_read(read, query, reply, entry.seconds, None)
         if isinstance(what, calls.Notice):
             self.observer.notice_read(entry)
+        elif isinstance(what, calls.Call) and self._is_alone:
+            for call in self.made_calls(what, entry.spawn, entry.seconds, []):
+                self.observer.call_made(call)
         elif isinstance(what, calls.Call):
             self._compare(self._expected, what, entry.spawn, entry.seconds, [])
         return entry

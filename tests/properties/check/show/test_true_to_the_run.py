@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -67,6 +68,13 @@ def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, 
     assert "1.1 crashes" in captions[playback["opens_at"]]
 
 
+def test_a_notebook_does_not_draw_an_excluded_site_as_crashed(vsync, tmp_path: Path) -> None:
+    options = ["--seed", "3", "--groups", "1", "--clients", "0", "--multicasts", "6"]
+    vsync("simulate", *options, "-o", trace := tmp_path / "run.jsonl")
+    assert "4.1 stops" in Trace(trace, group="sites")._repr_html_()
+    assert re.findall(r"([\d.]+) crashes", Trace(trace, group="sites")._repr_html_()) == ["1.1"]
+
+
 @pytest.mark.parametrize("daemons", [False, True])
 def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeypatch, daemons: bool) -> None:
     """Node 3 crashes in the run. The other two are only killed after it has failed."""
@@ -88,9 +96,11 @@ def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeyp
     trace = tmp_path / "member.jsonl"
     playback, captions = page_of(vsync, trace)
     assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["n3"]
-    assert "install view 4" in captions[playback["opens_at"]]
+    assert "the run fails here" in captions[playback["opens_at"]]
+    of_the_trace, _ = page_of(vsync, trace, "--group", "cars")
+    assert [name for name, card in cards_at(of_the_trace).items() if "crashed" in card] == ["n3"]
     assert "n1 crashes" not in Trace(trace)._repr_html_()
-    assert trace.read_text().count('"crash"') == 3, "the checker needs them all"
+    assert trace.read_text().partition("\n")[2].count('"crash"') == 3, "the checker needs them all"
     assert vsync("check", trace) == 0
 
 

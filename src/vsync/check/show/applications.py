@@ -1,0 +1,59 @@
+"""Draws the run of an application from its steps alone. Each of their sentences says what is to be drawn for it."""
+
+from collections.abc import Sequence
+from itertools import count
+from typing import Any, Final
+
+import attrs
+import msgspec
+
+from vsync.check.narration import Names
+from vsync.check.narration.steps import ToldStep
+from vsync.check.show.model import Model
+from vsync.check.show.naming import renamed
+from vsync.check.show.steps import Stopped
+from vsync.traces.format import TIMELINE, Crashed, Delivered, Header, Installed, Left, Marked, Multicasted, ServiceEvent
+from vsync.traces.record import Record
+
+STORED_STEPS_MAX: Final = 5000
+"""A header has no more than the last so many steps."""
+
+_KINDS: Final[dict[str, Any]] = {each.kind: each for each in (Installed, Left, Crashed, Multicasted, Delivered, Marked)}
+
+
+def model_of_steps(steps: Sequence[ToldStep], *, with_addresses: bool = False) -> Model:
+    """Returns a model that has no more than the steps. So it has bodies only if they do."""
+    names, events, told, lines = Names(by_node=not with_addresses), list[ServiceEvent](), [], count(1)
+    for step in steps:
+        told.append(attrs.evolve(step, line=next(lines)))
+        for line in (line for sentence in step.shown for line in sentence.drawn):
+            kind = Stopped if line.get("is_orderly") else _KINDS[line["event"]]
+            events.append(renamed(msgspec.convert(line | {"line": next(lines)}, kind), Names(by_node=names.by_node)))
+            if "message" in line:
+                names.known[line["message"]] = line["label"]
+    groups = {event.group for event in events if isinstance(event, Installed)}
+    group = groups.pop() if len(groups) == 1 else None
+    return Model(Record(events), events, group=group, told=told, names=names, has_trace=False)
+
+
+def as_stored(steps: Sequence[ToldStep]) -> list[dict[str, Any]]:
+    """Returns steps for the header of a trace. Messages get numbers, since an identifier may be a hash of a body."""
+    numbers: dict[str, int] = {}
+
+    def numbered(line: dict[str, Any]) -> dict[str, Any]:
+        return line | {"message": str(numbers.setdefault(line["message"], len(numbers)))} if "message" in line else line
+
+    def stored(step: ToldStep) -> dict[str, Any]:
+        sentences = [{"text": each.text, "drawn": [*map(numbered, each.drawn)]} for each in step.shown]
+        return {"number": step.number, "time": step.time, "sentences": sentences}
+
+    return [*map(stored, steps[-STORED_STEPS_MAX:])]
+
+
+def stored_steps(header: Header) -> list[ToldStep]:
+    """Returns the steps in a header, if it has any that this version can read and draw."""
+    try:
+        model_of_steps(steps := msgspec.convert(header.configuration[TIMELINE], list[ToldStep]))
+    except (LookupError, TypeError, msgspec.ValidationError):
+        return []
+    return steps
