@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine, as_process
+from support.effort import sample
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
@@ -203,8 +204,9 @@ Flow == /\ ~ Shut
 
 
 @pytest.mark.java
-def test_a_permutation_of_a_successor_violates_no_action_property(tank, tmp_path):
-    """With symmetry, two runs reach the same state under other names. No mutant here can lower a level."""
+@pytest.mark.parametrize("merging", sample(["SYMMETRY Symmetry", "VIEW Levels"], "VIEW Levels"))
+def test_a_permutation_of_a_successor_violates_no_action_property(merging, tank, tmp_path):
+    """With a symmetry or a view, two runs reach the same state under other names. No mutant here can lower a level."""
     (tank / "Tank.tla").write_text(
         r"""---- MODULE Tank ----
 EXTENDS Naturals, TLC
@@ -214,6 +216,7 @@ Fill(t) == /\ level[t] \in 0..8 /\ \A u \in Tanks : level[t] <= level[u]
            /\ level' = [level EXCEPT ![t] = @ + 1]
 Spec == level = [t \in Tanks |-> 0] /\ [][\E t \in Tanks : Fill(t)]_level
 Symmetry == Permutations(Tanks)
+Levels == {[t \in Tanks |-> level[p[t]]] : p \in Symmetry}
 RisesProp == [][\A t \in Tanks : level'[t] >= level[t]]_level
 ====
 """
@@ -222,9 +225,7 @@ RisesProp == [][\A t \in Tanks : level'[t] >= level[t]]_level
     (folder / "models.toml").write_text((folder / "models.toml").read_text().partition("[MCTankLive]")[0])
     for name in MODELS.keys() - {"MCTank"}:
         (folder / f"{name}.cfg").unlink()
-    (folder / "MCTank.cfg").write_text(
-        "CONSTANT Tanks = {a, b, c} SPECIFICATION Spec SYMMETRY Symmetry PROPERTY RisesProp"
-    )
+    (folder / "MCTank.cfg").write_text(f"CONSTANT Tanks = {{a, b, c}} SPECIFICATION Spec {merging} PROPERTY RisesProp")
     report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path, "--effort", "3")[1]
     assert "survived" in (outcomes := {each["outcome"] for each in report["spec"]})
     assert "killed" not in outcomes

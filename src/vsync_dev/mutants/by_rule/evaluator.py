@@ -100,7 +100,6 @@ class Evaluator:
             (name if name.isidentifier() else self._property or STEP_PROPERTY, formula)
             for name, formula in zip(tool.getImpliedActNames(), tool.getImpliedActions(), strict=True)
         ]
-        self.has_symmetry = bool(tool.hasSymmetry())
         self._constrained = bool(tool.hasStateOrActionConstraints())
         self._liveness = None if tool.livenessIsTrue() else Liveness(tool)
         self.names = [name for name, _ in (*self._invariants, *self._step_properties)]

@@ -286,10 +286,9 @@ class _Search:
     def _violated_by_step(self, state: State, successor: State) -> str | None:
         """The action property that a step violates."""
         evaluator = self.evaluator
-        violated = evaluator.violated_by_step(state, successor, self.names)
-        if not (violated and evaluator.has_symmetry):
-            return violated
-        # All permutations of a state have one fingerprint, so this may be a successor of another one, and no step.
+        if not evaluator.violated_by_step(state, successor, self.names):
+            return None
+        # With a symmetry or a view, states share a fingerprint. So this may be a successor of another one, and no step.
         real = (
             each for action in evaluator.actions for each in evaluator.successors(state, action, self.mutant).values()
         )
