@@ -9,6 +9,8 @@ EXTENDS MCLifecyclePlans
 (* Quorums                                                                  *)
 (****************************************************************************)
 LeaseByView(n, Q, view) == Majority(Q, Voters(view))
+CountsLearners(n, Q, view) ==
+    Majority(Q, Voters(view)) /\ 2 * Cardinality(Q \cap Members(view.list)) >= Cardinality(view.list.voters)
 RelistsByView(n, ballot) == Majority(ballot.votes, Voters(ballot.view))
 RaisesInAnyView(view) == TRUE
 GuardsAlone(view) == \E m \in NodesOf(view.sites) : IsIn(m, view) /\ IsBound(m)

@@ -30,6 +30,7 @@ ByPlan(what, max, Step(_)) ==
              [] OTHER              -> TRUE
 
 TwoAndLast == {{n1, n2, n4}}
+OneAndLast == {{n1, n4}}
 
 SometimesFinishedInv == Done < Len(Plan)
 

@@ -493,6 +493,7 @@ TOLD = {
 """The models of CI whose stories are checked, too, each with the source of its argument."""
 OF_EACH_KIND = (
     "MCLease",
+    "MCLifecycleLearnerLeft",
     "MCReads",
     "MCGivingWay",
     "MCProveMulticastsAnyViews",
