@@ -70,7 +70,7 @@ StoresWatermarks(n) ==
 (* Steps of Lifecycle, and what they do to the service                      *)
 (****************************************************************************)
 
-Served(step) == step /\ GateFollows /\ UNCHANGED shown
+Served(step) == step /\ GateFollows
 
 (* A member ends with its site. Its log is lost with the disk, unless it is *)
 (* kept on another.                                                         *)

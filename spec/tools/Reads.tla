@@ -39,17 +39,41 @@ VARIABLES
     durable,       \* for each member, how many updates it knows to be confirmed; -1 while it knows nothing of its state
     calls,         \* as in Store
     replies,       \* as in Store
-    seen           \* as in Store
+    seen,          \* as in Store
+    watched        \* as in Store
 
 gate      == <<reads, everywhere, durable>>
-shown     == <<calls, replies, seen>>
+shown     == <<calls, replies, seen, watched>>
 readsVars == <<vars, gate, shown>>
 
 Found(version, op) == version
 
+(* What the disk of node n counts for. A joiner has already given up the    *)
+(* end of its log that its new state lacks.                                 *)
+Kept(n) ==
+    CASE n \in lost -> <<>>
+      [] phase[n] = "waiting" \/ IsPrefix(stored[n], data[n]) -> stored[n]
+      [] OTHER -> Prefix(stored[n], Greatest({k \in 0..Len(stored[n]) : IsPrefix(Prefix(stored[n], k), data[n])}))
+
+(* The disks of Store are those of the nodes, and three kinds on which      *)
+(* nothing relies: the backup; the memory of a member, with the updates on  *)
+(* their way to it; and its file, even if that is only an older copy.       *)
+Backup    == 0
+Memory(n) == 100 + n
+File(n)   == 200 + n
+Places    == Node \cup {Backup} \cup {Memory(n) : n \in Node} \cup {File(n) : n \in Node}
+
+ASSUME FewNodes == Node \subseteq 1..99
+
+Content(d) ==
+    CASE d \in Node          -> Kept(d)
+      [] d = Backup          -> backup.version
+      [] d = Memory(d % 100) -> Incoming(d % 100)
+      [] d = File(d % 100)   -> stored[d % 100]
+
 Store == INSTANCE Store WITH
-    Client <- Node, Operation <- CallId, Initial <- <<>>, After <- Append, Result <- Found, Disk <- Node,
-    forced <- IsForced, copies <- Copies
+    Client <- Node, Operation <- CallId, Initial <- <<>>, After <- Append, Result <- Found, Disk <- Places,
+    nodes <- served \cap Voters, log <- [d \in Places |-> Content(d)]
 
 (****************************************************************************)
 (* Decisions                                                                *)
@@ -64,6 +88,10 @@ IsEverywhere(n, k) == k <= everywhere[n]
 (* The update c, which the answer a has settled, is the last one in the     *)
 (* replica of its caller p. So all of that replica is confirmed.            *)
 EndsWith(p, c, a) == phase[p] = "serving" /\ replica[p].starts = a.view[1] /\ data[p] # <<>> /\ data[p][Len(data[p])] = c
+
+(* The watch of client p has yet to show this version. It continues after   *)
+(* the last one that it has shown, even with a new member.                  *)
+IsNews(p, version) == ~ IsPrefix(version, history[watched[p]])
 
 (* Member n may answer the barrier of the read r with its first k updates.  *)
 (* The barrier is a CBCAST, so it comes after all that the reader has seen. *)
@@ -92,7 +120,7 @@ Record(p, c, kind) ==
     /\ c \notin DOMAIN calls
     /\ calls' = Store!With(calls, c, [client |-> p, kind |-> kind, op |-> c,
                                       oldest |-> IF kind = "plain" THEN seen[p] ELSE Len(history)])
-    /\ UNCHANGED <<replies, seen>>
+    /\ UNCHANGED <<replies, seen, watched>>
 
 (* The last position of a version in the history; one beyond its end if the *)
 (* version is not confirmed.                                                *)
@@ -105,7 +133,7 @@ PlaceOf(version) ==
 Show(c, result, version) ==
     /\ c \notin DOMAIN replies /\ replies' = Store!With(replies, c, result)
     /\ seen' = [seen EXCEPT ![calls[c].client] = Larger(@, PlaceOf(version))]
-    /\ UNCHANGED calls
+    /\ UNCHANGED <<calls, watched>>
 
 (****************************************************************************)
 (* Actions                                                                  *)
@@ -113,17 +141,20 @@ Show(c, result, version) ==
 
 ReadsInit ==
     /\ RecoveryInit /\ reads = {} /\ everywhere = [n \in Node |-> -1] /\ durable = everywhere
-    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1]
+    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ watched = seen
 
 (* With each step of Recovery: the reads of a member end with it. In a new  *)
 (* view, it begins its barriers again. A new era may have given up what it  *)
-(* knew to be confirmed.                                                    *)
+(* knew to be confirmed, and all clients continue from its first version.   *)
 GateFollows ==
     LET Runs(n)  == phase'[n] = "serving"
         Stays(n) == Runs(n) /\ PositionOf(replica'[n]) = PositionOf(replica[n])
     IN  /\ reads' = {IF Stays(r.member) THEN r ELSE [r EXCEPT !.heard = {}] : r \in {q \in reads : Runs(q.member)}}
         /\ everywhere' = [n \in Node |-> IF Stays(n) THEN everywhere[n] ELSE -1]
         /\ durable' = [n \in Node |-> IF Runs(n) /\ replica'[n].starts = replica[n].starts THEN durable[n] ELSE -1]
+        /\ IF IsForced /\ ~ IsForced' THEN seen' = [n \in Node |-> Len(history')] /\ watched' = seen'
+           ELSE UNCHANGED <<seen, watched>>
+        /\ UNCHANGED <<calls, replies>>
 
 (* Client p multicasts the update c.                                        *)
 Update(p, c) == p \in group /\ Record(p, c, "update") /\ Order(c) /\ UNCHANGED gate
@@ -167,8 +198,8 @@ PassGate(r) ==
 
 (* A watch shows client p the first k updates of its replica.               *)
 Watch(p, k) ==
-    /\ phase[p] = "serving" /\ k \in 1..Len(data[p]) /\ IsDurable(p, k)
-    /\ Set(seen, p, Larger(seen[p], PlaceOf(Prefix(data[p], k))))
+    /\ phase[p] = "serving" /\ k \in 1..Len(data[p]) /\ IsDurable(p, k) /\ IsNews(p, Prefix(data[p], k))
+    /\ Set(watched, p, PlaceOf(Prefix(data[p], k))) /\ Set(seen, p, Larger(seen[p], watched'[p]))
     /\ UNCHANGED <<vars, gate, calls, replies>>
 
 (****************************************************************************)
@@ -181,13 +212,13 @@ Calling ==
     \/ \E r \in reads : PassBarrier(r) \/ PassGate(r) \/ \E n \in Node : \E k \in 0..Len(data[n]) : AnswerBarrier(n, k, r)
     \/ \E p \in Node : \E k \in DOMAIN data[p] : Watch(p, k)
 
-ReadsNext == Calling \/ (ServiceStep /\ GateFollows /\ UNCHANGED shown)
+ReadsNext == Calling \/ (ServiceStep /\ GateFollows)
 
 ReadsSpec == ReadsInit /\ [][ReadsNext]_readsVars
 
 (* Store. Every step is one that Store allows: a reply shows a confirmed    *)
-(* version that is recent enough, and the latest version stays on half of   *)
-(* the holders.                                                             *)
+(* version that is recent enough, the latest version stays on half of the   *)
+(* holders, and an era begins with a remaining log.                         *)
 StoreProp == Store!Init /\ [][UNCHANGED Store!vars \/ Store!Next]_readsVars
 
 THEOREM ReadsSpec /\ []Assumptions => Store!Spec

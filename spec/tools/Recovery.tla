@@ -36,7 +36,7 @@ RecoveryInit ==
     /\ data = inbox /\ stored = inbox /\ inherited = replied /\ backup = NoBackup
     /\ known = NothingKnown /\ list = Voting(Founders) /\ relisting = {}
     /\ history = << <<>> >> /\ served = Founders /\ holders = Founders /\ forcedFrom = 0
-    /\ lost = {} /\ rolledBack = {}
+    /\ remaining = {} /\ lost = {} /\ rolledBack = {}
 
 Waiting == {n \in list.listed : phase[n] = "waiting"}
 
@@ -62,12 +62,20 @@ Survey(Q, forced) ==
 (* its view is in the lobby with its log.                                   *)
 Compared(Q) == {n \in rolledBack \cap Q : NodesIn(log[n]) \cap (Q \ lost) # {}}
 
+(* What remains if an era begins from the logs of the nodes Q. A log from   *)
+(* before a restore counts only if they have no other.                      *)
+VersionsAt(Q) ==
+    LET logs == {m \in Q : log[m].starts > 0}
+        own  == {m \in logs : ~ IsForeign(log[m], known)}
+    IN  IF logs = {} THEN {<<>>} ELSE {stored[m] : m \in IF own = {} THEN logs ELSE own}
+
 Reload(n, Q, forced) ==
     /\ n \in Q /\ Q \subseteq Waiting
     /\ \E survey \in {Survey(Q, forced)} :
         /\ Restart(n, survey, n)
         /\ known' = [known EXCEPT !.view = surveyed'[n], !.starts = StartsAtRestart(survey)]
     /\ Load(n, stored[n]) /\ rolledBack' = rolledBack \ (Compared(Q) \cap {n})
+    /\ remaining' = IF forced \/ IsForced THEN remaining \cup VersionsAt(Q) ELSE remaining
     /\ UNCHANGED <<ordering, stored, backup, lost, list, relisting, answers, history, served, holders>>
 
 (* Member n decides to restart the group from its log, in a lobby with Q.   *)
@@ -126,13 +134,13 @@ Reopen(n, mark, version) ==
 (* Member n crashes, stops, or gives up an attempt to enter.                *)
 Crash(n) ==
     /\ phase[n] # "waiting" /\ Reopen(n, log[n], stored[n])
-    /\ UNCHANGED <<known, forcedFrom, lost, rolledBack>>
+    /\ UNCHANGED <<known, forcing, lost, rolledBack>>
 
 (* The log of node n is lost, or is found to be damaged.                    *)
 LoseLog(n, damaged) ==
     /\ Reopen(n, [NoMark EXCEPT !.damaged = damaged], <<>>)
     /\ lost' = lost \cup {n} /\ rolledBack' = rolledBack \ {n}
-    /\ UNCHANGED <<known, forcedFrom>>
+    /\ UNCHANGED <<known, forcing>>
 
 (* An operator makes a copy of the log of node n.                           *)
 CopyLog(n) ==
@@ -144,7 +152,7 @@ CopyLog(n) ==
 PutBack(n, short) ==
     /\ backup.node = n /\ Reopen(n, [backup.mark EXCEPT !.short = short], backup.version)
     /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}
-    /\ UNCHANGED <<known, forcedFrom>>
+    /\ UNCHANGED <<known, forcing>>
 
 (* The watermarks that nodes may have which have missed later raises. Views *)
 (* matter only by how they compare with those of the logs.                  *)
@@ -175,21 +183,24 @@ ForceRecovery(n, Q) == group = {} /\ Reload(n, Q, TRUE) /\ forcedFrom' = replica
 (* have gone farther.                                                       *)
 ForceQuorum(Q, w) ==
     /\ Q \subseteq list.listed /\ Q \cap Voters \notin {{}, Voters}
+    /\ UNCHANGED <<members, memory, disks, answers, history, served, holders>>
     /\ \E running \in {{n \in Q : phase[n] = "serving"}} :
         /\ \A n, m \in running : replica[n].starts = replica[m].starts /\ AgreedView(n) = AgreedView(m)
         /\ Flush(running) /\ relisting' = running
+        /\ remaining' = remaining \cup (IF running = {} THEN VersionsAt(Q) ELSE {Incoming(n)' : n \in running})
     /\ list' = [list EXCEPT !.learners = @ \cup (Voters \ Q), !.era = Clock, !.version = @ + 1]
     /\ known' = w /\ forcedFrom' = Clock
-    /\ UNCHANGED <<members, memory, disks, answers, history, served, holders>>
 
-(* An operator restores the copy at node n, in a cluster that is down.      *)
+(* An operator restores the copy at node n, in a cluster that is down. The  *)
+(* log that n had is lost.                                                  *)
 Restore(n) ==
     /\ backup # NoBackup /\ \A m \in Node : phase[m] = "waiting"
     /\ \E mark \in {Restored(backup.mark, known, 0)} :
         /\ Reopen(n, mark, backup.version)
         /\ known' = [view |-> PositionOf(mark), starts |-> Larger(known.starts, mark.starts),
                      doubted |-> NoPosition, era |-> Clock + 1]
-    /\ forcedFrom' = Clock + 1 /\ rolledBack' = rolledBack \ {n} /\ UNCHANGED lost
+    /\ forcedFrom' = Clock + 1 /\ remaining' = remaining \cup {backup.version}
+    /\ lost' = lost \cup {n} /\ rolledBack' = rolledBack \ {n}
 
 (****************************************************************************)
 (* The operator replaces a host                                             *)
@@ -204,7 +215,7 @@ CopiesAmong(up) ==
 
 ChangeList(next) ==
     /\ list' = [next EXCEPT !.version = @ + 1] /\ relisting' = {n \in Node : phase[n] = "serving"}
-    /\ UNCHANGED <<ordering, memory, stored, backup, rolledBack, known, answers, history, forcedFrom>>
+    /\ UNCHANGED <<ordering, memory, stored, backup, rolledBack, known, answers, history, forcing>>
 
 (* Some member has yet to install a view without node n.                    *)
 IsInSomeView(n) ==
@@ -230,19 +241,23 @@ Unlist(n) ==
     /\ ChangeList([list EXCEPT !.listed = @ \ {n}, !.learners = @ \ {n}])
 
 (* The holders after the running node n has agreed to its removal. If it    *)
-(* had the latest log, they are those that it has counted.                  *)
+(* had the latest log, they include those that it has counted.              *)
 HoldersWithout(n, copies) ==
-    CASE n \in lost \/ (holders = {n} /\ ~ copies.logged) -> holders
-      [] ~ copies.logged \/ n \notin copies.latest        -> holders \ {n}
-      [] copies.holders \subseteq {n}                     -> copies.latest \ {n}
-      [] OTHER                                            -> copies.holders \ {n}
+    LET counted == IF copies.holders \subseteq {n} THEN copies.latest ELSE copies.holders
+    IN  CASE n \in lost \/ n \notin holders \cup (served \cap Voters) \/ (holders = {n} /\ ~ copies.logged) -> holders
+          [] ~ copies.logged \/ n \notin copies.latest -> holders \ {n}
+          [] OTHER                                     -> ((holders \cap served \cap Voters) \cup counted) \ {n}
+
+(* The check of a removal cannot tell a founder that has yet to write its   *)
+(* first log from one that has lost it. So that counts as a lost disk.      *)
+TakenForLost(n, copies) == IF n \in copies.latest /\ copies.logged THEN {m \in holders : log[m].starts = 0} ELSE {}
 
 (* The running node n is removed from the list. NodeRemoval shows that its  *)
 (* check still holds when the list changes.                                 *)
 RemoveNode(n) ==
     \E copies \in {CopiesAmong(list.listed)} :
         /\ Remove(n, n, copies) /\ Unlist(n)
-        /\ holders' = HoldersWithout(n, copies) /\ UNCHANGED lost
+        /\ holders' = HoldersWithout(n, copies) /\ lost' = lost \cup TakenForLost(n, copies)
 
 (* Node n, which is down, is removed from the list. Nobody can check what   *)
 (* its log has, so that counts as a lost disk.                              *)
@@ -266,9 +281,11 @@ SomethingLeft ==
     known.starts = 0 /\ Latest # <<>> => \E n \in Voters : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
 
 (* While the watermarks are lost or in doubt, no log is an older copy, and  *)
-(* none is from before an era.                                              *)
+(* none is from before the last era, unless an operator gives data up.      *)
 LogsCanVouch ==
-    ~ IsTrusted(known) /\ Latest # <<>> => rolledBack = {} /\ Len(history) = Len(Latest) + 1
+    ~ IsTrusted(known) /\ ~ IsForced =>
+        /\ Latest # <<>> => rolledBack = {}
+        /\ \A n \in Node : log[n].starts = 0 \/ log[n].starts >= forcedFrom
 
 (* Before an operator gives data up, the members that are not to continue   *)
 (* have ended.                                                              *)

@@ -41,7 +41,8 @@ VARIABLES
     history,       \* the confirmed versions
     served,        \* the founders, and the members of the covered views of this era
     holders,       \* the nodes on whose disks the latest version relies
-    forcedFrom,    \* the least start of an era that an operator has ordered; 0 if none is due
+    forcedFrom,    \* the least start of the last era that an operator has ordered; 0 before the first
+    remaining,     \* the versions with which that era may begin; none once it has
     lost,          \* the nodes whose logs are lost or put back, and not yet written again
     rolledBack     \* those of them whose logs are older copies, which nothing has exposed
 
@@ -49,7 +50,8 @@ ordering == <<group, inbox, sent>>
 memory   == <<data, inherited>>
 disks    == <<stored, backup, lost, rolledBack>>
 cluster  == <<known, list, relisting>>
-relying  == <<served, holders, forcedFrom>>
+forcing  == <<forcedFrom, remaining>>
+relying  == <<served, holders, forcing>>
 promised == <<answers, history, relying>>
 vars     == <<members, ordering, memory, disks, cluster, promised>>
 
@@ -59,7 +61,7 @@ IsPrefix(s, t) == Len(s) <= Len(t) /\ s = Prefix(t, Len(s))
 Greatest(S)    == CHOOSE x \in UNION {{y \in T : \A z \in T : z <= y} : T \in {S}} : TRUE
 Later(v, w)    == IF Before(v, w) THEN w ELSE v
 Voters         == list.listed \ (list.learners \cup list.nonVoters)
-IsForced       == forcedFrom > 0
+IsForced       == remaining # {}
 
 (****************************************************************************)
 (* The group                                                                *)
@@ -77,6 +79,12 @@ AgreedView(n) ==
     LET places == {i \in DOMAIN inbox[n] : inbox[n][i].kind = "view"}
         last   == IF places = {} THEN replica[n] ELSE inbox[n][Greatest(places)]
     IN  [view |-> last.view, nodes |-> last.nodes]
+
+(* The version that member n will have when it has taken all its events.    *)
+Incoming(n) ==
+    LET after[i \in 0..Len(inbox[n])] ==
+            IF i = 0 THEN data[n] ELSE after[i - 1] \o (IF inbox[n][i].kind = "updates" THEN inbox[n][i].ids ELSE <<>>)
+    IN  after[Len(inbox[n])]
 
 (* The last events of the inbox of n, as far as they are updates that no    *)
 (* member in Q has taken.                                                   *)
@@ -162,19 +170,27 @@ StartRaise(n) ==
 (* before the answer to a later raise.                                      *)
 MayFinishRaise(n) == n \in group /\ n \in list.listed /\ n \notin relisting
 
+(* The remaining version from which this one has grown; its later updates   *)
+(* have yet to be confirmed. If there is none, that is a fault of the       *)
+(* protocol, and no step of Store.                                          *)
+Origin(version) ==
+    LET lengths == {Len(v) : v \in {w \in remaining : IsPrefix(w, version)}}
+    IN  IF lengths = {} THEN version ELSE Prefix(version, Greatest(lengths))
+
 (* From now on, the latest version relies on the listed voters that have    *)
-(* had a member. An era that an operator has ordered begins here: it        *)
-(* promises nothing until its members answer.                               *)
-Rely(mark) ==
-    /\ served' = (IF IsForced THEN {} ELSE served) \cup (NodesIn(mark) \cap list.listed)
-    /\ holders' = IF served' \cap Voters = {} THEN served' ELSE served' \cap Voters
-    /\ IF IsForced /\ mark.starts >= forcedFrom
-       THEN forcedFrom' = 0 /\ history' = Append(history, <<>>)
-       ELSE UNCHANGED <<forcedFrom, history>>
+(* had a member. An era that an operator has ordered begins here.           *)
+Rely(mark, version) ==
+    \E begins \in {IsForced /\ mark.starts >= forcedFrom} :
+        /\ served' = (IF begins THEN {} ELSE served) \cup (NodesIn(mark) \cap list.listed)
+        /\ holders' = IF served' \cap Voters = {} THEN served' ELSE served' \cap Voters
+        /\ IF begins
+           THEN /\ forcedFrom' = mark.starts /\ remaining' = {}
+                /\ \E v \in {Origin(version)} : history' = history \o [k \in 1..(Len(v) + 1) |-> Prefix(v, k - 1)]
+           ELSE UNCHANGED <<forcing, history>>
 
 (* The raise of member n is complete, so its view is covered.               *)
 FinishRaise(n) ==
-    /\ MayFinishRaise(n) /\ Cover(n, list) /\ Rely(replica[n])
+    /\ MayFinishRaise(n) /\ Cover(n, list) /\ Rely(replica[n], Prefix(data[n], inherited[n]))
     /\ known' = [known EXCEPT !.view = Later(@, raising[n]), !.starts = Larger(@, raising[n][1])]
     /\ UNCHANGED <<ordering, memory, disks, list, relisting, answers>>
 
@@ -215,5 +231,6 @@ Answer(n, k) ==
     /\ \E a \in {AnswerOf(n, k)} :
         /\ answers' = answers \cup {a}
         /\ \E version \in {Confirmed(answers', a)} : history' = Extended(version)
-    /\ UNCHANGED <<ordering, memory, disks, cluster, relying>>
+    /\ remaining' = {IF history' = history \/ IsPrefix(Latest', v) THEN v ELSE Latest' : v \in remaining}
+    /\ UNCHANGED <<ordering, memory, disks, cluster, served, holders, forcedFrom>>
 =============================================================================

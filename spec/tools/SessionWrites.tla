@@ -18,19 +18,26 @@
 (* write only after the one before it, unless the holder no longer waits    *)
 (* for that one. The holder sends the others again.                         *)
 (*                                                                          *)
+(* The commit of a transaction must not be sent again once its locks are    *)
+(* gone. The holder withdraws it instead, by an attempt that only asks for  *)
+(* the result. If there is none, the members remember that it is withdrawn, *)
+(* because an earlier attempt may still come.                               *)
+(*                                                                          *)
 (* The data is a counter, whose results tell all orders apart. A read needs *)
 (* no rule: each attempt is a call of Store, and the last one is returned.  *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/session_calls.py and results.py          *)
 EXTENDS Integers, Sequences, FiniteSets
 
-CONSTANT Window    \* how far the number of a write may be ahead of its floor
+CONSTANTS
+    Window,        \* how far the number of a write may be ahead of its floor
+    Commits        \* the numbers of the writes that may be withdrawn
 
 VARIABLES
     isOver,        \* whether the session is closed or lost, as its holder sees it
-    outcomes,      \* of each write, by number: Pending, Unknown, or its result
-    attempts,      \* the attempts in flight, each with its number and a floor
-    answers,       \* those on their way to the holder: a number, and a result or Refused
+    outcomes,      \* of each write, by number: Pending, Unknown, Withdrawn, or its result
+    attempts,      \* the attempts in flight, each with its number, a floor, and whether it withdraws
+    answers,       \* those on their way to the holder: a number, and a result, Withdrawn or Refused
     applied,       \* the state of the members: see State
     logged,        \* the same, in their logs
     forced         \* whether an operator has ever given data up
@@ -39,18 +46,19 @@ holder  == <<isOver, outcomes>>
 members == <<applied, logged, forced>>
 vars    == <<holder, attempts, answers, members>>
 
-Pending == 0
-Unknown == -1
-Refused == -2
+Pending   == 0
+Unknown   == -1
+Refused   == -2
+Withdrawn == -3
 
 \* The data is `writes`: the numbers of the writes that have taken effect, in their order. The memory is the rest:
 \* whether the session is open, its floor, and the pairs of a number and a result.
-State == [writes : Seq(Nat), isOpen : BOOLEAN, floor : Nat, results : SUBSET (Nat \X Nat)]
+State == [writes : Seq(Nat), isOpen : BOOLEAN, floor : Nat, results : SUBSET (Nat \X (Nat \cup {Withdrawn}))]
 
 SessionWritesTypeOK ==
-    /\ isOver \in BOOLEAN /\ outcomes \in Seq(Nat \cup {Unknown}) /\ forced \in BOOLEAN
-    /\ attempts \subseteq [number : Nat, floor : Nat]
-    /\ answers \subseteq [number : Nat, result : Nat \cup {Refused}]
+    /\ isOver \in BOOLEAN /\ outcomes \in Seq(Nat \cup {Unknown, Withdrawn}) /\ forced \in BOOLEAN
+    /\ attempts \subseteq [number : Nat, floor : Nat, withdraws : BOOLEAN]
+    /\ answers \subseteq [number : Nat, result : Nat \cup {Refused, Withdrawn}]
     /\ applied \in State /\ logged \in State
 
 (* Decisions                                                                *)
@@ -79,19 +87,28 @@ Call(n) ==
     /\ ~ isOver /\ n = Len(outcomes) + 1 /\ outcomes' = Append(outcomes, Pending)
     /\ UNCHANGED <<isOver, attempts, answers, members>>
 
-(* The holder sends write n, for the first time or again. It cannot tell    *)
-(* what has become of an earlier attempt.                                   *)
-Send(n) ==
+Attempt(n, withdraws) ==
     /\ n \in Waiting /\ FitsWindow(n)
-    /\ attempts' = attempts \cup {[number |-> n, floor |-> Floor]}
+    /\ attempts' = attempts \cup {[number |-> n, floor |-> Floor, withdraws |-> withdraws]}
     /\ UNCHANGED <<holder, answers, members>>
 
-ResultOf(n) == IF IsRemembered(n) THEN (CHOOSE r \in applied.results : r[1] = n)[2] ELSE Len(applied.writes) + 1
+(* The holder sends write n, for the first time or again. It cannot tell    *)
+(* what has become of an earlier attempt.                                   *)
+Send(n) == Attempt(n, FALSE)
+
+(* The holder withdraws write n, unless that has been applied.              *)
+Withdraw(n) == n \in Commits /\ Attempt(n, TRUE)
+
+ResultOf(m) ==
+    IF IsRemembered(m.number) THEN (CHOOSE r \in applied.results : r[1] = m.number)[2]
+    ELSE IF m.withdraws THEN Withdrawn ELSE Len(applied.writes) + 1
+
+ToRemember(m) == {<<m.number, ResultOf(m)>>}
 
 After(m) ==
-    [applied EXCEPT !.writes  = IF IsRemembered(m.number) THEN @ ELSE Append(@, m.number),
+    [applied EXCEPT !.writes  = IF IsRemembered(m.number) \/ m.withdraws THEN @ ELSE Append(@, m.number),
                     !.floor   = IF m.floor > @ THEN m.floor ELSE @,
-                    !.results = Kept(@ \cup {<<m.number, ResultOf(m.number)>>}, m.floor)]
+                    !.results = Kept(@ \cup ToRemember(m), m.floor)]
 
 (* The members deliver the attempt m. They apply it, answer it from their   *)
 (* memory, or refuse it.                                                    *)
@@ -99,7 +116,7 @@ Deliver(m) ==
     /\ m \in attempts /\ (IsKnown(m.number) => IsInOrder(m)) /\ attempts' = attempts \ {m}
     /\ applied' = IF IsKnown(m.number) THEN After(m) ELSE applied
     /\ answers' = answers \cup {[number |-> m.number,
-                                 result |-> IF IsKnown(m.number) THEN ResultOf(m.number) ELSE Refused]}
+                                 result |-> IF IsKnown(m.number) THEN ResultOf(m) ELSE Refused]}
     /\ UNCHANGED <<holder, logged, forced>>
 
 (* The members turn the attempt m away, since an earlier write is missing.  *)
@@ -172,6 +189,9 @@ FirstResultInv ==
     \A n \in DOMAIN outcomes :
         outcomes[n] > 0 /\ ~ forced => outcomes[n] \in DOMAIN logged.writes /\ logged.writes[outcomes[n]] = n
 
+(* Withdrawal. A write that has returned as withdrawn never takes effect.   *)
+WithdrawalInv == \A i \in DOMAIN applied.writes : outcomes[applied.writes[i]] # Withdrawn
+
 (* Continuity. Only a new era makes the members refuse a write for which    *)
 (* the holder waits.                                                        *)
 ContinuityInv == \A a \in answers : a.number \in Waiting /\ a.result = Refused => forced
@@ -201,7 +221,7 @@ Fails == Restart \/ (\E left \in SUBSET attempts : Blip(left)) \/ \E k \in 0..Le
 
 Serves ==
     \/ Write \/ Forget \/ End \/ \E m \in attempts : Deliver(m) \/ TurnAway(m)
-    \/ \E n \in Waiting : Send(n) \/ Cancel(n)
+    \/ \E n \in Waiting : Send(n) \/ Withdraw(n) \/ Cancel(n)
     \/ \E a \in answers : Return(a) \/ Lose(a)
 
 SessionWritesNext == Call(Len(outcomes) + 1) \/ Serves \/ Fails
@@ -209,6 +229,6 @@ SessionWritesNext == Call(Len(outcomes) + 1) \/ Serves \/ Fails
 SessionWritesSpec == SessionWritesInit /\ [][SessionWritesNext]_vars
 
 THEOREM SessionWritesSpec =>
-            /\ [](AtMostOnceInv /\ CallOrderInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv)
+            /\ [](AtMostOnceInv /\ CallOrderInv /\ FirstResultInv /\ WithdrawalInv /\ ContinuityInv /\ BoundedMemoryInv)
             /\ NewEraProp /\ NoFalseSuccessProp
 =============================================================================

@@ -54,7 +54,7 @@ Counting(action, v, nodes)  == [action |-> action, v |-> v, holders |-> nodes]
 Relisting(voters, founders) == [action |-> "Relist", voters |-> voters, founders |-> founders]
 
 HasPromised == proved.covered # {}
-IsOrdered   == forcedFrom' > forcedFrom
+IsOrdered   == IsForced' /\ forcedFrom' > forcedFrom
 
 (* A service that has confirmed nothing starts over when its watermarks are *)
 (* lost, as if it had been forced.                                          *)
@@ -108,10 +108,14 @@ Showing ==
         v == Greatest({i \in DOMAIN allViews : allViews[i][1] = a.view /\ Elements(allViews[i][2]) = a.nodes})
     IN  [action |-> "Show", v |-> v, updates |-> Versions(Latest')]
 
+(* So is the version with which an era begins.                              *)
+ShowingOrigin(n) == [action |-> "Show", v |-> NumberOf(replica[n]), updates |-> Versions(Latest')]
+
 Moves ==
     When(EndsEra, [action |-> "Force"]) \o When(IsForgotten /\ ~ EndsEra, [action |-> "ForgetWatermarks"])
     \o MovesOfGroup \o MovesOfNodes \o When(IsOrdered \/ list' # list, Relisting(Voters', {}))
     \o When(~ IsForced /\ history' # history, Showing)
+    \o ByNode(LAMBDA n : Covers(n) /\ IsForced /\ ~ IsForced', ShowingOrigin)
 
 (****************************************************************************)
 (* The effect of a move. ProvedProp compares it with that in the proof.     *)
@@ -260,7 +264,7 @@ IsNext(action) == moves # <<>> /\ Head(moves).action = action
 SometimesRestartsShownInv == ~ (IsNext("Restart") /\ proved.shown # {} /\ proved.lost # {})
 SometimesVouchedInv       == ~ (IsNext("RestartByLogs") /\ proved.shown # {})
 SometimesRecountsInv      == ~ (IsNext("Remove") /\ proved.shown # {})
-SometimesNewEraShowsInv   == ~ (IsNext("Show") /\ \E i \in DOMAIN history : i > 1 /\ history[i] = <<>>)
+SometimesNewEraShowsInv   == ~ (IsNext("Show") /\ forcedFrom > 0 /\ Latest # <<>>)
 
 AlwaysReaches(mark, marks) == TRUE
 AlwaysLogged(mark, disk)   == TRUE

@@ -8,9 +8,9 @@
 (* Clients see no crashes and no disks, and no step here is Store!Force. So *)
 (* a history in which a restart has undone something is rejected.           *)
 (*                                                                          *)
-(* Each step is a step of Store, which decides every result. The variables  *)
-(* of this module only shorten the search. It needs one worker, and prints  *)
-(* how many events of each trace it has got past.                           *)
+(* Each step is an action of Store, which decides every result. The         *)
+(* variables of this module only shorten the search. It needs one worker,   *)
+(* and prints how many events of each trace it has got past.                *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/validation/histories.py                     *)
 (****************************************************************************)
@@ -74,6 +74,9 @@ ResultOf(old, op)  == Outcome(old, op)[2]
 DataOf(version, k) == contents[k + 1]
 LatestData         == contents[Len(contents)]
 
+(* For the same reason, this stands in for Store!Effective.                 *)
+InLatest == Range(Latest)
+
 (****************************************************************************)
 (* The steps                                                                *)
 (****************************************************************************)
@@ -122,7 +125,7 @@ IsFirstOfItsKind(c) ==
 (* The update c takes effect. The new version explains whatever it can.     *)
 Update(c) ==
     /\ ~ IsRead(c) /\ IsFirstOfItsKind(c)
-    /\ UNCHANGED disks /\ TakeEffect(<<c>>)
+    /\ TakeEffect(<<c>>)
     /\ contents' = Append(contents, After(LatestData, Recorded(c).op))
     /\ LET reads == {e \in waiting : IsRead(e) /\ Explains(LatestData', e)}
            own   == IF Explains(LatestData, c) THEN {c} ELSE {}
@@ -162,7 +165,7 @@ IsWorthSearching ==
         /\ IF progress.states + 1 = StatesMax THEN PrintT(<<"gave up", trace>>) ELSE TRUE
 
 TraceNext ==
-    /\ IsWorthSearching /\ position <= Len(Events) /\ UNCHANGED trace
+    /\ IsWorthSearching /\ position <= Len(Events) /\ UNCHANGED <<trace, log, lost>>
     /\ IF NeedsUpdate THEN \E c \in waiting : Update(c) ELSE NextEvent
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<vars, trace, position, contents, waiting, answers, changes>>

@@ -22,12 +22,15 @@ BoundedStep ==
     \/ \E c \in CallId \ Writes, kind \in Kinds \ {"update"} : Call(2, c, kind, c)
     \/ \E i \in DOMAIN history, c \in CallId : Reply(c, i)
     \/ CallId # Writes /\ Watch(2, Len(history))
-    \/ \E S \in SUBSET Updates : \E ids \in Orders(S) : (S # {} /\ Len(history) < 3 /\ TakeEffect(ids)) \/ BeginEra(ids)
-    \/ Fails /\ Len(history) = 2 /\ lost = {} /\ copies = Disk /\ UNCHANGED disks /\ Force
-    \/ Fails /\ ~ forced /\ (\E d \in Disk : Lose(d))
+    \/ Len(history) < 3 /\ \E ids \in Versions : TakeEffect(ids)
+    \/ Fails /\ UNCHANGED <<nodes, holders>> /\ Rearrange
+    \/ Fails /\ UNCHANGED nodes /\ Len(history) = 2 /\ ~ forced /\ UNCHANGED <<log, lost>> /\ Force
+    \/ Fails /\ UNCHANGED nodes /\ \E v \in remaining : BeginEra(v)
 
 BoundedNext ==
-    /\ BoundedStep /\ OnHalf'
+    /\ BoundedStep
+    /\ IF Fails THEN DisksChange ELSE log' = [d \in Disk |-> Latest'] /\ lost' = {}
+    /\ OnHalf' /\ FromACopy /\ LogsAreKept
     /\ returnedBefore' = [c \in DOMAIN calls' |-> IF c \in DOMAIN calls THEN returnedBefore[c] ELSE DOMAIN replies]
 
 BoundedSpec == Init /\ holders = Disk /\ returnedBefore = <<>> /\ [][BoundedNext]_<<vars, returnedBefore>>
@@ -43,11 +46,10 @@ LinearizableInv ==
             /\ order[k] \in DOMAIN replies =>
                 replies[order[k]] = SelectSeq(SubSeq(order, 1, k - 1), LAMBDA c : c \in Updates)
 
-(* Survival. While fewer than half of the holders have lost their logs, one *)
-(* has the latest version, unless an operator has given it up.              *)
-SurvivesFewLossesInv == NotForced /\ FewLost => SurvivalInv
+(* Survival. The nodes of this model stay, so it holds again in a new era.  *)
+SurvivesFewLossesInv == ~ forced => SurvivalInv
 
 SometimesStaleInv   == ~ \E c \in DOMAIN replies \ Updates : returnedBefore[c] # {} /\ replies[c] = <<>>
-SometimesOneCopyInv == ~ (Latest # <<>> /\ FewLost /\ Cardinality(holders) = 3 /\ Cardinality(copies) = 1)
+SometimesOneCopyInv == ~ (Latest # <<>> /\ Cardinality(lost) = 1 /\ Cardinality(copies) = 1)
 SometimesUndoneInv  == NothingUndoneInv
 =============================================================================

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs of Reads. Each is put in place of a definition.             *)
 (****************************************************************************)
-EXTENDS MCReadsScripted
+EXTENDS MCReadsGuards
 
 (* A read returns at once, although it has seen an unconfirmed update.      *)
 SkipsGate(n, k) == TRUE
@@ -10,6 +10,9 @@ SkipsGate(n, k) == TRUE
 (* When its own update returns, a member takes the later ones in its        *)
 (* replica for confirmed, too.                                              *)
 TrustsOwnUpdate(p, c, a) == phase[p] = "serving"
+
+(* A watch shows again what it has shown.                                   *)
+WatchesAgain(p, version) == TRUE
 
 (* One answer to a barrier suffices.                                        *)
 AsksOneMember(r) == r.heard # {}

@@ -4,7 +4,7 @@
 (* is put in place of a definition. Their models have callers, so that a    *)
 (* loss of data shows as a violation of Store.                              *)
 (****************************************************************************)
-EXTENDS MCReadsScripted
+EXTENDS MCReadsGuards
 
 (****************************************************************************)
 (* When to acknowledge                                                      *)
@@ -87,6 +87,10 @@ TrustsTheNumbers(mark, state) == FALSE
 (* After a forced quorum, the group continues to count in the old era.      *)
 KeepsEra(mark, nodes, knowEras) == FALSE
 
+(* A forced recovery takes the log of the first node, even if that is lost. *)
+(* The bug's model needs no other restart.                                  *)
+ForcesFirstLog(n, survey) == survey.forced /\ n = Least(DOMAIN survey.marks)
+
 (* A restart without the watermarks takes the number after that of its log. *)
 CountsOn(mark, watermarks) == FALSE
 
@@ -105,4 +109,6 @@ LeavesOneCopy(m, copies) == copies.latest \cap (copies.listed \ {m}) # {}
 (****************************************************************************)
 
 Anything == TRUE
+
+Nobody(n, copies) == {}
 =============================================================================

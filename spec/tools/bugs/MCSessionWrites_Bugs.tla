@@ -27,6 +27,9 @@ SurvivesEra(s) == s
 (* The members serve the attempts in the order in which they come.          *)
 ServesAnyOrder(m) == TRUE
 
+(* The members do not remember that a write is withdrawn.                   *)
+ForgetsWithdrawal(m) == IF m.withdraws THEN {} ELSE {<<m.number, ResultOf(m)>>}
+
 (* The members keep every result.                                           *)
 KeepsAll(rs, floor) == rs
 =============================================================================

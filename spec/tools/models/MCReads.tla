@@ -38,13 +38,14 @@ Reading ==
     /\ UNCHANGED dying
 
 Watching ==
-    Free /\ UNCHANGED <<dying, readsLeft>> /\ \E p \in Readers : \E k \in DOMAIN data[p] : Watch(p, k) /\ seen' # seen
+    /\ Free \/ NextIs("watch")
+    /\ UNCHANGED <<dying, readsLeft>> /\ \E p \in Readers : \E k \in DOMAIN data[p] : Watch(p, k)
 
 \* In random runs, a service that is idle waits for the dice.
 MayIdle == FALSE
 Idle    == MayIdle /\ UNCHANGED all
 
-Follows == GateFollows /\ UNCHANGED <<shown, readsLeft>>
+Follows == GateFollows /\ UNCHANGED readsLeft
 
 Returning ==
     CASE Returnable # {}             -> \E pair \in Returnable : ReturnUpdate(pair[1], pair[2])
@@ -63,7 +64,7 @@ ReadingNext ==
 (* In a running service, each member has had a barrier.                     *)
 ReadingInit ==
     /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1] /\ durable = everywhere
-    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ readsLeft = MaxReads
+    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ watched = seen /\ readsLeft = MaxReads
 
 ReadingSpec == ReadingInit /\ [][ReadingNext]_all
 
@@ -73,7 +74,7 @@ MayRead == readsLeft > 0 \/ script # <<>> \/ reads # {}
 
 ReadingEssence ==
     <<Essence, readsLeft, reads, [c \in {r.id : r \in reads} \cup (sent \ DOMAIN replies) |-> calls[c]],
-      IF MayRead THEN <<everywhere, durable, [p \in Readers |-> seen[p]]>> ELSE <<>>>>
+      IF MayRead THEN <<everywhere, durable, [p \in Readers |-> <<seen[p], watched[p]>>]>> ELSE <<>>>>
 
 SometimesAfterRestartStep == ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ HasRestarted /\ lost # {} /\ Len(r.version) = 2
 SometimesCheckedStep ==

@@ -51,14 +51,14 @@ Tried(name, n) ==
       [] name = "watch"        -> Watch(n, Len(data[n]))
       [] name = "reuse id"     -> Read(n, 1, "plain")
       [] name = "run unlogged" -> RunUnlogged(n)
-      [] OTHER                 -> OfService(name, n) /\ GateFollows /\ UNCHANGED shown
+      [] OTHER                 -> OfService(name, n) /\ GateFollows
 
 GuardsInit ==
     /\ \E each \in Scripts :
         IF Head(each)[1] = "new" THEN RecoveryInit /\ script = Tail(each) ELSE RunningInit /\ script = each
     /\ dying = {} /\ left = [update |-> 0, crash |-> 0, blackout |-> 0, fault |-> 0] /\ readsLeft = 0
     /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1] /\ durable = everywhere
-    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1]
+    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ watched = seen
 
 GuardsNext ==
     \E next \in {{name \in Tries : Head(script)[1] = "try " \o name}} :
@@ -172,5 +172,44 @@ FewScripts ==
            Outvoted \o At("deliver", 3) \o At("read", 3) \o Try("pass", 3), Outvoted \o Commit \o Joins(1), Excluded, OnlyLearnerLeft,
            Blackout \o Reloads({1, 2}) \o Joins(2) \o Blackout \o At("lose", 3) \o Wipe \o At("force", 3) \o Settle \o Commit
                \o Blackout \o Reloads({1})})
+
+(****************************************************************************)
+(* What an era begins with, and what the holders and a watch keep           *)
+(****************************************************************************)
+
+(* After a restore, a recovery is forced beside a longer log from before    *)
+(* it; or the restored log is lost, and only such a log is left.            *)
+BesideOldLog == At("copy", 1) \o Commit \o Blackout \o At("restore", 2) \o Among("force", {1, 2}) \o Settle
+OnlyOldLog   == Commit \o At("copy", 1) \o Blackout \o At("restore", 1) \o At("lose", 1) \o Among("force", {1, 2}) \o Settle
+
+(* The watermarks are lost after an era. The logs that it has given up are  *)
+(* still there, or have been replaced.                                      *)
+NewEraAtThird == Behind \o At("force", 3) \o Settle \o Commit
+GivenUpVouch  == NewEraAtThird \o Blackout \o Wipe \o Reloads({1, 2}) \o Joins(2)
+NewLogsVouch  == NewEraAtThird \o Replaces(1) \o Replaces(2) \o Blackout \o Wipe \o Reloads({1, 2, 3}) \o Joins(2)
+
+(* Only nodes 2 and 3 log a view of a new era, and their old logs have      *)
+(* recorded both as holders. Node 1 goes on alone, and is lost. Node 2 may  *)
+(* have covered a view with it first.                                       *)
+OldRecords(first) ==
+    Blackout \o At("force", 1) \o Settle \o At("join", 2) \o Logs(1) \o At("serve", 2) \o At("write", 2) \o first
+        \o At("join", 3) \o Logs(2) \o At("serve", 3) \o At("write", 3) \o OnlyAtFirst \o At("lose", 1) \o Wipe \o Reloads({1, 2, 3})
+
+(* The founder 3 never writes a log, and node 4 misses an update. Then node *)
+(* 1 is removed.                                                            *)
+NeverLogged == New \o Reloads({1, 2, 3}) \o Joins(2) \o WithFour \o Fails(4) \o Commit \o At("remove", 1)
+
+(* Node 3 reads the first of two updates, and an era begins with both.      *)
+ReadSpansEra == Put \o At("deliver", 3) \o At("read", 3) \o Put \o At("crash", 1) \o At("crash", 2) \o At("quorum", 3) \o Settle
+
+WatchesTwice == Commit \o Commit \o At("read", 1) \o At("watch", 1) \o At("watch", 1)
+
+KeepingScripts ==
+    Ended({BesideOldLog, OnlyOldLog, GivenUpVouch, NewLogsVouch, OldRecords(<<>>), OldRecords(Settle),
+           NeverLogged, ReadSpansEra, WatchesTwice})
+
+(* The logs of an era have restarted the group without the watermarks.      *)
+SometimesVouchedInEraInv ==
+    \A n \in group : ~ IsForced /\ forcedFrom \in 1..(replica[n].starts - 1) => replica[n].restarts[Len(replica[n].restarts)].sufficed
 =============================================================================
 

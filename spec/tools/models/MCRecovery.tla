@@ -153,7 +153,7 @@ Scripted ==
         IF name = "settle"
         THEN \E due \in {FirstDue(LAMBDA duty, n : n \in Q)} :
                 IF due = {} THEN NextIs(name) /\ UNCHANGED <<vars, dying>> ELSE \E step \in due : UrgentStep(step)
-        ELSE /\ name \notin {"update", "read"} /\ NextIs(name)
+        ELSE /\ name \notin {"update", "read", "watch"} /\ NextIs(name)
              /\ \E n \in IF Q = {} THEN {1} ELSE Q : Takes(name, n, Q)
 
 LazyStep == Free /\ \E duty \in Lazy, n \in Node : Takes(duty, n, {})
@@ -214,7 +214,7 @@ RunningInit ==
         /\ data = inbox /\ stored = inbox /\ inherited = replied /\ backup = NoBackup
         /\ known = [NothingKnown EXCEPT !.view = <<1, count>>, !.starts = 1] /\ list = Voting(Founders) /\ relisting = {}
         /\ history = << <<>> >> /\ served = Founders /\ holders = Founders /\ forcedFrom = 0
-        /\ lost = {} /\ rolledBack = {}
+        /\ remaining = {} /\ lost = {} /\ rolledBack = {}
 
 Init ==
     /\ IF Running THEN RunningInit ELSE RecoveryInit

@@ -26,7 +26,20 @@ CalmSpec == SessionWritesInit /\ [][CalmNext]_vars /\ WF_vars(CalmNext)
 (* Then all writes are made, and each returns a result.                     *)
 AllReturnProp == <>(Len(outcomes) = WritesMax /\ \A n \in DOMAIN outcomes : outcomes[n] > 0)
 
+(* Nothing fails, and all writes are made at once. The last is sent only    *)
+(* with the first floor, so that it can come after a later one.             *)
+LateNext ==
+    IF Len(outcomes) < WritesMax THEN Call(Len(outcomes) + 1)
+    ELSE IF ~ IsDurable THEN Write
+    ELSE \/ \E n \in Waiting : Floor = (IF n = WritesMax THEN 1 ELSE n) /\ Send(n)
+         \/ (\E m \in attempts : Deliver(m)) \/ \E a \in answers : Return(a)
+LateSpec == SessionWritesInit /\ [][LateNext]_vars
+
+SometimesOldFloorInv == ~ \E m \in attempts : m.floor < applied.floor /\ IsKnown(m.number) /\ IsInOrder(m)
+
 SometimesRepeatedInv == ~ \E m \in attempts : m.number \in Waiting /\ IsRemembered(m.number) /\ IsDurable
+
+SometimesTooLateInv == ~ \E m \in attempts : m.withdraws /\ m.number \in Waiting /\ m.number \in DOMAIN applied.writes
 
 SometimesForgetsResultInv == ~ (applied.isOpen /\ Len(applied.writes) > Cardinality(applied.results))
 =============================================================================

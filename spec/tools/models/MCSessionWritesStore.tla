@@ -2,7 +2,7 @@
 (* SessionWrites refines Store: each write is one call, however often it is *)
 (* sent, and it takes effect when it is logged. Store keeps more history,   *)
 (* which two further variables add. An era is left out: it ends the session *)
-(* (NewEraProp), and the disks play no part.                                *)
+(* (NewEraProp). There is one disk. A withdrawn write gets no reply.        *)
 EXTENDS MCSessionWrites
 
 VARIABLES oldest,    \* for each write, how many versions the history had at its call
@@ -18,7 +18,8 @@ Store == INSTANCE Store WITH
     calls <- [n \in DOMAIN outcomes |-> [client |-> 1, kind |-> "update", op |-> "add", oldest |-> oldest[n]]],
     replies <- [n \in Returned |-> outcomes[n]],
     history <- [k \in 1..Versions |-> SubSeq(logged.writes, 1, k - 1)],
-    seen <- <<seen>>, holders <- {1}, copies <- {1}, lost <- {}
+    seen <- <<seen>>, watched <- <<1>>, remaining <- {},
+    nodes <- {1}, holders <- {1}, log <- <<logged.writes>>, lost <- {}
 
 StoreNext ==
     /\ Next /\ ~ forced'

@@ -44,7 +44,7 @@ ADVICE: Final = "check its beginning with --prefix, spread the operations over m
 _CONFIGURATION: Final = """\
 CONSTANTS
     Client <- RecordedProcesses  CallId = {}  Operation = {}  Disk = {1}
-    Initial <- None  After <- DataAfter  Result <- ResultOf  Data <- DataOf
+    Initial <- None  After <- DataAfter  Result <- ResultOf  Data <- DataOf  Effective <- InLatest
 SPECIFICATION TraceSpec
 VIEW TraceView
 """

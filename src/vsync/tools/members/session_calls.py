@@ -14,7 +14,7 @@ order, before any new write.
 A session that has written to a service is lost if the members no longer know it: the service has lost its state, or has
 begun a new era. The holder asks after each change of the members, before it trusts another answer of theirs.
 
-Spec: SessionWrites (Floor, FitsWindow, Call, Send, Return, Cancel, Lose).
+Spec: SessionWrites (Floor, FitsWindow, Call, Send, Withdraw, Return, Cancel, Lose).
 """
 
 from __future__ import annotations
@@ -326,7 +326,7 @@ class ServiceCalls:
         failure: Excluded | Unanswered | None = None  # of the last attempt whose outcome is unknown
 
         async def send(own: Client) -> Any:
-            """Spec: SessionWrites!Send."""
+            """Spec: SessionWrites!Send, Withdraw."""
             nonlocal failure
             caller, watch, kind = await own._resolve(entry)
             self._check_era(caller)
