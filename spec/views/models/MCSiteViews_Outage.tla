@@ -121,4 +121,26 @@ AllInOneViewInv ==
     /\ MostNeverCrashed
     /\ \A s \in Live : ~ ENABLED Coordinate(s)
     => Precise
+
+(****************************************************************************)
+(* Planted bugs. Each is put in place of a definition.                      *)
+(****************************************************************************)
+
+(* A coordinator commits its proposal, whomever it trusts by then.          *)
+NeverReconsiders(s) == FALSE
+
+(* Whatever was found is completed, also what nobody can have committed.    *)
+CompletesAll(s, proposal) == FALSE
+
+(* A proposal that was found is completed before the site has replied that  *)
+(* made it.                                                                 *)
+NeverWaits(s) == FALSE
+
+(* A new incarnation says nothing of the earlier ones of its host.          *)
+KeepsTheDead(changes) == Whom(changes, "fail")
+
+(* A site that reports a failure is suspected itself.                       *)
+SuspectsTheMessenger(s, q, changes) ==
+    {c \in changes : c.change # "fail"}
+        \cup (IF q = s THEN {} ELSE {c \in {Fail(q)} : Open(known[s], c)})
 =============================================================================
