@@ -87,8 +87,8 @@ TrustsTheNumbers(mark, state) == FALSE
 (* After a forced quorum, the group continues to count in the old era.      *)
 KeepsEra(mark, nodes, knowEras) == FALSE
 
-(* A forced recovery takes the log of the first node, even if that is lost. *)
-(* The bug's model needs no other restart.                                  *)
+(* A forced recovery takes the log of the first node, even if that is lost  *)
+(* or from before a restore. The bug's model needs no other restart.        *)
 ForcesFirstLog(n, survey) == survey.forced /\ n = Least(DOMAIN survey.marks)
 
 (* A restart without the watermarks takes the number after that of its log. *)
