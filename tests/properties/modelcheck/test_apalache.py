@@ -178,6 +178,7 @@ def test_a_violation_where_none_is_expected_is_reported(fake) -> None:  # type: 
         ("exit 150", "does not parse"),
         ("exit 75", "cannot evaluate"),
         ('echo "java.lang.OutOfMemoryError" >&2; exit 255', "OutOfMemoryError"),
+        ('echo "java.lang.UnsupportedClassVersionError" >&2; exit 1', "too old for this Apalache"),
         ("exit 3", "no exit code that Apalache documents"),
         ("kill -9 $$", "exit code -9"),
         (VIOLATED.replace(f"cp {ITF}", "echo '{}' > $run/violation1.itf.json; true"), "vars"),

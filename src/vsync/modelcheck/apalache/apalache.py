@@ -149,6 +149,10 @@ def ask(
         path = os.pathsep.join((str(find_java().parent), os.environ.get("PATH", os.defpath)))
         environment = {"TMPDIR": str(scratch), "PATH": path}  # its launcher uses the first Java on the PATH
         exit_code, stdout, stderr = execute(run, (*command, *arguments), scratch, environment=environment)
+        if "UnsupportedClassVersionError" in stderr:
+            raise EngineError(
+                f"{find_java()} is too old for this Apalache: set VSYNC_JAVA to a later Java, or unset it"
+            )
         verdict = _verdict(run.subject, exit_code, stdout, given.cited(_complaint(stdout, stderr)))
         itf = None if verdict is ApalacheVerdict.HOLDS else _counterexample(run.subject, output)
         numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))

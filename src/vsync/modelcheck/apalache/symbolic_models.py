@@ -317,7 +317,7 @@ def _run(
 
 def _vacuity(answer: ApalacheResult) -> str:
     """Returns a reason if an inductive step holds, but some of its transitions are never enabled."""
-    disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+) is disabled", answer.output))
+    disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+(?: \[.*\])?) is disabled", answer.output))
     never = [number for number, steps in disabled.items() if steps >= answer.question.length]
     if never and answer.question.name == STEP and answer.verdict is ApalacheVerdict.HOLDS:
         return f"transitions {', '.join(never)} are never enabled within these bounds: raise them in apalache.toml"

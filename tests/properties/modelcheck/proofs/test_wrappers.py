@@ -89,14 +89,14 @@ def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -
 
 
 @pytest.mark.java
-@pytest.mark.parametrize(("second", "code"), [(3, 0), (4, 1)])
-def test_a_step_does_not_hold_if_an_action_is_never_enabled(vsync, copy, monkeypatch, second, code) -> None:
+@pytest.mark.parametrize(("first", "second", "code"), [("4", "3", 0), ("4", "4", 1), ("4 [Ack]", "4 [Ack]", 1)])
+def test_a_step_does_not_hold_if_an_action_is_never_enabled(vsync, copy, monkeypatch, first, second, code) -> None:
     """The wrapper takes two steps, and each transition belongs to one of them."""
     (program := copy / "apalache-mc").write_text(
-        f'#!/bin/sh\necho "Step 1: Transition #4 is disabled"; echo "Step 2: Transition #{second} is disabled"\n'
+        f'#!/bin/sh\necho "Step 1: Transition #{first} is disabled"; echo "Step 2: Transition #{second} is disabled"\n'
         'echo "The outcome is: NoError"; echo "EXITCODE: OK"\n'
     )
     program.chmod(0o755)
     monkeypatch.setenv("VSYNC_APALACHE", str(program))
     assert vsync("models", "--engine", "apalache", "--spec-directory", copy, "APProveFlush", "--json") == code
-    assert ("transitions 4 are never enabled" in vsync.out) == bool(code)
+    assert (f"transitions {first} are never enabled" in vsync.out) == bool(code)
