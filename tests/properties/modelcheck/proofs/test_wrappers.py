@@ -8,7 +8,7 @@ import pytest
 
 from support.command_line import CommandLine
 from support.effort import sample
-from vsync.locate import spec_directory
+from vsync.locate import spec_directory, spec_file
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.proofs.wrappers import proof_models
@@ -100,3 +100,9 @@ def test_a_step_does_not_hold_if_an_action_is_never_enabled(vsync, copy, monkeyp
     monkeypatch.setenv("VSYNC_APALACHE", str(program))
     assert vsync("models", "--engine", "apalache", "--spec-directory", copy, "APProveFlush", "--json") == code
     assert (f"transitions {first} are never enabled" in vsync.out) == bool(code)
+
+
+@pytest.mark.long
+def test_each_verdict_of_apalache_is_current() -> None:
+    """The manual says that it checks each link. Before a release, run `vsync models --engine apalache --pin NAME`."""
+    assert [model.name for model in proof_models(spec_file("apalache.toml")) if not model.confirmed_by()] == []
