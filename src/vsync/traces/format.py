@@ -23,7 +23,6 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from string import punctuation
 from typing import Any, BinaryIO, ClassVar, Final, NoReturn
 
 import attrs
@@ -502,7 +501,7 @@ class TraceReader(JsonLines):
             self.unknown[kind] += 1
             if meant := meant_by(kind, CHECKED_KINDS):
                 self._mistaken.setdefault((meant, str(fields.get("process"))), (self._line, kind))
-            if meant or fields.keys() & {"message", "view"} or kind.lower().strip(punctuation) in CHECKED_KINDS:
+            if meant or fields.keys() & {"message", "view"} or _is_like_a_kind(kind):
                 self.lookalikes.setdefault(str(fields.get("process")), []).append(self._line)
             return None
         return self._service_event(kind, fields)
@@ -648,6 +647,14 @@ class TraceReader(JsonLines):
 def _view_of(number: int, members: tuple[str, ...]) -> View:
     """Returns a view, which all who install it share."""
     return View(id=number, members=tuple(map(sys.intern, members)))
+
+
+@functools.lru_cache(maxsize=1024)
+def _is_like_a_kind(name: str) -> bool:
+    """Says whether a name is about one typo away from that of an event which the guarantees are about."""
+    from difflib import get_close_matches
+
+    return bool(get_close_matches(name.lower(), CHECKED_KINDS, 1, cutoff=0.75))
 
 
 def _without_null(fields: dict[str, Any]) -> dict[str, Any]:

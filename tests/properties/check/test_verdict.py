@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from support.paths import ROOT
 from support.short_logs import CASES, CROSSED, HEARSAY, trace
 from vsync.check import Status, check_file
 from vsync.check.guarantees import GUARANTEES
@@ -137,3 +138,11 @@ def test_a_violation_stands_if_no_skipped_event_can_explain_it(logs, skipped, ve
     header, install, *rest = path.read_text().splitlines(keepends=True)
     path.write_text("".join([header, install, f'{{{skipped},"process":"p"}}\n', *rest]))
     assert check_file(path).verdict == verdict
+
+
+@pytest.mark.parametrize("name", ["leve", "laeve", "leaev", "Leave!"])
+def test_a_mistyped_event_without_fields_is_no_violation(name) -> None:
+    """Only its name shows what it may be."""
+    text = (ROOT / "traces/good/service/leave_and_return.jsonl").read_text()
+    Path("t.jsonl").write_text(text.replace('"leave"', f'"{name}"'))
+    assert check_file("t.jsonl").verdict.startswith("undecided: AgreementOnSuccessors")
