@@ -30,9 +30,9 @@ NODE_CLOSED: Final = "the node is closed"
 
 _CHANGES: Final = frozenset((
     calls.Ready, calls.Join, calls.Joined, calls.View, calls.Leave, calls.Configure, calls.Add, calls.Kill,
-    calls.Majority, calls.Excluded,
+    calls.Majority, calls.Excluded, calls.Lookup, calls.Monitor,
 ))  # fmt: skip
-"""The calls and notices that are told, apart from messages."""
+"""The calls and notices that are told or name a group, apart from messages."""
 
 
 class Cut(NamedTuple):
@@ -60,10 +60,9 @@ class Timeline:
         self.failed_node: int | None = None
         self.groups: dict[str, str] = {}
         self.faults: deque[tuple[float, Sentence | Cut]] = deque(maxlen=EVENTS_MAX)
-        self._changes: deque[tuple[int, int, Entry]] = deque(
-            maxlen=EVENTS_MAX
-        )  # after their number and their journal's
-        self._messages: deque[tuple[int, int, Entry, int]] = deque()  # and with their weight in bytes
+        # Each entry follows its own number, and that of its journal.
+        self._changes: deque[tuple[int, int, Entry]] = deque(maxlen=EVENTS_MAX)
+        self._messages: deque[tuple[int, int, Entry, int]] = deque()  # each with its weight in bytes
         self._message_bytes = 0
         self._numbers = count()
         self._clock: Callable[[], float] | None = None
@@ -135,7 +134,7 @@ class Timeline:
             while self._message_bytes > MESSAGE_BYTES_MAX and len(self._messages) > 1:
                 self._message_bytes -= self._messages.popleft()[-1]
                 self.is_complete = False
-        elif type(what) in _CHANGES:
+        elif type(what) in _CHANGES or (type(what) is calls.Done and what.address):
             self.is_complete &= len(self._changes) < EVENTS_MAX
             self._changes.append((next(self._numbers), journal, Entry(self.seconds, what, spawn=spawn)))
 

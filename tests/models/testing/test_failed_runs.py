@@ -112,6 +112,21 @@ def test_only_a_call_that_is_known_to_wait_is_said_to_have_no_reply() -> None:
     ]
 
 
+def test_the_timeline_names_a_group_of_which_the_sender_is_no_member() -> None:
+    async def listen_or_send(node) -> None:
+        if node.number == 2:
+            await asyncio.sleep(0.5)
+            await node.cbcast("news", 1)
+            await asyncio.sleep(0.1)
+            raise ValueError("a mistake")
+        async with node.join("news"):
+            await asyncio.sleep(1)
+
+    with pytest.raises(ValueError, match="a mistake") as caught:
+        simulate(listen_or_send)
+    assert 'n2 calls cbcast(1) to "news"' in timeline_of(caught.value)
+
+
 def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         simulate(shop, faults=fail_after_a_partition)

@@ -53,7 +53,6 @@ class Trace:
         else:
             model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order, names=names)
         shown, note = still_part_of(model)
-        picture = as_file(
-            model, f"{self.name}: {note}".removesuffix(": "), self._found and named(self._found, names), shown=shown
-        )
+        explained = self._found and named(self._found, names)
+        picture = as_file(model, f"{self.name}: {note}".removesuffix(": "), explained, shown=shown)
         return f'<div style="overflow: auto">{picture}</div>'
