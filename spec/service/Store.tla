@@ -54,10 +54,10 @@ TakeEffect(s) == /\ s # <<>> /\ Range(s) \subseteq Updates \ Effective /\ UNCHAN
                  /\ history' = history \o Growing(Latest, s)
                  /\ remaining' = {IF IsPrefix(Latest', v) THEN v ELSE Latest' : v \in remaining}
 
-(* The call c returns, and shows version i. An update has to be in that.    *)
 Results(c, v) == IF c \notin Updates THEN {Result(Data(v, Len(v)), calls[c].op)}
                  ELSE {Result(Data(v, k - 1), calls[c].op) : k \in {j \in DOMAIN v : v[j] = c}}
 Sees(p, i)  == seen' = [seen EXCEPT ![p] = IF i > @ THEN i ELSE @]
+(* The call c returns, and shows version i. An update has to be in that.    *)
 Reply(c, i) == /\ c \in DOMAIN calls \ DOMAIN replies /\ i \in calls[c].oldest..Len(history)
                /\ \E result \in Results(c, history[i]) : replies' = With(replies, c, result)
                /\ Sees(calls[c].client, i) /\ UNCHANGED <<calls, watched, service>>
@@ -69,8 +69,8 @@ Watch(p, i) == /\ i > watched[p] /\ watched' = [watched EXCEPT ![p] = i]
 (* In any step, disks may be written, lost and repaired; see the rules.     *)
 DisksChange == log' \in [Disk -> Versions'] /\ lost' \in SUBSET Disk /\ \A d \in lost' : log'[d] = <<>>
 
-(* Nodes may be added, and the holders may catch up with the nodes.         *)
 Rely      == holders' \in (IF nodes' = {} THEN SUBSET Disk \ {{}} ELSE {nodes'})
+(* Nodes may be added, and the holders may catch up with the nodes.         *)
 Rearrange == /\ UNCHANGED <<clients, history, remaining>> /\ nodes' \in SUBSET Disk /\ nodes \subseteq nodes'
              /\ UNCHANGED holders \/ Rely
 
@@ -78,9 +78,9 @@ Rearrange == /\ UNCHANGED <<clients, history, remaining>> /\ nodes' \in SUBSET D
 Remove(d) == /\ d \in nodes \cup holders /\ nodes' = nodes \ {d} /\ UNCHANGED <<clients, history, remaining>>
              /\ holders' \in SUBSET Disk \ {{}} /\ holders \cap nodes' \subseteq holders'
 
+Left(Q) == IF Q \subseteq lost' THEN {<<>>} ELSE {log'[d] : d \in Q \ lost'}
 (* An operator forces a quorum or a recovery, or restores a backup. The era *)
 (* will begin with the log of one of the disks Q, or empty if all are lost. *)
-Left(Q) == IF Q \subseteq lost' THEN {<<>>} ELSE {log'[d] : d \in Q \ lost'}
 Force   == /\ UNCHANGED <<clients, history, holders>> /\ nodes' \in SUBSET nodes /\ DisksChange
            /\ \E Q \in SUBSET Disk : Q # {} /\ remaining' = remaining \cup Left(Q)
 
@@ -92,13 +92,13 @@ BeginEra(v) == /\ v \in remaining /\ remaining' = {} /\ history' = Append(histor
 (* On Half. Half of the holders have the latest version, or are lost.       *)
 OnHalf == forced \/ 2 * Cardinality(holders \cap (copies \cup lost)) >= Cardinality(holders)
 
-(* From A Copy. What has taken effect comes only from a disk that has it.   *)
 HasSource(d) == log'[d] # log[d] => \E e \in Disk : Range(log'[d]) \cap Effective \subseteq Range(log[e])
+(* From A Copy. What has taken effect comes only from a disk that has it.   *)
 FromACopy    == (\A d \in Disk : HasSource(d)) /\ (~ forced /\ ~ forced' /\ copies = {} => copies' = {})
 
+Keeps(d, v) == \A k \in DOMAIN v : IsPrefix(SubSeq(v, 1, k), log[d]) => IsPrefix(SubSeq(v, 1, k), log'[d])
 (* Logs Are Kept. A holder that is not lost keeps its part of the latest    *)
 (* version, or of one with which an era may begin.                          *)
-Keeps(d, v) == \A k \in DOMAIN v : IsPrefix(SubSeq(v, 1, k), log[d]) => IsPrefix(SubSeq(v, 1, k), log'[d])
 LogsAreKept == \A d \in holders \ lost' : \E v \in {Latest} \cup remaining : Keeps(d, v)
 
 Kinds == {"update", "linearizable", "plain"}  \* the last two are reads
