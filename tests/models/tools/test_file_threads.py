@@ -52,7 +52,7 @@ def test_a_sample_shows_the_work_in_progress_and_the_times_of_that_which_has_end
             assert thread.take_sample() == thread.take_sample() == (1, None)
             may_end.set()
             await second
-            assert [thread.take_sample(), thread.take_sample()] == [(0, 1), (0, None)]
+            assert [thread.take_sample(), thread.take_sample()] == [(0, (1,)), (0, None)]
             assert await thread.run(thread.take_sample) == (3, None)
 
     asyncio.run(main())
@@ -89,7 +89,7 @@ def test_there_is_no_thread_in_virtual_time(has_disk, monkeypatch):
                 assert thread.take_sample() == (1, None)
                 for work in submitted:
                     work(2.5)
-                assert thread.take_sample() == (0, 2.5)
+                assert thread.take_sample() == (0, (2.5,))
             assert done.done()
             assert done.result() == 7
 

@@ -202,7 +202,8 @@ class Health:
             self._tick_due = _now() + TICK_SECONDS
             await asyncio.sleep(TICK_SECONDS)
             self._pauses.ticked(_now() - self._tick_due)
-            before, (work, ended_seconds) = work, sampled("log work", file.thread.take_sample, IDLE)
+            before, (work, ended) = work, sampled("log work", file.thread.take_sample, IDLE)
+            ended_seconds = ended[0] if ended else None
             running_seconds = running_seconds + TICK_SECONDS if work and work == before else 0
             counted_seconds = max(0, running_seconds - self._copy_seconds)
             self._machine.lag.ticked(counted_seconds or ended_seconds)

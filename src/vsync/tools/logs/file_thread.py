@@ -12,8 +12,8 @@ from queue import SimpleQueue
 from typing import Any, Self, TypeVar
 
 T = TypeVar("T")
-Sample = tuple[int, float | None]
-"""The result of ``FileThread.take_sample``."""
+Sample = tuple[int, tuple[float, ...] | None]
+"""The result of ``FileThread.take_sample``. Journals store it, and those of 0.4.0 have a second time in its tuple."""
 
 
 class FileThread:
@@ -46,7 +46,7 @@ class FileThread:
         """
         seconds, self._unsampled_seconds = self._unsampled_seconds, None
         current = self._ended + 1 if self._begun > self._ended else 0
-        return current, seconds
+        return current, None if seconds is None else (seconds,)
 
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Do work after that which was begun before. Cancelling the future does not stop it."""
