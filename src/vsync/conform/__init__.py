@@ -17,6 +17,7 @@ So, unless the test is in real time, a deterministic program always gives the sa
   cause.
 - `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed. `extent`
   says how far it went, and `stalls` what the nodes did if they made no progress.
+- `given_runs` starts a program for runs that need no search, such as a replay.
 - `levels` has the settings, and the faults and guarantees of each level.
 - `log` has the clients, the rules and the adversary of the level for Raft, Paxos and the like.
 
@@ -56,13 +57,14 @@ if TYPE_CHECKING:
     from vsync.conform.cost import Cost
     from vsync.conform.evidence import save
     from vsync.conform.extent import Extent
+    from vsync.conform.given_runs import run_scenario
     from vsync.conform.levels import Settings
     from vsync.conform.moves import Scenario
     from vsync.conform.pytest_helper import assert_conforms
     from vsync.conform.results import Failure, RunResult
-    from vsync.conform.search import Report, check_program, run_scenario
+    from vsync.conform.search import Report, check_program
 else:  # each node of the reference imports this package, and starts twice as fast without the harness
-    _MODULES = ("levels", "extent", "moves", "results", "cost", "search", "evidence", "pytest_helper")
+    _MODULES = ("levels", "extent", "moves", "results", "cost", "given_runs", "search", "evidence", "pytest_helper")
 
     def __getattr__(name: str) -> object:
         for module in _MODULES if name in __all__ else ():

@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from vsync.conform.evidence import explained, save, told_moves
+from vsync.conform.given_runs import words_of
 from vsync.conform.levels import Settings
-from vsync.conform.search import ProgramTest, Report, words_of
+from vsync.conform.search import ProgramTest, Report
 
 
 def assert_conforms(

@@ -13,10 +13,10 @@ import pytest
 from support.command_line import as_process, is_running, needs_proc, unwrapped
 from vsync.conform import Scenario, Settings, protocol, run_scenario
 from vsync.conform.application import Application
+from vsync.conform.given_runs import NotStarted
 from vsync.conform.moves import Multicast
 from vsync.conform.repeatability import first_difference
 from vsync.conform.run import Step
-from vsync.conform.search import NotStarted
 
 ON_PAYLOAD = "    def on_payload(self, sender, payload):\n"
 ONE_MESSAGE = Scenario(2, (Multicast("n1"),))

@@ -34,9 +34,10 @@ from vsync.cli.options import add_profile_options, at_least, positive, refuse_be
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
+from vsync.conform.given_runs import REPLAYS_MAX, replayed
 from vsync.conform.levels import ALL_LEVELS, FAULTS, LOG, Settings
 from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE
-from vsync.conform.search import REAL_TIME_RUNS, REPLAYS_MAX, RUNS, ProgramTest, Report, replayed
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report
 from vsync.conform.slicing import sliced
 from vsync.conform.starters import LOG_STARTERS, STARTERS, write_log_starter, write_starter
 from vsync.errors import InputError, VsyncError

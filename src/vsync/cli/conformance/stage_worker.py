@@ -25,9 +25,10 @@ import msgspec
 from vsync.cli.conformance.conform_report import show_failure
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, save
+from vsync.conform.given_runs import first_failing, replayed
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
-from vsync.conform.search import check_program, first_failing, replayed
+from vsync.conform.search import check_program
 from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS

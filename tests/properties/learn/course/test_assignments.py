@@ -9,7 +9,7 @@ from support import effort
 from support.command_line import CommandLine
 from support.programs import require_program
 from support.solutions import mistakes, write_solution
-from vsync.conform import search
+from vsync.conform.given_runs import first_failing
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stages import Search
 
@@ -106,7 +106,7 @@ def searched_mistakes():
 @pytest.mark.parametrize(("name", "mistake", "test"), searched_mistakes())
 def test_a_typical_mistake_is_found_without_chance(name, mistake, test, tmp_path):
     write_solution(name, tmp_path, mistakes()[name, mistake]["replace"])
-    assert search.first_failing([sys.executable, "-S", tmp_path / "node.py"], test.settings, test.fixed)
+    assert first_failing([sys.executable, "-S", tmp_path / "node.py"], test.settings, test.fixed)
 
 
 def test_a_missing_key_is_read_in_the_first_stage_and_the_trace_says_what_is_wrong(vsync, tmp_path):

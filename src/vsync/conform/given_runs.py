@@ -1,0 +1,105 @@
+"""Makes runs whose moves are given: a user's scenario, a saved failure, or the fixed runs of a test."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from collections.abc import Sequence
+from typing import Final
+
+import msgspec
+
+from vsync.conform.levels import Settings
+from vsync.conform.moves import Scenario, idle_arguments, unknown_nodes, why_impossible
+from vsync.conform.processes import Processes
+from vsync.conform.repeatability import repeated
+from vsync.conform.results import RunResult, play
+from vsync.conform.slicing import sliced
+from vsync.errors import InputError
+
+REPLAYS_MAX: Final = 20
+"""How many chances a saved failure gets to recur, if its program is not deterministic."""
+
+
+class NotStarted(InputError):
+    """The program did not answer its first `init`, so nothing could be tested."""
+
+
+def run_scenario(command: Sequence[str | os.PathLike[str]], settings: Settings, scenario: Scenario) -> RunResult:
+    """Make one run of a program in new processes, and check it. This does not need Hypothesis.
+
+    Args:
+        command: The program and its arguments.
+        settings: The level, and what else is to be tested.
+        scenario: The moves, from `vsync.conform.moves`.
+
+    Returns:
+        The run; see `RunResult.failure`. A move that does not apply, such as a multicast of a
+        crashed node, a crash or an `Until` whose step never comes, or a fault that meets no packet, is listed in
+        `RunResult.skipped`, with a warning.
+
+    Raises:
+        InputError: If the settings or the program's features rule out a move, or the program does not start.
+    """
+    settings.refuse_absent_faults()
+    try:
+        scenario = msgspec.convert(msgspec.to_builtins(scenario), Scenario)
+    except (msgspec.ValidationError, TypeError) as error:
+        raise InputError(f"the scenario is not valid: {error}") from None
+    if unknown := unknown_nodes(scenario):
+        raise InputError(f"the scenario names the node {unknown[0]!r}, but begins with n1 to n{scenario.nodes}")
+    for sentence in dict.fromkeys(idle_arguments(scenario, settings)):
+        warnings.warn(sentence, stacklevel=2)
+    result = replayed(command, settings, scenario)
+    for move in result.skipped:
+        if reason := why_impossible(move, settings, result.features):
+            raise InputError(f"the move {move!r} cannot be made: {reason}")
+    if result.skipped:
+        names = ", ".join(map(repr, result.skipped))
+        warnings.warn(f"these moves did not apply or met no step or packet, and were skipped: {names}", stacklevel=2)
+    return result
+
+
+def replayed(
+    command: Sequence[str | os.PathLike[str]],
+    settings: Settings,
+    scenario: Scenario,
+    *,
+    tests_reset: bool = False,
+    tries: int = 1,
+) -> RunResult:
+    """Make a recorded run in new processes. Its scenario may have moves that were skipped then, too.
+
+    A run that passes is made again, up to `tries` times in all. With `tests_reset`, it is then repeated in the same
+    processes, which shows state that outlives a reset.
+    """
+    with Processes(words_of(command), settings.memory_mib) as nodes:
+        for _ in range(tries):
+            nodes.end_run(keep=False)
+            if (run := first_run(nodes, settings, scenario)).failure:
+                return run
+        if tests_reset and "reset" in run.features and not settings.real_time:
+            return repeated(nodes, run, lambda: False).failed or run
+        return run
+
+
+def first_failing(command: Sequence[str], settings: Settings, scenarios: Sequence[Scenario]) -> RunResult | None:
+    """Make these runs, in the same processes if the program can be reset, and return the first that fails."""
+    with Processes(words_of(command), settings.memory_mib) as nodes:
+        runs = (first_run(nodes, settings, scenario) for scenario in scenarios)
+        return next((sliced(run) for run in runs if run.failure), None)
+
+
+def words_of(command: Sequence[str | os.PathLike[str]]) -> list[str]:
+    """Return a command as strings. Raises InputError if it is no list of words."""
+    if isinstance(command, str | os.PathLike) or not command:
+        raise InputError('give the program as a list of words, such as ["python", "node.py"]')
+    return [os.fspath(word) for word in command]
+
+
+def first_run(nodes: Processes, settings: Settings, scenario: Scenario) -> RunResult:
+    """Make a run. Raises NotStarted if it fails in the first step."""
+    result = play(nodes, settings, scenario)
+    if result.failure and result.failure.kind == "protocol" and len(result.steps) == 1:
+        raise NotStarted("\n".join([f"the program did not start: {result.failure.sentence}.", *result.failure.details]))
+    return result
