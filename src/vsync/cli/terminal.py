@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import sys
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TextIO
 
@@ -33,6 +34,7 @@ class Terminal:
 
     def __init__(self, *, json: bool) -> None:
         self.json = json
+        self.began = time.monotonic()  # before the modules of the command are loaded
         self.has_json_lines = False  # whether the items of a list, and then the report, are each a line of their own
         self._listed: int | None = None  # how many items the list of the report has, once it has begun
         self.results = _Console(sys.stdout)

@@ -13,6 +13,7 @@ from typing import Any
 from vsync.conform.evidence import explained, save, told_moves
 from vsync.conform.given_runs import words_of
 from vsync.conform.levels import Settings
+from vsync.conform.repeatability import RUNS_VARY
 from vsync.conform.search import ProgramTest, Report
 
 
@@ -77,6 +78,6 @@ def _message(report: Report, folder: Path, command: Sequence[str]) -> str:
     lines += [f"The run, with {failed.scenario.nodes} nodes:", *told_moves(failed)]
     lines += [each.short for each in explained(failed)[:1]]
     lines += [f"It fails again in {report.recurrences} of {report.repeats} repeats."] if report.repeats else []
-    lines += [f"The program is not deterministic. {report.nondeterminism}"] if report.nondeterminism else []
+    lines += [RUNS_VARY] if report.nondeterminism else []
     replay = shlex.join(["vsync", "replay", str(files["trace"]), "--", *command])
     return "\n".join([*lines, f"The picture: {files['picture']}", f"To repeat the run: {replay}"])

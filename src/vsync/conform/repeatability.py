@@ -16,6 +16,7 @@ from vsync.conform.run import Step
 
 REPEATS: Final = 5
 """How often a run is repeated in used processes, and at most how often in new ones."""
+RUNS_VARY: Final = "The same moves can give different runs, as is usual with threads."
 
 
 @attrs.frozen(kw_only=True)

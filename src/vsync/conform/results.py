@@ -8,6 +8,7 @@ import io
 import math
 import re
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from itertools import combinations
 from pathlib import Path
@@ -94,6 +95,7 @@ class RunResult:
         delays: The longest chain of packets before a delivery or an install.
         steps_left_out: How many more steps were played. A report has only those on which its failure depends.
         varies: Whether the program is known not to repeat its runs exactly.
+        seconds: About how long it takes to play it again, without the overtime of a log that makes no progress.
     """
 
     settings: Settings
@@ -112,6 +114,7 @@ class RunResult:
     skipped: tuple[Move, ...] = ()
     extent: Extent = attrs.field(factory=Extent)
     varies: bool = False
+    seconds: float = attrs.field(default=0.0, eq=False)
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
@@ -143,7 +146,7 @@ def play(
     run.before_step = before_step
     if isinstance(run, LogRun):
         run.has_overtime, run.wait_steps = has_overtime, wait_steps
-    bad, broken = None, ""
+    bad, broken, began = None, "", time.monotonic()
     try:
         run.play(continue_run or (lambda run: None))
     except BadNode as error:
@@ -151,6 +154,7 @@ def play(
     finally:
         stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
         nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
+    seconds, steps_played = time.monotonic() - began, len(run.steps)
     if isinstance(run, LogRun):
         check_result = _nothing_checked(settings, run.features)
         failure = _log_violation(run) or bad or _log_stuck(run)
@@ -164,6 +168,8 @@ def play(
         exercised = [*check_result.with_status(Status.HELD), *_exercised_rules(run)]
     if failure and bad and bad.is_costly:
         failure = attrs.evolve(failure, is_costly=True)
+    if failure and failure.kind == "progress":
+        seconds *= len(run.steps) / steps_played
     if continue_run:
         scenario = Scenario(scenario.nodes, tuple(made.move for made in run.made))
     return RunResult(
@@ -181,6 +187,7 @@ def play(
         failure=failure,
         packets=run.packets,
         delays=run.delays,
+        seconds=seconds,
     )
 
 

@@ -54,6 +54,7 @@ class SearchProgress:
         is_shown: Whether to show the progress, on standard error.
 
     Attributes:
+        began: The value of `time.monotonic` from which the time limit counts.
         runs: How many runs were made, without those of shrinking.
         stopped_by: What has ended the search or the shrinking early: `TIME_LIMIT`, "Ctrl-C", "SIGTERM" or "SIGHUP".
             It is empty if nothing has.
@@ -70,7 +71,7 @@ class SearchProgress:
         self.time_limit = time_limit
         self.stopped_by = ""
         self._name = name
-        self._began = time.monotonic()
+        self.began = time.monotonic()
         self._status = _StatusLine(is_shown=is_shown)
         self._shrink_runs = 0
         self._best = ""  # the size of the smallest failing run, in words
@@ -82,7 +83,7 @@ class SearchProgress:
     @property
     def seconds(self) -> float:
         """The time since the search began."""
-        return time.monotonic() - self._began
+        return time.monotonic() - self.began
 
     @property
     def is_interrupted(self) -> bool:
@@ -92,12 +93,21 @@ class SearchProgress:
     def count_runs(self, runs: int = 1) -> None:
         """Count runs of the search."""
         self.runs += runs
-        self._show_status()
+        self.show_status()
 
     def count_shrink_run(self) -> None:
         """Count an attempt to make the failing run smaller."""
         self._shrink_runs += 1
-        self._show_status()
+        self.show_status()
+
+    def show_status(self, detail: str = "") -> None:
+        """Show the status if it is due. A `detail` says why the count stands still."""
+        if self._best:
+            doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}"
+        else:
+            doing = f"{self.runs:,} of {self.runs_planned:,} runs"
+        limit = "" if self.time_limit is None else f" of {self.time_limit:g}"
+        self._status.update(f"{self._name}: {doing}, {self.seconds:.0f}{limit} s{detail and f'; {detail}'}")
 
     def found(self, size: str, saved: str, *, will_shrink: bool = True) -> None:
         """Note a failing run, or a smaller one. The first is announced.
@@ -192,14 +202,6 @@ class SearchProgress:
         # The code under test may be in an endless loop, and never get to a safe place.
         self._reminder = threading.Timer(PATIENCE_SECONDS, _thread.interrupt_main, [number])
         self._reminder.start()
-
-    def _show_status(self) -> None:
-        if self._best:
-            doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}"
-        else:
-            doing = f"{self.runs:,} of {self.runs_planned:,} runs"
-        limit = "" if self.time_limit is None else f" of {self.time_limit:g}"
-        self._status.update(f"{self._name}: {doing}, {self.seconds:.0f}{limit} s")
 
 
 class _StatusLine:

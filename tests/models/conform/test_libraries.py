@@ -51,6 +51,22 @@ def test_the_lost_write_of_omnipaxos_is_shrunk(folder):
     assert len(failed.scenario.moves) <= 3
 
 
+@pytest.mark.go
+@pytest.mark.long
+def test_hashicorp_raft_passes_without_faults(folder):
+    adapter, *_ = SEARCHES["hashicorp-snapshot"].adapter(folder)
+    assert check_program([adapter], Settings(level="log", faults=[]), runs=3).passed
+
+
+@pytest.mark.go
+@pytest.mark.long
+def test_the_livelock_of_hashicorp_raft_shrinks_to_ten_moves_although_its_goroutines_vary(folder):
+    report = check_program(SEARCHES["hashicorp-snapshot"].adapter(folder), Settings(level="log"))
+    assert report.failed.failure.rule == "Progress"
+    assert len(report.failed.made) <= 10
+    assert report.recurrences > 0
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(("name", "rule"), [("jgroups", ""), ("jgroups-no-flush", "VirtualSynchrony")])
 def test_only_with_flush_jgroups_passes_on_the_last_message_of_a_crashed_member(name, rule, folder):

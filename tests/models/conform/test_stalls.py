@@ -10,7 +10,8 @@ from vsync.conform import Scenario, Settings, protocol
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.evidence import told_moves
-from vsync.conform.moves import Commit, Compact, Crash, Lose, Multicast, Partition, Settle, Wait
+from vsync.conform.moves import Commit, Compact, Crash, Lose, Multicast, Partition, Propose, Settle, Wait
+from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 
 LOG = Settings(level="log", patience_ms=1_000)
@@ -86,6 +87,20 @@ def test_the_report_says_when_the_faults_ended_and_who_had_to_do_what():
     assert "The last fault ended at 800 ms." in text
     assert "Crashed or shut down: n3. Expected: n1, n2 are running" in text
     assert "from 800 ms to 1800 ms" in text
+
+
+def test_a_snapshot_that_is_installed_again_and_again_is_told_once_and_changes_nothing():
+    class Node(Speaker):
+        def step(self, source, body):
+            if body["type"] in ("init", "timer") and self.name != "n1":
+                self.tell("set_timer", timer="tick", after_ms=10)
+            if body["type"] == "timer":
+                self.tell("snapshot", entries=["e1"])
+
+    text = report(play(ReferenceNodes(Node), Settings(level="log", patience_ms=50), Scenario(3, (Propose("n1"),))))
+    assert text.count("installs the snapshot") == 2, text
+    assert "4 times since 10 ms) 50 ms (n2 installs the snapshot [e1], 5 times since 10 ms)" in text
+    assert text.count("applied [e1], unchanged since 10 ms") == 2
 
 
 def test_the_report_of_a_group_shows_who_is_silent():

@@ -160,7 +160,7 @@ def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
     failure = vsync.json["failure"]
     assert (len(failure["moves"]) <= 5, failure["repeats"], failure["recurrences"]) == (True, 10, 10)
     assert vsync("conform", "--level", "fifo", "--runs", "5", "--", *command) == 0
-    assert "The program is not deterministic" in vsync.out
+    assert vsync.out.endswith("\n\nThe same moves can give different runs, as is usual with threads.\n")
 
 
 def test_state_that_leaks_between_runs_is_noticed(vsync, program):

@@ -1,15 +1,20 @@
 """A signal or the time limit ends a test of a program early, and nothing that it has found is lost."""
 
 import json
+import os
 import signal
 import subprocess
 import time
 from pathlib import Path
 
+import attrs
 import pytest
 
 from support.command_line import as_process, unwrapped
+from vsync.cli.parser import load_command
+from vsync.cli.terminal import Terminal
 from vsync.conform import Settings, assert_conforms, check_program
+from vsync.conform.search import ProgramTest
 
 TRACE = "conform-failure/run.jsonl"
 DELIVERY = 'self.tell("deliver", message=payload["message"], sender=sender)'
@@ -78,6 +83,43 @@ def test_the_time_limit_ends_the_shrinking(program, capsys):
 def test_the_time_limit_leaves_out_the_repeats(program):
     report = check_program(program(DELIVERS_TWICE), Settings(level="fifo"), time_limit=AT_ONCE)
     assert (report.failed.failure.rule, report.repeats) == ("NoDuplication", 0)
+
+
+def test_the_start_up_of_the_command_counts_towards_the_time_limit(program):
+    command, terminal = load_command("conform"), Terminal(json=True)
+    terminal.began -= 1_000
+    arguments = command.parser.parse(["--level", "fifo", "--runs", "20", "--time-limit", "1000", "--", *program()])
+    assert command.run(arguments, terminal).fields["stopped_by"] == "the time limit"
+
+
+@pytest.mark.parametrize(("seconds", "ended"), [(1, (False, False)), (400, (True, False)), (1_000, (True, True))])
+def test_a_long_failing_run_ends_the_shrinking_and_then_the_repeats_earlier(program, seconds, ended):
+    command, settings = program(DELIVERS_TWICE), Settings(level="fifo")
+    failed = check_program(command, settings, time_limit=AT_ONCE).failed
+    assert failed.seconds > 0
+    test = ProgramTest(command, settings, None, 1_000, is_shown=False, folder=lambda: None)
+    test._keep(attrs.evolve(failed, seconds=seconds))
+    assert (test._must_stop(), test._is_late()) == ended
+
+
+def test_the_status_says_why_its_count_stands_still(program, monkeypatch, capsys):
+    monkeypatch.setattr("vsync.jobs.progress.LOG_SECONDS", (0, 0))
+    monkeypatch.setattr("vsync.conform.search.LONG_RUN_STEPS", 10)
+    monkeypatch.setattr("vsync.jobs.progress._pytest_config", lambda: None)  # or else it would bypass capsys
+    check_program(program(), Settings(level="fifo"), runs=6, progress=True)
+    assert {"over 10 steps into a long run", "repeating a run"} <= {
+        line.rpartition(" s; ")[2] for line in capsys.readouterr().err.splitlines()
+    }
+
+
+def test_a_closed_pipe_loses_no_file(program):
+    unread, pipe = os.pipe()
+    os.close(unread)
+    options = ("--level", "fifo", "--time-limit", "1", "--junit", "report.xml")
+    subprocess.run(as_process("conform", *options, "--", *program(DELIVERS_TWICE)), stdout=pipe, stderr=pipe)
+    os.close(pipe)
+    assert {path.name for path in Path("conform-failure").iterdir()} == {"run.jsonl", "run.html", "steps.jsonl"}
+    assert "NoDuplication" in Path("report.xml").read_text()
 
 
 def test_what_a_worker_finds_is_saved_before_it_is_shrunk(program):

@@ -15,6 +15,8 @@ from support.log_node import log_program
 from support.programs import require_program
 from vsync.conform import Scenario, Settings, assert_conforms, run_scenario
 from vsync.conform.moves import Commit, Duplicate, Multicast, Restart
+from vsync.conform.processes import Processes
+from vsync.conform.results import play
 from vsync.conform.starters import LOG_STARTERS
 from vsync.errors import InputError
 
@@ -105,6 +107,20 @@ def test_a_rule_that_few_runs_have_exercised_says_so(vsync):
     options = ("--level", "log", "--without", "Progress", "--faults", "none", "--nodes", "2")
     assert vsync("conform", *options, "--runs", "11", "--", *command) == 0
     assert "Seldom exercised: Durability." in unwrapped(vsync.out.partition("\n\n")[0])
+
+
+@pytest.mark.go
+@pytest.mark.long
+def test_what_a_node_of_the_go_starter_logs_after_its_end_is_discarded(vsync):
+    starter = LOG_STARTERS["go"]
+    require_program("go")
+    assert vsync("conform", "--init", "go", "--level", "log") == 0
+    source = Path("adapter.go").read_text().replace('"fmt"', '"fmt"\n"log"')
+    source = source.replace("a.raft.Stop()", 'a.raft.Stop(); time.Sleep(time.Second); log.Print("stopped")')
+    Path("adapter.go").write_text(re.sub(r"func start\(.*", r'\g<0> log.SetFlags(0); log.Print("started")', source))
+    subprocess.run(starter.build, check=True)
+    with Processes(starter.run, LOG.memory_mib) as nodes:
+        assert [play(nodes, LOG, Scenario(3, ())).stderr["n1"] for _ in range(2)] == [b"started\n"] * 2
 
 
 @pytest.mark.long

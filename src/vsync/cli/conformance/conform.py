@@ -76,7 +76,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--init", choices=STARTERS | LOG_STARTERS, metavar="LANGUAGE", help=starters)
     runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
-    limit = "end the search, the shrinking and the repeats after this time, and report what was found (default: none)"
+    limit = "end the command after this time, with a report of what was found (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
     add(
@@ -131,14 +131,18 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
     try:
-        report = _search(arguments, settings, folder)
+        report = _search(arguments, settings, folder, terminal.began)
     except (VsyncError, KeyboardInterrupt, SystemExit) as error:
         if arguments.junit:  # or else CI would show an older report
             why = str(error) if isinstance(error, VsyncError) else "the test was interrupted before any run had failed"
             write_whole(Path(arguments.junit), junit_of_error(why, settings.level, command(*arguments.program)))
         raise
-    show_report(report, terminal)
-    files = save(report.failed, folder) if report.failed else {}
+    try:  # the files come first, since a closed pipe ends the command
+        if arguments.junit:
+            write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
+        files = save(report.failed, folder) if report.failed else {}
+    finally:
+        show_report(report, terminal)
     if report.failed and report.failed.failure:
         terminal.show(Text(), Text(f"Line numbers are those of {files['trace']}. The picture is {files['picture']}."))
         is_broken = report.failed.failure.kind == "protocol"
@@ -150,8 +154,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             effect = f"makes the same moves until they fail, at most {REPLAYS_MAX} times"
         if not report.failed.failure.needs_earlier_runs:
             terminal.show(suggested({replay: effect}, terminal.columns))
-    if arguments.junit:
-        write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
     fields = {"program": arguments.program, **report_as_json(report, files)}
     return Outcome(exit=Exit.HOLDS if report.passed else Exit.VIOLATED, fields=fields)
 
@@ -189,11 +191,12 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields={**fields, "failure": failure})
 
 
-def _search(arguments: argparse.Namespace, settings: Settings, folder: Path) -> Report:
+def _search(arguments: argparse.Namespace, settings: Settings, folder: Path, began: float) -> Report:
     """Test the program. After a signal, a failing run is still a verdict; without one, the signal ends the command."""
     test = ProgramTest(
         arguments.program, settings, arguments.runs, arguments.time_limit, is_shown=True, folder=lambda: folder
     )
+    test.progress.began = began
     report = test.run(arguments.seed, arguments.cores or 1, arguments.dask)
     if report.passed and test.progress.is_interrupted:
         test.progress.finish()

@@ -22,6 +22,7 @@ from vsync.conform.evidence import explained, told_moves
 from vsync.conform.extent import SITUATIONS
 from vsync.conform.levels import ALL_LEVELS, LOG, LOG_RULES
 from vsync.conform.protocol import shown
+from vsync.conform.repeatability import RUNS_VARY
 from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
 from vsync.traces.format import PRIMITIVES
@@ -48,7 +49,7 @@ def show_report(report: Report, terminal: Terminal) -> None:
         if report.repeats:
             terminal.show(Text(f"It fails again in {report.recurrences} of {counted(report.repeats, 'repeat')}."))
         elif report.stopped_by:
-            terminal.show(Text("It was not repeated, so it is unknown how reliably it recurs."))
+            terminal.show(Text("No time was left to repeat it, so it is unknown how reliably it recurs."))
         show_failure(report.failed, terminal)
     else:
         size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
@@ -65,7 +66,7 @@ def show_report(report: Report, terminal: Terminal) -> None:
         if report.settings.level != LOG:
             terminal.show(Text(), _costs(report))
     if report.nondeterminism:
-        terminal.show(Text(), Text(_nondeterminism(report), style="yellow"))
+        terminal.show(Text(), Text(RUNS_VARY))
     elif report.failed and report.settings.real_time:
         terminal.show(Text(), Text("In real time a run is not shrunk, and may turn out otherwise when repeated."))
 
@@ -224,13 +225,6 @@ def _costs(report: Report) -> Table:
         figures = (cost.packets, cost.reference_packets, cost.delays, cost.reference_delays)
         table.add_row(cost.operation, *map(str, figures))
     return table
-
-
-def _nondeterminism(report: Report) -> str:
-    return (
-        "The program is not deterministic, so the same moves may give another run. That is usual with threads. "
-        f"Otherwise, look for hash tables, random numbers, clocks, and state that init leaves.\n{report.nondeterminism}"
-    )
 
 
 def _histories(result: RunResult) -> Iterator[tuple[str, str]]:

@@ -89,11 +89,9 @@ def _applied(events: Sequence[Event], node: str) -> str:
     for each in events:
         if each["process"] != node or each["log"] not in ("apply", "snapshot", "restart"):
             continue
-        since = f"since {each['at_ms']} ms"
-        if each["log"] == "apply":
-            entries.append(each["entry"])
-        else:
-            entries = [*each.get("entries", ())]
+        after = [*entries, each["entry"]] if each["log"] == "apply" else [*each.get("entries", ())]
+        if after != entries:
+            entries, since = after, f"since {each['at_ms']} ms"
     return f"{listed(entries)}, unchanged {since}"
 
 

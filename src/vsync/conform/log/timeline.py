@@ -87,7 +87,20 @@ def _lines(events: Sequence[Event]) -> Iterator[str]:
             told.append((same[0]["at_ms"], node, f"applies {entries} at {same[0]['index']} to {same[-1]['index']}"))
         else:
             told += [(each["at_ms"], node, predicate(each)) for each in same]
-    for (at_ms, label), alike in groupby(told, lambda each: (each[0], each[2])):
+    for (at_ms, label), alike in groupby(_without_repeats(told), lambda each: (each[0], each[2])):
         first, *others = (node for _, node, _ in alike)
         likewise = f", and so {'do' if others[1:] else 'does'} {', '.join(others)}" if others else ""
         yield f"{at_ms:>5} ms    ({first} {label}{likewise})"
+
+
+def _without_repeats(told: Sequence[tuple[int, str, str]]) -> Iterator[tuple[int, str, str]]:
+    """Tell what a node does again and again, as in a livelock, only at its last time, where a long run is not cut."""
+    streaks: dict[tuple[str, int], tuple[str, list[int]]] = {}  # by node and number, the latest last
+    numbers: dict[str, int] = {}
+    for number, (at_ms, node, label) in enumerate(told):
+        before = (node, numbers.get(node, -1))
+        times = streaks.pop(before)[1] if before in streaks and streaks[before][0] == label else []
+        times.append(at_ms)
+        streaks[node, number], numbers[node] = (label, times), number
+    for (node, _), (label, times) in streaks.items():
+        yield times[-1], node, f"{label}, {len(times):,} times since {times[0]} ms" if times[1:] else label
