@@ -870,8 +870,8 @@ Exclude(S) ==
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, inflight, own>>
 
-(* The sites agree on a GBCAST of s, with the first n of its proposed       *)
-(* changes. It ends the epoch, which all survivors have entered. So has s   *)
+(* The sites agree on a GBCAST of s, with the first n changes that it has   *)
+(* proposed. It ends the epoch, which all survivors have entered. So has s  *)
 (* if it is excluded. If it has only crashed, it may be behind: what it had *)
 (* begun may still take effect in any epoch up to the site view that        *)
 (* removes it.                                                              *)

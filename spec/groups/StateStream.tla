@@ -38,7 +38,7 @@ VARIABLES
     phase,         \* "out"; "marker", "stream": what it waits for; "loaded";
                    \* "again": it has left to join again; "ended"
     queue,         \* the updates and the calls to save that it has yet to handle
-    state,         \* its state
+    state,         \* its state: the updates that it contains
     donor,         \* the member that saves for it, while that stays a member
     marker,        \* the member that its marker names
     saved,         \* the state that was saved for it, and by whom
@@ -46,7 +46,7 @@ VARIABLES
     updates,       \* the number of updates so far: seen by no process
     origins,       \* how often the state has begun empty: seen by no process
     owed           \* who has waited since a time when the state was there, and no
-                   \* failure has taken it since: seen by no process
+                   \* failure has taken it since; only the guarantees read this
 
 transfer == <<donor, marker, saved>>
 vars     == <<members, phase, queue, state, transfer, slow, updates, origins, owed>>
@@ -71,7 +71,7 @@ Members    == {members[i] : i \in DOMAIN members}
 Rank(p)    == CHOOSE i \in DOMAIN members : members[i] = p
 Elders(p)  == {members[i] : i \in 1..(Rank(p) - 1)}
 In(phases) == {p \in Process : phase[p] \in phases}
-Holders    == In({"loaded"})
+Holders    == In({"loaded"})  \* the members that have the state
 Pending(p) ==
     LET mine == SelectSeq(queue[p], LAMBDA e : e.kind = "update")
     IN  [i \in DOMAIN mine |-> mine[i].what]

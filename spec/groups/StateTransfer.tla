@@ -80,7 +80,7 @@ VARIABLES
     \* @type: PROCESS -> Bool;
     complete,      \* it has its state
     \* @type: PROCESS -> Seq(Int);
-    state,         \* the state: the updates that it contains
+    state,         \* the numbers of the updates that its state contains
     \* @type: PROCESS -> Int;
     origin,        \* the view in which this state was started; 0: the first
     \* @type: PROCESS -> Seq(Int);

@@ -181,7 +181,8 @@ Received(r, packet) ==
 (****************************************************************************)
 First == {<<s, 1>> : s \in Site}
 
-(* All sites have begun, and know of each other.                            *)
+(* At first, the ends `up` run, each a site with its incarnation, and know  *)
+(* of each other.                                                           *)
 LinkInit ==
     /\ begun     = [s \in Site |-> 1]
     /\ up        = First

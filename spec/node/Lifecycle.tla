@@ -29,6 +29,7 @@
 (****************************************************************************)
 EXTENDS LifecycleRestart, LifecycleLists, LifecycleLeases
 
+(* At first, the committed views are `decided`.                             *)
 Init ==
     /\ attempt = [n \in Node |-> Seeking] /\ disk = [n \in Node |-> [EmptyDisk EXCEPT !.new = n \in New]]
     /\ offers = [n \in Node |-> {}] /\ pledges = {} /\ granted = {}

@@ -132,9 +132,11 @@ Seal(n, offer) ==
     /\ pledges' = pledges \cup {[system |-> offer.system, node |-> n, record |-> disk'[n]]}
     /\ UNCHANGED <<granted, agreement, leases, raised>>
 
-(* n invites other nodes to a new system. n proposes a system to the        *)
-(* seeking nodes whose records R it has heard, and pledges itself. It has   *)
-(* learned their lists, and ignores those of an earlier era.                *)
+(* n invites other nodes to the new system `attempt'[n].offer.system.name`, *)
+(* with version `attempt'[n].offer.list.version` of the list of nodes. n    *)
+(* proposes a system to the seeking nodes whose records R it has heard, and *)
+(* pledges itself. It has learned their lists, and ignores those of an      *)
+(* earlier era.                                                             *)
 Invite(n, R, name) ==
     /\ Seeks(n) /\ n \in DOMAIN R /\ DOMAIN R \subseteq Members(disk[n].list)
     /\ \A d \in Range(R) : d.list.era = disk[n].list.era /\ d.list.version <= disk[n].list.version
@@ -143,7 +145,8 @@ Invite(n, R, name) ==
         /\ Seal(n, offer)
         /\ offers' = [m \in Node |-> IF m \in DOMAIN R \ {n} THEN offers[m] \cup {offer} ELSE offers[m]]
 
-(* n pledges itself to the system that it is offered.                       *)
+(* n pledges itself to system `offer.system.name`, which has version        *)
+(* `offer.list.version` of the list of nodes.                               *)
 Pledge(n, offer) ==
     /\ Seeks(n) /\ offer.incarnation = 1 /\ IsCurrent(disk[n], offer)
     /\ Seal(n, offer)

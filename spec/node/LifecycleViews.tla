@@ -72,8 +72,9 @@ MayRelist(view, list) == Listed(list) = Listed(view.list) \/ Half(Node \ Forgetf
 Candidates(view) ==
     view.sites \cup {SiteOf(m) : m \in {k \in Node : SystemOf(k) = view.system /\ SiteOf(k)[2] = view.id + 1}}
 
-(* n proposes view `next.id`, with the sites `sites`. A proposal that a     *)
-(* majority has accepted is never replaced.                                 *)
+(* n proposes view `next.id`, with the sites `sites`, and version           *)
+(* `list.version` of the list of nodes. A proposal that a majority has      *)
+(* accepted is never replaced.                                              *)
 Propose(n, sites, list) ==
     \E view \in {disk[n].view} : \E next \in {View(view.system, view.id + 1, sites, list)} :
     \E earlier \in {{ballot \in ballots : ballot.view = view}} :
@@ -135,8 +136,9 @@ Commit(n, ballot) ==
     /\ Decide(n, ballot.next)
     /\ ballots' = ballots \ {ballot}
 
-(* n installs view `view.id`, with the sites `view.sites`. A site announces *)
-(* its watermarks before it shows a view (see Watermarks).                  *)
+(* n installs view `view.id` of system `view.system.name`, with the sites   *)
+(* `view.sites`. A site announces its watermarks before it shows a view     *)
+(* (see Watermarks).                                                        *)
 Install(n, view, marks) ==
     /\ HasSite(n) /\ view.system = SystemOf(n) /\ view.list.era >= disk[n].list.era
     /\ Runs(n) => view.id > disk[n].view.id
@@ -155,7 +157,7 @@ StartOver(n, d) ==
     /\ leases' = {lease \in leases : lease.holder # n}
     /\ UNCHANGED <<pledges, granted, agreement, raised>>
 
-(* n crashes, stops or gives up. That is safe at any time.                  *)
+(* n stops. That is safe at any time, be it a crash or not.                 *)
 Restart(n) == StartOver(n, disk[n])
 
 (* A node that is down takes no step, so its crash is seen when it starts.  *)

@@ -23,7 +23,8 @@ VARIABLES
     latest,        \* the latest view that is committed: seen by no site
     view,          \* the view of each site
     accepted,      \* the sites that have accepted a proposal in their views
-    check          \* the current or last check of each site
+    check          \* the current or last check of each site; it is `outdated` if a later
+                   \* view was agreed before it began
 
 views == <<latest, view, accepted>>
 vars  == <<views, check>>
@@ -48,6 +49,7 @@ EarlierAnswers(m) == {}
 (* Actions                                                                  *)
 (****************************************************************************)
 
+(* At first, the view has the sites `latest`.                               *)
 ViewChecksInit ==
     /\ latest = Site /\ view = [s \in Site |-> Site] /\ accepted = {}
     /\ check = [s \in Site |-> Check(Site, {})]

@@ -61,8 +61,8 @@ Follows(v, w) == \/ w = v
 (* A join that was in flight may still list one later; it receives nothing. *)
 DropsCleanly(gone, next) == gone \subseteq excluded /\ \A g \in Group : gone \cap Members(next.views[g]) = {}
 
-(* The sites agree on the next directory of groups, with the processes      *)
-(* `next.processes`.                                                        *)
+(* The sites agree on the next directory of groups, which has the views     *)
+(* `next.views`.                                                            *)
 Agree(next) == LET last == directories[Len(directories)] IN
     /\ directories' = Append(directories, next)
     /\ \A g \in Group : Follows(last.views[g], next.views[g])

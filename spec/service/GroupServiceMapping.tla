@@ -101,7 +101,7 @@ RECURSIVE Path(_, _)
 Path(x, f) ==
     CHOOSE path \in UNION {OneOr({<<z>> \o Path(y, f) : y \in Following(z, f)}, {<<z>>}) : z \in {x}} : TRUE
 
-(* The service's view of the run catches up with what has happened.         *)
+(* Nothing happens; the model only notes the last events for its check.     *)
 CatchUp == \E f \in {facts} : \E path \in {Path(shown, f)} : shown' = path[Len(path)]
 
 (****************************************************************************)

@@ -16,7 +16,7 @@ CONSTANTS Client, CallId, Operation,
           Disk                        \* all that can have updates: disks, but also memories and backups
 VARIABLES calls, replies,  \* by the id of a call: its fields (see Call), and what it has returned
           seen, watched,   \* by client: the latest position in history shown to it, and by its watch
-          history,         \* the versions; each lists the updates that it has, by id
+          history,         \* the versions that have taken effect, oldest first; each lists its updates, by id
           remaining,       \* the versions with which a forced era may begin; none unless one is due
           nodes, holders,  \* the listed voters that have had a member, and the disks that are relied on
           log, lost        \* by disk: the updates on it; and the disks that are lost and not repaired
@@ -29,12 +29,12 @@ Orders(S)      == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
 IsPrefix(s, t) == Len(s) <= Len(t) /\ s = SubSeq(t, 1, Len(s))
 With(f, x, y)  == [z \in DOMAIN f \cup {x} |-> IF z = x THEN y ELSE f[z]]
 Growing(v, s)  == [k \in DOMAIN s |-> v \o SubSeq(s, 1, k)]
-Latest         == history[Len(history)]
+Latest         == history[Len(history)]  \* the last version that has taken effect
 Updates        == {c \in DOMAIN calls : calls[c].kind = "update"}
 Versions       == UNION {Orders(S) : S \in SUBSET Updates}
 Effective      == UNION {Range(v) : v \in Range(history)}  \* what has taken effect, in any era
-copies         == {d \in Disk : IsPrefix(Latest, log[d])}
-forced         == remaining # {}
+copies         == {d \in Disk : IsPrefix(Latest, log[d])}  \* the disks that have all of the latest version
+forced         == remaining # {}  \* an operator has given data up, and an era is due
 RECURSIVE Data(_, _)  \* the data after the first k updates of a version
 Data(v, k) == IF k = 0 THEN Initial ELSE After(Data(v, k - 1), calls[v[k]].op)
 
@@ -57,7 +57,8 @@ TakeEffect(s) == /\ s # <<>> /\ Range(s) \subseteq Updates \ Effective /\ UNCHAN
 Results(c, v) == IF c \notin Updates THEN {Result(Data(v, Len(v)), calls[c].op)}
                  ELSE {Result(Data(v, k - 1), calls[c].op) : k \in {j \in DOMAIN v : v[j] = c}}
 Sees(p, i)  == seen' = [seen EXCEPT ![p] = IF i > @ THEN i ELSE @]
-(* The call c returns, and shows version i. An update has to be in that.    *)
+(* The call c returns, and shows version i. That must have taken effect, be *)
+(* no older than the call allows, and have the call if it is an update.     *)
 Reply(c, i) == /\ c \in DOMAIN calls \ DOMAIN replies /\ i \in calls[c].oldest..Len(history)
                /\ \E result \in Results(c, history[i]) : replies' = With(replies, c, result)
                /\ Sees(calls[c].client, i) /\ UNCHANGED <<calls, watched, service>>
@@ -70,7 +71,7 @@ Watch(p, i) == /\ i > watched[p] /\ watched' = [watched EXCEPT ![p] = i]
 DisksChange == log' \in [Disk -> Versions'] /\ lost' \in SUBSET Disk /\ \A d \in lost' : log'[d] = <<>>
 
 Rely      == holders' \in (IF nodes' = {} THEN SUBSET Disk \ {{}} ELSE {nodes'})
-(* Nodes may be added, and the holders may catch up with the nodes.         *)
+(* Only disks change, nodes are added, or the holders catch up with them.   *)
 Rearrange == /\ UNCHANGED <<clients, history, remaining>> /\ nodes' \in SUBSET Disk /\ nodes \subseteq nodes'
              /\ UNCHANGED holders \/ Rely
 

@@ -40,7 +40,7 @@ AsService == INSTANCE GroupServiceMapping WITH
 
 ServiceInit == shown = AsService!Initially(EpochOf(FirstSites[1])) /\ isBehind = FALSE
 
-(* The service that the system is compared with catches up with it.         *)
+(* Nothing happens; the model only notes the last events for its check.     *)
 Copy == isBehind /\ AsService!CatchUp /\ isBehind' = FALSE /\ UNCHANGED vars
 
 (* This step of the system.                                                 *)

@@ -33,8 +33,11 @@ nodeVars   == <<vars, leaseVars, streamVars>>
 (* StateStream knows memberships by their numbers.                          *)
 NumberOf(m) == Cardinality(Process) * (PlaceIn(GroupList, m[2]) - 1) + PlaceIn(ProcessList, m[1])
 Numbers     == {NumberOf(m) : m \in Membership}
+
+(* The pair of a process and its group for which each number stands.        *)
 Numbered    == [n \in Numbers |->
                     <<ProcessList[((n - 1) % Cardinality(Process)) + 1], GroupList[((n - 1) \div Cardinality(Process)) + 1]>>]
+
 Listed(view) == [i \in DOMAIN view.members |-> NumberOf(view.members[i])]
 
 (* StateStream, for a membership that is in this view. Its other variables  *)
@@ -107,7 +110,8 @@ Streamed ==
         /\ streamed' = [n \in Numbers |-> IF n \in ended THEN NoState ELSE streamed[n]]
         /\ UNCHANGED <<saved, origins>>
 
-(* The process of m handles its next event, or takes its state.             *)
+(* The process of m handles its next event, or takes its state. Here,       *)
+(* process n stands for m, a process in a group.                            *)
 Work(m) ==
     /\ Home(m) \notin crashed
     /\ \E n \in {NumberOf(m)}, view \in {ViewAt(m)} :
@@ -142,10 +146,11 @@ OneDonorInv ==
 (* left in its view.                                                        *)
 NoElderInv == \A m \in Membership : IsLost(m) => Streams(ViewAt(m))!MayBeginEmpty(NumberOf(m))
 
-(* StateStream assumes that a joiner is handed all updates after the view   *)
-(* at which its donor saves, and no others. Then a loaded state, with the   *)
-(* updates that wait for it, is the one that StateTransfer would have       *)
-(* given, of which StateAtJoinInv speaks.                                   *)
+(* Once a member has loaded its state, `all` the updates that it has        *)
+(* applied or queued are those that StateTransfer would have given it, each *)
+(* once. So StateStream may assume that a joiner is handed all updates      *)
+(* after the view at which its donor saves, and no others. StateAtJoinInv   *)
+(* speaks of that state.                                                    *)
 StreamedStateInv ==
     \A n \in Numbers : phase[n] = "loaded" =>
         \A all \in {streamed[n].applied \o Streams(NoView)!Pending(n)} :

@@ -37,10 +37,10 @@ VARIABLES
     reads,         \* the reads that wait at the gate
     everywhere,    \* for each member, how many updates its last barrier in this view has confirmed; -1 before the first
     durable,       \* for each member, how many updates it knows to be confirmed; -1 while it knows nothing of its state
-    calls,         \* as in Store
-    replies,       \* as in Store
-    seen,          \* as in Store
-    watched        \* as in Store
+    calls,         \* by id, each call; `oldest` is the first position in history that it may show
+    replies,       \* by the id of a call, the updates that it has found
+    seen,          \* by client, the latest position in history that it was shown
+    watched        \* by client, the latest position that its watch has shown
 
 gate      == <<reads, everywhere, durable>>
 shown     == <<calls, replies, seen, watched>>
@@ -216,9 +216,9 @@ ReadsNext == Calling \/ (ServiceStep /\ GateFollows)
 
 ReadsSpec == ReadsInit /\ [][ReadsNext]_readsVars
 
-(* Store. Every step is one that Store allows: a reply shows a confirmed    *)
-(* version that is recent enough, the latest version stays on half of the   *)
-(* holders, and an era begins with a remaining log.                         *)
+(* Store. Every step is one that Store allows. In Store, disk n is the log  *)
+(* of node n. Nothing relies on disk 0 (the backup), 100 + n (the memory of *)
+(* member n) and 200 + n (its file, even an older copy).                    *)
 StoreProp == Store!Init /\ [][UNCHANGED Store!vars \/ Store!Next]_readsVars
 
 THEOREM ReadsSpec /\ []Assumptions => Store!Spec

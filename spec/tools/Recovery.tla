@@ -26,7 +26,9 @@ EXTENDS RecoveryGroup
 NoBackup == [node |-> 0, mark |-> NoMark, version |-> <<>>]
 
 (* A node that is down is one whose member waits, and takes no step. So the *)
-(* members begin as they are after Open.                                    *)
+(* members begin as they are after Open. At first, the group has the        *)
+(* members `group`, and the watermark is at view `known.view[2]` of start   *)
+(* `known.view[1]`.                                                         *)
 RecoveryInit ==
     /\ phase = [n \in Node |-> "waiting"] /\ fate = [n \in Node |-> ""] /\ replied = [n \in Node |-> 0]
     /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
@@ -78,7 +80,9 @@ Reload(n, Q, forced) ==
     /\ remaining' = IF forced \/ IsForced THEN remaining \cup VersionsAt(Q) ELSE remaining
     /\ UNCHANGED <<ordering, stored, backup, lost, list, relisting, answers, history, served, holders>>
 
-(* Member n decides to restart the group from its log, in a lobby with Q.   *)
+(* Member n decides to restart the group from its log, which has the        *)
+(* updates `stored[n]` and ends in view `log[n].view` of start              *)
+(* `log[n].starts`; the lobby has the members Q.                            *)
 RestartGroup(n, Q) == group = {} /\ Reload(n, Q, FALSE) /\ UNCHANGED forcedFrom
 
 (* Member n creates the group. Only one group has the name at a time.       *)
@@ -87,7 +91,7 @@ Create(n) ==
     /\ Install(n, 1, <<n>>, list) /\ group' = {n}
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* Member n takes the number of its start.                                  *)
+(* Member n gives its start the number `known'.starts`.                     *)
 ClaimStart(n) ==
     /\ n \in group /\ Claim(n, known)
     /\ known' = [known EXCEPT !.starts = replica[n].starts]
@@ -131,12 +135,12 @@ Reopen(n, mark, version) ==
     /\ group' = group \ {n} /\ Set(inbox, n, <<>>) /\ relisting' = relisting \ {n}
     /\ UNCHANGED <<sent, backup, list, answers, history, served, holders>>
 
-(* Member n crashes, stops, or gives up an attempt to enter.                *)
+(* Member n stops. It may have crashed, or given up an attempt to enter.    *)
 Crash(n) ==
     /\ phase[n] # "waiting" /\ Reopen(n, log[n], stored[n])
     /\ UNCHANGED <<known, forcing, lost, rolledBack>>
 
-(* The log of node n is lost, or is found to be damaged.                    *)
+(* The log of node n is lost. It may also be found to be damaged.           *)
 LoseLog(n, damaged) ==
     /\ Reopen(n, [NoMark EXCEPT !.damaged = damaged], <<>>)
     /\ lost' = lost \cup {n} /\ rolledBack' = rolledBack \ {n}
@@ -147,8 +151,8 @@ CopyLog(n) ==
     /\ log[n].starts > 0 /\ backup' = [node |-> n, mark |-> log[n], version |-> stored[n]]
     /\ UNCHANGED <<members, ordering, memory, stored, lost, rolledBack, cluster, promised>>
 
-(* The log of node n goes back to the copy that an operator has made. If it *)
-(* is short, the member can tell that it may lack its end.                  *)
+(* The log of node n goes back to the copy that an operator has made, with  *)
+(* the updates `backup.version` (may visibly lack its end: `short`).        *)
 PutBack(n, short) ==
     /\ backup.node = n /\ Reopen(n, [backup.mark EXCEPT !.short = short], backup.version)
     /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}
@@ -163,8 +167,10 @@ EarlierWatermarks ==
 InDoubt(marks) ==
     IF marks.starts = 0 THEN NothingKnown ELSE [marks EXCEPT !.doubted = Later(marks.view, <<0, 1>>)]
 
-(* All nodes restart with the watermarks w. Too few have their data         *)
-(* directories, so they know that these may be stale.                       *)
+(* All nodes restart, and the watermark is in doubt: it is now at view      *)
+(* `w.view[2]` of start `w.view[1]`, and the last known start is            *)
+(* `w.starts`. Too few have their data directories, so they know that the   *)
+(* watermarks w may be stale.                                               *)
 ForgetWatermarks(w) ==
     /\ \A n \in Node : phase[n] = "waiting"
     /\ known' = InDoubt(w)

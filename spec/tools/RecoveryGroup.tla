@@ -38,7 +38,7 @@ VARIABLES
 
 \* No node sees these. They say what has been promised, in the terms of Store.
 VARIABLES
-    history,       \* the confirmed versions
+    history,       \* the confirmed versions, oldest first; each lists its updates
     served,        \* the founders, and the members of the covered views of this era
     holders,       \* the nodes on whose disks the latest version relies
     forcedFrom,    \* the least start of the last era that an operator has ordered; 0 before the first
@@ -128,7 +128,8 @@ SendEra(n) ==
     /\ inbox' = ToGroup(NewEra(list.era))
     /\ UNCHANGED <<members, group, sent, memory, disks, cluster, promised>>
 
-(* Member n takes its next event. That is an update, a view or an era.      *)
+(* Member n takes its next event. That is an update, a view or an era. Now  *)
+(* it has the updates `data'[n]`.                                           *)
 Deliver(n) ==
     /\ phase[n] = "serving" /\ inbox[n] # <<>>
     /\ \E event \in {Head(inbox[n])} :
@@ -151,7 +152,8 @@ LearnList(n) ==
 (* Member n begins a write to its log.                                      *)
 StartWrite(n) == BeginWrite(n) /\ UNCHANGED <<ordering, memory, disks, cluster, promised>>
 
-(* The write of member n reaches its disk.                                  *)
+(* The write of member n reaches its disk, which then has the updates       *)
+(* `stored'[n]`.                                                            *)
 FinishWrite(n) ==
     /\ EndWrite(n) /\ Set(stored, n, Prefix(data[n], writing[n].updates))
     /\ lost' = lost \ {n} /\ rolledBack' = rolledBack \ {n}
@@ -188,7 +190,8 @@ Rely(mark, version) ==
                 /\ \E v \in {Origin(version)} : history' = history \o [k \in 1..(Len(v) + 1) |-> Prefix(v, k - 1)]
            ELSE UNCHANGED <<forcing, history>>
 
-(* The raise of member n is complete, so its view is covered.               *)
+(* The raise of member n is complete: the watermark is at view              *)
+(* `known'.view[2]` of start `known'.view[1]`, so its view is covered.      *)
 FinishRaise(n) ==
     /\ MayFinishRaise(n) /\ Cover(n, list) /\ Rely(replica[n], Prefix(data[n], inherited[n]))
     /\ known' = [known EXCEPT !.view = Later(@, raising[n]), !.starts = Larger(@, raising[n][1])]

@@ -11,7 +11,7 @@
 EXTENDS Store
 
 VARIABLES name,    \* which history this is
-          steps    \* its steps that are still to come
+          steps    \* its steps that Store has yet to allow
 
 NoIds              == <<>>
 Appended(list, op) == Append(list, op)
@@ -71,6 +71,14 @@ Written(v, D) == log' = [d \in Disk |-> IF d \in D THEN v ELSE log[d]]
 Quiet         == UNCHANGED <<log, lost, nodes, holders>>
 OnlyDisks     == UNCHANGED <<clients, service>>
 
+(* "call": Client `s[2]` makes the `s[4]` call `s[3]`. "return": The call   *)
+(* `s[2]` returns `s[3]`. "watch": The watch of client `s[2]` shows version *)
+(* `s[3]`. "force": An operator forces an era from the disks `s[2]`, so it  *)
+(* has to begin with one of the versions `remaining'`. "latest": The latest *)
+(* version becomes `s[2]`, and is written to the disks `s[3]`. "log": The   *)
+(* version `s[2]` is written to the disks `s[3]`. "lose": The model loses   *)
+(* the disks `s[2]`. "rely": The service now has the nodes `s[2]`, and the  *)
+(* holders `s[3]`.                                                          *)
 Does(s) ==
     CASE s[1] = "call"   -> Quiet /\ Call(s[2], s[3], s[4], s[3])
       [] s[1] = "return" -> Quiet /\ replies' = With(replies, s[2], s[3])
@@ -84,6 +92,7 @@ Does(s) ==
 
 IsForbidden == name \in DOMAIN Forbidden
 
+(* At first, all disks are empty, and the history `name` is to be tried.    *)
 HistoriesInit ==
     /\ Init /\ nodes = Disk /\ name \in DOMAIN Allowed \cup DOMAIN Forbidden
     /\ steps = IF IsForbidden THEN Forbidden[name] ELSE Allowed[name]
@@ -94,7 +103,8 @@ HistoriesNext ==
 
 HistoriesSpec == HistoriesInit /\ [][HistoriesNext]_<<vars, name, steps>>
 
-(* No forbidden history gets past its last step.                            *)
+(* Store rejects the last step of each forbidden history, whose name says   *)
+(* what is wrong with that step.                                            *)
 RejectsInv == IsForbidden => steps # <<>>
 
 SometimesFinishedInv == steps # <<>>

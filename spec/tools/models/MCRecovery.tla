@@ -143,7 +143,7 @@ Takes(name, n, Q) ==
 Free        == script = <<>> /\ UNCHANGED <<script, left>>
 Spend(kind) == script = <<>> /\ left[kind] > 0 /\ left' = [left EXCEPT ![kind] = @ - 1] /\ UNCHANGED script
 
-(* The script of the model is done with its next instruction, `name`.       *)
+(* Nothing happens; the script has waited for the members to `name`.        *)
 NextIs(name) == script # <<>> /\ Head(script)[1] = name /\ script' = Tail(script) /\ UNCHANGED left
 
 (* "settle" lets the members Q take all steps that are due.                 *)

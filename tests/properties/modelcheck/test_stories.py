@@ -238,6 +238,53 @@ def test_a_sentence_is_used_only_if_its_names_have_values(
     assert teller.step(Taken(label="Fill(a)", calls=(call,)), {}, {}, ()) == told
 
 
+JUGS = r"""
+---- MODULE Jugs ----
+VARIABLE jug
+(* At first, the jugs have `jug`. *)
+Init == jug = <<0, 0>>
+
+(* "fill": Jug `s[2]` goes from `jug[j]` to `jug'[j]` litres. "rest": Nothing is poured. *)
+Does(s, j) == jug' = jug
+
+(* Somebody pours. Now the first jug has `jug'[1]`. *)
+Next == Does(<<"fill", 2>>, 2)
+
+Acyclic(R) == R = {}
+====
+"""
+
+
+def test_a_comment_may_quote_variables_and_tell_cases(tmp_path: Path) -> None:
+    (tmp_path / "Jugs.tla").write_text(JUGS)
+    teller = StepTeller({"Jugs": read_module(tmp_path / "Jugs.tla")}, ValueWords(Names({})))
+    before, after = read_state("jug = <<1, 2>>"), read_state("jug = <<0, 3>>")
+    names = {"s": '<<"fill", 2>>', "j": "2"}
+    does = Call(module="Jugs", name="Does", arguments=list(names.values()), names=names, within=[])
+    chooser = Call(module="Jugs", name="Next", arguments=[], names={}, within=[])
+    told = teller.step(Taken(label="Does", calls=(does,), chosen_by=(chooser,)), before, after, ())
+    assert told == ["Jug 2 goes from 2 to 3 litres.", "Now the first jug has 0."]
+    assert teller.beginning(before) == "At first, the jugs have <<1, 2>>."
+    assert teller.beginning({}) == ""
+
+
+def test_a_cycle_is_told_as_one(tmp_path: Path) -> None:
+    (tmp_path / "Jugs.tla").write_text(JUGS)
+    pairs = "{<<a, b>>, <<b, c>>, <<c, b>>}"
+    call = Call(module="Jugs", name="Acyclic", arguments=[pairs], names={"R": pairs}, within=[])
+    facts = [Fact(role="failure", text="Acyclic(R)", module="Jugs", truth=False, state=1, call=call)]
+    argument = FormulaArgument({"Jugs": read_module(tmp_path / "Jugs.tla")}, ValueWords(Names({})), 1, None, False)
+    assert argument.conclusion("Init", facts).argument == ("After step 1, the order has a cycle: b before c before b.",)
+
+
+@pytest.mark.parametrize(("action", "verb"), [("Take(<<q, 1>>, p)", "q receives"), ("Fault", "from p to q is lost")])
+def test_a_packet_without_a_type_is_received_by_an_incarnation_or_lost(action: str, verb: str) -> None:
+    before, after = (read_state(f"net = (p :> (q :> <<{packets}>>))") for packets in ("[number |-> 2]", ""))
+    [told] = StepTeller({}, ValueWords(Names({}))).step(Taken(label=action), before, after, ())
+    assert "Packet (number 2)" in told
+    assert verb in told
+
+
 def test_an_argument_introduces_the_parameters_that_it_quotes(tmp_path: Path) -> None:
     (tmp_path / "Tanks.tla").write_text(TANKS)
     call = Call(module="Tanks", name="Low", arguments=["<<1>>"], names={"t": "<<1>>"}, within=[])

@@ -8,6 +8,7 @@ the step, or it does, and the step breaks one of that specification's guarantees
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from graphlib import CycleError, TopologicalSorter
 from itertools import takewhile
 from typing import Any, Final
 
@@ -74,16 +75,18 @@ class FormulaArgument:
         formulas = tuple(dict.fromkeys(self._formula(fact.call) for fact in facts if fact.call))
         # What comes before the action is about the refinement mapping.
         facts = facts[next((place for place, fact in enumerate(facts) if fact.role == "action"), 0) :]
+        mapping: list[str] = []
         if facts and facts[0].role == "action" and (action := facts[0].call):
             self.words = attrs.evolve(self.words, pairs_are_messages=True)
             step = f"step {facts[0].state + 1}"
             if facts[0].truth and (guarantee := self._guarantee(facts)):
                 finding += f": {step} breaks {guarantee.name} of {guarantee.module}"
+                mapping = self._remarks(violated, rule)
                 rule = shared_statement_of(guarantee, self.modules[guarantee.module])
             else:
                 finding += f": {action.module} does not allow {step}"
         argument = without_opening_however(list(self._argument(list(map(self._reworded, facts)), rule)))
-        legend = tuple(self._legend(facts, argument))
+        legend = (*self._legend(facts, argument), *mapping)
         return Conclusion(
             finding=f"{finding}.", rule=rule, argument=argument, source="formula", legend=legend, formulas=formulas
         )
@@ -96,6 +99,12 @@ class FormulaArgument:
         return next(
             (each for each in reversed(list(outer)) if shared_statement_of(each, self.modules[each.module])), None
         )
+
+    def _remarks(self, formula: str, rule: str) -> list[str]:
+        """Returns what the comment on a formula adds to its rule. That on a refinement may explain the mapping."""
+        definition = resolve(self.modules, next(iter(self.modules)), formula)
+        sentences = sentences_on(definition, self.modules[definition.module]) if definition else []
+        return sentences[sentences.index(rule) + 1 :] if rule in sentences else []
 
     def _definition(self, call: Call) -> Definition:
         return self.modules[call.module].definitions[call.name]
@@ -123,6 +132,9 @@ class FormulaArgument:
                 return
             body = facts[place + 1 : place + 1 + fact.size]
             match fact.role:
+                case "definition" | "failure" if cycle := self._cycle(fact):
+                    told = place + 1 + fact.size
+                    yield self._failure(replace(fact, call=None), f"the order has a cycle: {cycle}", ())
                 case "definition" if self._claim(fact) and (fact.truth or len(body) == 1):
                     told = place + 1 + fact.size
                     terms = [term for each in body for term in each.terms if not term.text.isidentifier() or term.since]
@@ -157,6 +169,8 @@ class FormulaArgument:
         shared = shared_statement_of(action, module)
         comment = sentence_for_step(action, module) or (shared if self._filled(shared, fact.call) != shared else "")
         is_complete = comment and not choices_in(comment, action) and set(action.parameters) <= fact.call.names.keys()
+        if not fact.truth and comment in (sentences := sentences_on(action, module)):
+            comment = " ".join(sentences)  # the later ones say what the action demands
         says = f": {self._filled(comment, fact.call)}" if is_complete else "."
         done = [
             f"`{place}` becomes {after}" if before is None else f"`{place}` goes from {before} to {after}"
@@ -197,7 +211,7 @@ class FormulaArgument:
     def _demand(self, fact: Fact, later: Sequence[Fact], rule: str) -> Iterator[str]:
         """Yields that the formula fails within a definition, if that has a comment or its parameters come up later."""
         subject = "Otherwise it" if self._failures else "It"
-        demand = f"{subject} {'forbids' if fact.truth else 'requires'} `{fact.text}`"
+        demand = f"{subject} requires {'the opposite of ' * fact.truth}`{fact.text}`"
         quoted = {name for each in later for name in _free_names(each.text)}
         # The later facts quote its body, whose parameters the reader has not met. A parameter that is passed on under
         # its own name needs no introduction.
@@ -212,10 +226,24 @@ class FormulaArgument:
         says = f", which says: {statement}" if statement and statement != rule else "."
         if parameters:
             yield f"{demand}{says} In that definition, {listed(parameters)}."
-        elif says != "." and not (
-            fact.call and not fact.call.names and later[0].call and later[0].role == "definition"
-        ):
+        elif says != "." and (names or later[0].role != "definition" or not later[0].call or self._cycle(later[0])):
             yield f"{demand}{says}"
+
+    def _cycle(self, fact: Fact) -> str:
+        """Returns a cycle in a set of pairs, if that is what makes a formula such as `Acyclic(R)` false."""
+        if fact.truth or not fact.call or not re.search(r"Acyclic|Cycle|Circle", fact.call.name):
+            return ""
+        order: TopologicalSorter[str] = TopologicalSorter()
+        words = attrs.evolve(self.words, pairs_are_messages=True)
+        try:
+            for earlier, later in sorted(tuple(map(words.of, pair)) for pair in read_value(fact.call.arguments[0])):
+                order.add(later, earlier)
+            order.prepare()
+        except CycleError as cycle:
+            return " before ".join(cycle.args[1])
+        except (InputError, IndexError, TypeError, ValueError):  # it has no set of pairs
+            pass
+        return ""
 
     def _element(self, fact: Fact) -> Iterator[str]:
         elements = []
@@ -269,6 +297,8 @@ class FormulaArgument:
             comment = " ".join(sentences_on(self._definition(fact.call), self.modules[fact.call.module]))
             return f"{sentence} That definition says: {self._filled(comment, fact.call)}" if comment else sentence
         statement = self._statement(fact.call)
+        if statement and fact.call and fact.call.name not in fact.text:
+            return f"{sentence} The model replaces that formula by {fact.call.name}, which says: {statement}"
         return f"{sentence} That formula says: {statement}" if statement else sentence
 
     def _timed(self, fact: Fact, sentence: str, opening: str = "") -> str:

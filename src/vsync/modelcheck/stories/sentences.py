@@ -11,17 +11,19 @@ Spec: any; packets are those in a variable of the shape that Network describes.
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import pairwise
 from typing import Any, Final
 
 import attrs
 
 from vsync.check.narration import listed, merged, sentence_of
+from vsync.errors import InputError
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.behaviours import named
-from vsync.modelcheck.tla.comments import choices_in, filled, sentence_for_step
+from vsync.modelcheck.tla.comments import choices_in, filled, sentence_for_case, sentence_for_step, sentences_on
 from vsync.modelcheck.tla.tla_source import Module
-from vsync.modelcheck.tla.values import Function
+from vsync.modelcheck.tla.values import Function, read_value
 from vsync.modelcheck.tlc.steps import Taken
 
 State = Mapping[str, Any]
@@ -32,6 +34,7 @@ InFlight = Counter[tuple[str, str, Function]]
 IN_FLIGHT_MAX: Final = 4
 """More packets that are in flight at the end of a run are only counted."""
 _RECEIVES: Final = "Receive"
+_FAULT: Final = "Fault"
 
 
 @attrs.frozen
@@ -45,53 +48,88 @@ class StepTeller:
         """Returns the sentences for some service events."""
         return [f"{each}." for each in merged(sentence_of(event, self.words.names) for event in events)]
 
+    def beginning(self, state: State) -> str:
+        """Returns the sentence on an initial predicate that begins with "At first,"; empty if there is none."""
+        for module in self.modules.values():
+            for predicate in (each for name, each in module.definitions.items() if name.endswith("Init")):
+                for sentence in sentences_on(predicate, module):
+                    if sentence.startswith("At first, ") and "`" not in (told := self._filled(sentence, {}, state, {})):
+                        return told
+        return ""
+
     def step(self, taken: Taken, before: State, after: State, events: Sequence[Event]) -> list[str]:
         """Returns the sentences for a step; none if only its variables can tell it."""
         action, _, arguments = taken.label.partition("(")
-        actor = arguments.replace(")", ",").partition(",")[0]
+        actor = "".join(re.findall(r"^(?:<<.*?>>|[^,)]*)", arguments))
+        own = (actor, *re.findall(r"^<<(\w+)", actor))  # the incarnation <<s1, 2>> has the channels of s1
         earlier, later = _in_flight(before), _in_flight(after)
         crashed = {event["process"] for event in events if event["event"] == "crash"}
         # A crash drops all packets to the process. They are not worth a sentence.
         gone = [each for each in (earlier - later).elements() if each[1] not in crashed]
-        arrivals = [f"{to} receives {self._packet(what)} from {by}." for by, to, what in gone if to == actor]
-        losses = [f"{self._packet(what)} from {by} to {to} is lost." for by, to, what in gone if to != actor]
+        arrivals = [f"{to} receives {self.words.of_packet(what)} from {by}." for by, to, what in gone if to in own]
+        losses = [f"{self.words.of_packet(what)} from {by} to {to} is lost." for by, to, what in gone if to not in own]
         is_event = any(action.lower().startswith(each["event"]) and actor in ("", each["process"]) for each in events)
-        is_told = is_event or (action.startswith(_RECEIVES) and arrivals)
-        comment = [] if is_told else self._comment(taken)
-        copies = Counter({each: 1 for each in later - earlier if each in earlier and each[0] != actor})
-        doubled = [f"{self._packet(what)} from {by} to {to} is duplicated." for by, to, what in copies]
+        copies = Counter({each: 1 for each in later - earlier if each in earlier and each[0] not in own})
+        doubled = [f"{self.words.of_packet(what)} from {by} to {to} is duplicated." for by, to, what in copies]
+        is_told = is_event or (action.startswith(_RECEIVES) and arrivals) or (action == _FAULT and (losses or doubled))
+        comment = [] if is_told else [*self._comment(taken, before, after), *self._asides(taken, before, after)]
         sent = self._sent(later - earlier - copies)
         return _with_pronouns([*arrivals, *comment, *self.events(events), *losses, *doubled, *sent], actor)
 
     def in_flight(self, state: State) -> str:
         """Returns a sentence on the packets that have not arrived in a state; empty if there are none."""
-        packets = sorted(f"{self._packet(what)} from {by} to {to}" for by, to, what in _in_flight(state).elements())
+        packets = sorted(
+            f"{self.words.of_packet(what)} from {by} to {to}" for by, to, what in _in_flight(state).elements()
+        )
         if len(packets) > IN_FLIGHT_MAX:
             return f"{len(packets)} packets are still in flight."
         return f"Still in flight: {'; '.join(packets)}." if packets else ""
 
-    def _comment(self, taken: Taken) -> list[str]:
+    def _comment(self, taken: Taken, before: State, after: State) -> list[str]:
         """Returns the first sentence on the action, with its values filled in."""
         for call in taken.calls:
             module = self.modules[call.module]
             action = module.definitions[call.name]
-            comment = sentence_for_step(action, module)
+            comment = sentence_for_case(action, module, call.arguments) or sentence_for_step(action, module)
             # A replacement of the action need not make the same choices, so their names would stay in the sentence.
             if comment and choices_in(comment, action) <= call.names.keys():
-                sentence = filled(comment, self.words.for_comment(call.names))
+                sentence = self._filled(comment, call.names, before, after)
                 # Where processes are numbers, "2 joins" would run into the number of the step.
                 return [f"Process {sentence}" if sentence[0].isdecimal() and comment.startswith("p ") else sentence]
         return []
 
+    def _asides(self, taken: Taken, before: State, after: State) -> Iterator[str]:
+        """Yields the sentences that begin with "Here," or "Now", on the definitions that have chosen the action."""
+        for call in taken.chosen_by:
+            module = self.modules[call.module]
+            for sentence in sentences_on(module.definitions[call.name], module):
+                if sentence.startswith(("Here, ", "Now ")):
+                    yield self._filled(sentence, call.names, before, after)
+
+    def _filled(self, sentence: str, names: Mapping[str, str], before: State, after: State) -> str:
+        """Fills in the names, and the parts of variables, such as `log'[n].view`."""
+        words = self.words.for_comment(names)
+        for path in set(re.findall(r"`([^` ]+)`", sentence)) - words.keys():
+            with suppress(LookupError, TypeError, ValueError, InputError):
+                words |= self.words.with_fields(path, _value_at(path, names, after if "'" in path else before))
+        return filled(sentence, words)
+
     def _sent(self, packets: InFlight) -> Iterator[str]:
         receivers: dict[tuple[str, str], list[str]] = defaultdict(list)
         for sender, receiver, packet in packets:
-            receivers[sender, self._packet(packet)].append("itself" if receiver == sender else receiver)
+            receivers[sender, self.words.of_packet(packet)].append("itself" if receiver == sender else receiver)
         for (sender, words), names in receivers.items():
             yield f"{sender} sends {words} to {listed(sorted(names))}."
 
-    def _packet(self, packet: Function) -> str:
-        return self.words.of(packet)
+
+def _value_at(path: str, names: Mapping[str, str], state: State) -> Any:
+    """Returns a part of a name or variable. Raises LookupError or TypeError if there is no such part."""
+    first, *keys = re.findall(r"[.[]?\w+", path)
+    value = read_value(names[first]) if first in names else state[first]
+    for key in keys:
+        index = key[1:] if key[0] == "." else read_value(names.get(key[1:], key[1:]))
+        value = value[index - 1 if isinstance(value, tuple) else index]
+    return value
 
 
 def _with_pronouns(sentences: Sequence[str], actor: str) -> list[str]:
@@ -108,13 +146,17 @@ def _in_flight(state: State) -> InFlight:
     """Returns the packets in all variables that have a sequence of packets for each sender and receiver."""
     return Counter(
         (named(sender), named(receiver), packet)
-        for network in state.values()
+        for name, network in state.items()
         for sender, channels in _pairs(network)
         for receiver, channel in _pairs(channels)
         if isinstance(channel, tuple)
         for packet in channel
-        if isinstance(packet, Function) and isinstance(packet.get("type"), str) and packet["type"]
+        if isinstance(packet, Function) and (_has_type(packet) if "type" in packet else name == "net")
     )
+
+
+def _has_type(packet: Function) -> bool:
+    return isinstance(packet["type"], str) and bool(packet["type"])
 
 
 def _pairs(value: Any) -> list[tuple[Any, Any]]:

@@ -42,18 +42,19 @@ class ValueWords:
         words: dict[str, str | list[str]] = {}
         for name, text in names.items():
             try:
-                words |= self._with_fields(name, read_value(text))
+                words |= self.with_fields(name, read_value(text))
             except InputError:
                 words[name] = self.of_text(text)
         return words
 
-    def _with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
+    def with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
+        """Like `for_comment`, for one name and its value."""
         # The parts of a field such as a key, or of a member such as m, are one thing.
         is_one = isinstance(value, tuple) and ("." in name or len(name) == 1 or not value)
         words = {name: self.of(value) if is_one else self._in_sentence(value)}
         if isinstance(value, Function):
             for field, part in value.items():
-                words |= self._with_fields(f"{name}.{self.of(field)}", part)
+                words |= self.with_fields(f"{name}.{self.of(field)}", part)
         return words
 
     def _in_sentence(self, value: Any) -> str | list[str]:
@@ -84,9 +85,14 @@ class ValueWords:
         return '""' if value == "" else named(value)
 
     def packet(self, packet: Function) -> PacketWords:
-        """Returns the words for a record with the field `type`."""
-        kind = "".join(word.capitalize() for word in str(packet["type"]).split())
+        """Returns the words for a record that is in flight."""
+        kind = "".join(word.capitalize() for word in str(packet.get("type", "packet")).split())
         return PacketWords(kind, ", ".join(self._details(packet)))
+
+    def of_packet(self, packet: Function) -> str:
+        """Like `packet`, in one string."""
+        words = self.packet(packet)
+        return f"{words.kind} ({words.detail})" if words.detail else words.kind
 
     def message(self, identifier: Any) -> str:
         """Returns the short name of the message <<sender, number>>."""
@@ -98,8 +104,7 @@ class ValueWords:
         if _is_identifier(record.get("id")) and "view" in record:
             return self.message(record["id"])
         if isinstance(record.get("type"), str):
-            packet = self.packet(record)
-            return f"{packet.kind} ({packet.detail})" if packet.detail else packet.kind
+            return self.of_packet(record)
         if isinstance(record.get("change"), str):
             return self._change(record)
         fields = sorted(f"{self.of(key)}: {self.of(part)}" for key, part in record.items())
@@ -119,8 +124,8 @@ class ValueWords:
 
     def _details(self, packet: Function) -> Iterator[str]:
         """Yields what a packet says. Empty fields, and timestamps that only a protocol can read, are left out."""
-        kind, rest = packet["type"], {key: part for key, part in packet.items() if not is_empty(part)}
-        del rest["type"]
+        kind, rest = packet.get("type"), {key: part for key, part in packet.items() if not is_empty(part)}
+        rest.pop("type", None)
         view, messages = rest.pop("view", None), rest.pop("messages", frozenset())
         time = rest.pop("time", None) if "messages" in packet else None
         if kind in _OF_EPOCHS and isinstance(time, tuple):

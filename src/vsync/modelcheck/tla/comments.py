@@ -10,7 +10,7 @@ on a definition stands directly above it, and that on a variable behind its name
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from vsync.check.narration import listed
@@ -27,10 +27,10 @@ _APPLIED: Final = re.compile(
     r"(?:\\A[^:]*:\s*)*(?:\[\]\[)?((?:\w+(?:\(\w*\))?!)?\w+)(?:\((?:[^()]|\([^()]*\))*\))?(?:\]_\w+)?"
 )
 """A formula that applies one definition, perhaps to all elements of some sets, or to each step."""
-_NAME: Final = re.compile(r"`([\w.]+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
+_NAME: Final = re.compile(r"`([\w.'[\]]+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
 """A name of one letter, or one in backticks. A longer name such as `view` is also an ordinary word."""
 _OF_PLURAL: Final = re.compile(r"\b([Tt])he (\w+s) of no \w+s\b")
-_PLURAL: Final = re.compile(r"\bthe (\w+)s (`[\w.]+`|[A-Z]\b)")
+_PLURAL: Final = re.compile(r"\bthe (\w+)s (`[^`]+`|[A-Z]\b)")
 """A set with a noun before it, such as "the nodes Q"."""
 
 
@@ -65,6 +65,12 @@ def sentence_for_step(action: Definition, module: Module) -> str:
         if following and not re.search(rf"(?<!!)\b{action.name}\b", following.body):
             return ""
     return sentence if _names_in(sentence).intersection(action.parameters) or not action.parameters else ""
+
+
+def sentence_for_case(action: Definition, module: Module, arguments: Sequence[str]) -> str:
+    """Returns the sentence that begins with a string in the arguments, as `"lose": Disk d is lost.` may."""
+    cases = (each.partition(": ") for each in sentences_on(action, module) if each.startswith('"'))
+    return next((sentence for case, _, sentence in cases if case in "".join(arguments)), "")
 
 
 def choices_in(sentence: str, action: Definition) -> set[str]:
@@ -152,7 +158,7 @@ def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
 
 
 def _names_in(sentence: str) -> set[str]:
-    return {_name_in(found).partition(".")[0] for found in _NAME.finditer(sentence)}
+    return {re.split(r"[.[]", _name_in(found))[0] for found in _NAME.finditer(sentence)}
 
 
 def _name_in(found: re.Match[str]) -> str:

@@ -140,9 +140,12 @@ def _why(wrong: Expression) -> Iterator[Fact]:
         yield from _why(parts[0])
     elif operator in (*AND, *OR):
         for part in operands:
-            # In `forced \/ Safe`, the flag is only an exception that does not apply.
-            is_exception = operator in OR and part is not operands[-1] and re.fullmatch(r"[a-z]\w*", part.text)
-            yield from _premises(part) if is_exception else _why(part)
+            # In `forced \/ Safe` and `~ Runs \/ Safe`, the first part is only an exception that does not apply.
+            may_be_exception = operator in OR and part is not operands[-1]
+            if may_be_exception and part.operator == "\\lnot" and part.level < STEP_LEVEL:
+                yield from _premises(part.operands[0])
+            else:
+                yield from _premises(part) if may_be_exception and re.fullmatch(r"[a-z]\w*", part.text) else _why(part)
     elif operator == "=>" and not wrong.truth:
         yield from _premises(operands[0])
         yield from _why(operands[1])
@@ -305,6 +308,8 @@ def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression
             yield from _counted(operand, in_set=in_set or number.operator == "Cardinality")
     elif in_set:
         yield number
+        if number.definition and number.meaning and not number.operands:  # and what such a set is about
+            yield from (each for each in number.meaning.state_names() if not each.is_declared)
 
 
 def _is_open(operand: Expression) -> bool:

@@ -48,11 +48,13 @@ class Taken:
         calls: Its definition, and those of the same name to which it leaves the work. Those of the protocols come
             first, because one of a model mostly says when the step is allowed.
         replaced_by: The name of the definition that the configuration has put in place of the action, if any.
+        chosen_by: The definitions that only dispatch to it.
     """
 
     label: str
     calls: tuple[Call, ...] = ()
     replaced_by: str | None = None
+    chosen_by: tuple[Call, ...] = ()
 
 
 @attrs.frozen(kw_only=True)
@@ -178,7 +180,8 @@ class _Chooser:
             below = self.actions.used_by(definition)
             used = map(self._definition, self._among(call.within, below))
             if any(self.actions.dispatches(definition, each) for each in used):
-                return self.taken(call.within, below)
+                inner = self.taken(call.within, below)
+                return inner and attrs.evolve(inner, chosen_by=(call, *inner.chosen_by))
             original = self.actions.original(definition)
             # A definition of another name is a helper, whose comment is about some part of the step.
             namesakes = (each for each in self._chain(call) if each.name == original.name)
