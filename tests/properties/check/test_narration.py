@@ -85,7 +85,7 @@ def test_a_packet_says_its_kind_and_the_messages_that_it_concerns():
         messages.Flush(view=2, unstable=(message,)),
         messages.Flush(view=2, unstable=()),
     ]
-    assert [str(words_for(packet, NAMES, contents)) for packet in sent] == [
+    assert [words_for(packet, NAMES, contents) for packet in sent] == [
         "Data with hello",
         "NumberGiven 3 for hello",
         "Flush for site view 2, with hello",
@@ -101,6 +101,6 @@ def test_each_change_of_a_group_has_words(kind):
     message = messages.Message(
         id=MessageId(sender=process.at, number=1), view=1, payload=messages.GroupChanges(changes=(change,))
     )
-    words = str(words_for(messages.Data(view=1, message=message), NAMES, {}))
+    words = words_for(messages.Data(view=1, message=message), NAMES, {})
     assert "alpha" in words or "chat" in words
     assert "secret" not in words

@@ -16,7 +16,6 @@ here, so that an event reads the same wherever a user meets it::
 
 from vsync.check.narration.events import Sentence, merged, sentence_of, view_text
 from vsync.check.narration.names import Names, listed
-from vsync.check.narration.packets import PacketWords
 from vsync.check.narration.script_words import words_for
 
-__all__ = ["Names", "PacketWords", "Sentence", "listed", "merged", "sentence_of", "view_text", "words_for"]
+__all__ = ["Names", "Sentence", "listed", "merged", "sentence_of", "view_text", "words_for"]

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-import attrs
-
 from vsync import messages as packets
 from vsync.messages.multicast import is_packet, messages_in
 
@@ -21,22 +19,6 @@ _TAUGHT: Final[dict[type, str]] = {
     packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
     packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
 }  # fmt: skip
-
-
-@attrs.frozen
-class PacketWords:
-    """A packet in words, such as "Flush" and "for site view 2, with m1".
-
-    Attributes:
-        kind: The name of its class.
-        detail: What it says, to follow the kind in a sentence. It may be empty.
-    """
-
-    kind: str
-    detail: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.kind} {self.detail}".rstrip()
 
 
 def label_for(packet: object, name_of: Callable[[str], str], texts: dict[str, str], view: str = "site view") -> str:

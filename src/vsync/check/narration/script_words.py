@@ -10,7 +10,6 @@ from typing import Any
 
 from vsync import messages as packets
 from vsync.check.narration.names import Names, listed
-from vsync.check.narration.packets import PacketWords
 from vsync.messages.content import multicasts_in
 from vsync.messages.multicast import is_packet, messages_in
 from vsync.types import MessageId, SiteView
@@ -52,8 +51,8 @@ def input_words(site: object, method: str, keywords: Mapping[str, Any], groups: 
     return ""
 
 
-def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> PacketWords:
-    """Return the words for a packet.
+def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> str:
+    """Return the name of a packet's class and what it says, such as "Flush for site view 2, with m1".
 
     Args:
         packet: An instance of a class in `vsync.messages`.
@@ -61,7 +60,7 @@ def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> P
         contents: What each message between sites contains, in words. Pass the same dictionary for all packets of a
             run: this function adds to it, because a packet such as ``NumberGiven`` has only the message's identifier.
     """
-    return PacketWords(type(packet).__name__, _detail(packet, names, contents))
+    return f"{type(packet).__name__} {_detail(packet, names, contents)}".rstrip()
 
 
 def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str:

@@ -103,9 +103,6 @@ def _before(
             causes = record.multicasts.get(key_of(event))
             if causes and causes[0].line in nodes:
                 before[node].add(nodes[causes[0].line])
-    for node, earlier in before.items():
-        if node in earlier and node >= 0:
-            earlier.discard(node)
     return before
 
 

@@ -54,7 +54,7 @@ def replay_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outc
     fields = {
         "file": reader.name,
         "result": result.value,
-        "release": getattr(reader.header, "release", None),
+        "release": reader.header.release,
         "moves": 0,
         "skipped": 0,
         "departure": attrs.asdict(departure) if departure else None,

@@ -295,7 +295,7 @@ def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
 
 
 def _other_version(replay: Replay, header: Header) -> Iterator[Text]:
-    version = f"vsync {getattr(header, 'release', None)}" if header.release else "an earlier version of vsync"
+    version = f"vsync {header.release}" if header.release else "an earlier version of vsync"
     yield Text(f"The trace was recorded by {version}, so only its events are compared, not its protocol steps.")
     made = f"Repeated {replay.moves - replay.skipped} of {counted(replay.moves, 'move')}"
     step = replay.first_skipped

@@ -317,7 +317,7 @@ class RecordingTeller:
     def _words(self, step: Replayed) -> str:
         """Return the input as JSON has it."""
         entry, site = step.entry, step.site.start.site
-        packets = "; ".join(str(words_for(packet, self._packet_names, self._contents)) for packet in step.packets)
+        packets = "; ".join(words_for(packet, self._packet_names, self._contents) for packet in step.packets)
         if entry.source:
             return f"A datagram from {entry.source} arrives at {site}{f': {packets}' if packets else ''}"
         if step.site.start.is_witness:

@@ -40,9 +40,10 @@ from vsync.node.client.journal_format import Entry, head_of
 from vsync.node.running import Main
 from vsync.node.storage.append_file import as_part, uncompressed
 from vsync.testing.failed_runs import FAILURE_TRACE
+from vsync.testing.failures import with_own_frames
 from vsync.testing.journal_steps import Detail, JournalTeller, in_order, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
-from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
+from vsync.testing.players.made_calls import MadeCall, Place, application_frames
 from vsync.testing.players.reader import Observer, Reader
 from vsync.traces.format import Failure, failure_of, open_trace
 
@@ -427,10 +428,7 @@ def _short(value: object) -> str:
 
 
 def _traceback_of(error: BaseException) -> str:
-    """Return the traceback from the application's first frame on."""
+    """Return the traceback without the frames of vsync that lead up to the application's."""
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
         error = error.exceptions[0]
-    start = error.__traceback__
-    while start and not is_application(start.tb_frame.f_code.co_filename):
-        start = start.tb_next
-    return "".join(traceback.format_exception(type(error), error, start)).rstrip()
+    return "".join(traceback.format_exception(with_own_frames(error))).rstrip()

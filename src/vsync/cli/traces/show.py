@@ -60,6 +60,7 @@ from vsync.errors import InputError
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.record import Record
+from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "
@@ -362,8 +363,5 @@ def _verdict(check_result: CheckResult) -> str:
 def _write(output: Path | str, text: str) -> None:
     if str(output) == STANDARD_STREAM:
         sys.stdout.buffer.write(text.encode())
-        return
-    try:
-        Path(output).write_text(text, encoding="utf-8")
-    except OSError as problem:
-        raise InputError(f"{output}: cannot write the diagram: {problem.strerror}") from problem
+    else:
+        write_whole(Path(output), text)

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check.narration import Names, PacketWords, listed, view_text
+from vsync.check.narration import Names, listed, view_text
 from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import named
 from vsync.modelcheck.tla.changes import is_empty
@@ -84,15 +84,11 @@ class ValueWords:
             return self._record(value)
         return '""' if value == "" else named(value)
 
-    def packet(self, packet: Function) -> PacketWords:
+    def of_packet(self, packet: Function) -> str:
         """Returns the words for a record that is in flight."""
         kind = "".join(word.capitalize() for word in str(packet.get("type", "packet")).split())
-        return PacketWords(kind, ", ".join(self._details(packet)))
-
-    def of_packet(self, packet: Function) -> str:
-        """Like `packet`, in one string."""
-        words = self.packet(packet)
-        return f"{words.kind} ({words.detail})" if words.detail else words.kind
+        details = ", ".join(self._details(packet))
+        return f"{kind} ({details})" if details else kind
 
     def message(self, identifier: Any) -> str:
         """Returns the short name of the message <<sender, number>>."""

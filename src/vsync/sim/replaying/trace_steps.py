@@ -128,7 +128,7 @@ class TraceSteps:
 
     def _words(self, made: Step) -> str:
         words = self._given.substituted(describe_step(made))
-        packets = [str(words_for(packet, self._given, self._contents)) for packet in self._arrivals.taken()]
+        packets = [words_for(packet, self._given, self._contents) for packet in self._arrivals.taken()]
         for site in self.replay.world.sites.values():  # this move may have started one
             self._arrivals.watch(site)
         return f"{words}: {'; '.join(packets)}" if packets else words
