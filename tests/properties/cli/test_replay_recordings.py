@@ -63,7 +63,7 @@ def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, l
     """Although the clock of one host was an hour ahead."""
     trace = tmp_path / "run.jsonl"
     assert vsync("replay", logs, "-o", trace) == 0
-    assert "4 sites" in vsync.out
+    assert "of 3 nodes" in vsync.out
     derived, sent = events(trace.read_bytes()), set()
     assert sorted(derived, key=lambda e: e["process"]) == sorted(events(recorded[1]), key=lambda e: e["process"])
     for event in derived:

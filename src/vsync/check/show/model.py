@@ -237,7 +237,7 @@ class Model:
         return state
 
     def _seats(self, events: Sequence[ServiceEvent]) -> dict[str, int]:
-        """Seats the first members by age, and the others as they appear."""
+        """Seats nodes by their numbers. Of other processes, the first members come by age, the rest as they appear."""
         # By process: the first and the last step in which it appears.
         first: dict[str, int] = {}
         last: dict[str, int] = {}
@@ -256,6 +256,8 @@ class Model:
         installs = (event for event in events if isinstance(event, Installed) and self.is_drawn_group(event))
         oldest = min(installs, key=lambda install: install.view.id, default=None)
         names = [name for name in dict.fromkeys((*(oldest.view.members if oldest else ()), *first)) if name in first]
+        if self.names.by_node:
+            names.sort(key=lambda name: ("/" in name, len(name), name))  # n2, n10, and then spawned ones such as n2/3
         occupants: list[str] = []
         seats: dict[str, int] = {}
         for name in names:

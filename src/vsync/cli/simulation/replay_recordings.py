@@ -170,8 +170,8 @@ def _replay(paths: list[Path], arguments: argparse.Namespace, terminal: Terminal
 
 
 def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal) -> None:
-    sites = {(each.start.system, each.start.site) for each in walk.replay.sites}
-    done = f"{counted(walk.inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
+    nodes = {(each.start.system, each.start.site.site) for each in walk.replay.sites}
+    done = f"{counted(walk.inputs, 'input')} of {counted(len(nodes), 'node')} repeated, with the recorded effects"
     if walk.stop:
         done += f", up to this event in {walk.stop.source.site.path}"
     terminal.show(Text(f"{arguments.file}{' and the others' if arguments.program else ''}: {done}.", "green"))
