@@ -210,6 +210,30 @@ def test_the_page_of_a_nodes_trace_has_no_addresses_even_with_a_violation(vsync,
     assert ("delivers m1" in " ".join(shown), "leaves g1" in " ".join(shown)) == (True, True)
 
 
+@pytest.mark.parametrize("groups", [["chat"], ["chat", "news"]])
+def test_a_nodes_trace_has_the_same_steps_in_the_terminal_and_only_a_crash_is_called_one(vsync, tmp_path, groups):
+    """Node 1 finishes, node 2 comes last and runs to the end, and node 3 crashes. `--only` keeps the numbers."""
+
+    async def chat(node):
+        await asyncio.sleep(0.1 * (node.number == 2))
+        async with node.join(groups[-1 if node.number == 1 else 0]) as group:
+            await group.cbcast("hello")
+            await asyncio.sleep(0.2 if node.number == 1 else 60)
+
+    trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
+    trace.write_bytes(simulate(chat, faults=crash_and_restart, seconds=1.2).traces[0])
+    assert vsync("show", trace, "-o", page) == 0
+    playback = playbacks_in(page)[-1]
+    assert [*cards_at(playback)] == ["n1", "n2", "n3"]
+    assert vsync("replay", trace, "--step") == 2
+    assert (steps := printed(vsync.out)) == [*enumerate((caption for _, caption in drawn(playback)), 1)]
+    assert (re.findall(r"(\S+) crash", vsync.out), re.findall(r"\d\.\d", vsync.out)) == (["n3"], [])
+    vsync("replay", trace, "--step", "--only", "1.1.1 crashes")
+    ((number, sentence),) = printed(vsync.out)
+    assert sentence == "n1 stops."
+    assert sentence in dict(steps)[number]
+
+
 def test_an_explanation_keeps_the_addresses_that_tell_two_processes_apart():
     found = Explanation(guarantee="", group="", rule="", events=(), because=("2.1.1 and 3.1.1",), however="2.2.1, 1.5")
     explained = named(found, Names(by_node=True))

@@ -215,4 +215,6 @@ def test_a_trace_without_moves_is_shown_but_not_repeated(vsync: CommandLine) -> 
     assert vsync("replay", trace) == 2
     assert "without --service-only" in unwrapped(vsync.err)
     assert vsync("replay", trace, "--step") == 2
+    assert vsync.out.startswith("   1  ")
+    assert vsync("replay", trace, "--step", "--actions") == 2
     assert vsync.out.count("   (line ") == len(lines_of(trace)) - 1

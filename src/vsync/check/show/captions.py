@@ -69,8 +69,6 @@ def sentence_of(mark: Mark, model: Model) -> Sentence:
             return Sentence((mark.process,), "is", f"excluded by view {mark.view}, without a recorded crash")
         case Note():
             return _sentence_of_note(mark)
-        case Multicasted() if model.names.by_node and mark.message.endswith(("(...)", "()")):
-            return Sentence((mark.process,), "calls", mark.message)
         case Marked(label=[heading, *lines]):
             return Sentence((f"{mark.process},",), f"{heading}:", "; ".join(map(str, lines)))
     sentence = narration.sentence_of(mark, within=model.group or "")
@@ -79,19 +77,20 @@ def sentence_of(mark: Mark, model: Model) -> Sentence:
 
 def caption_of(step: Step, model: Model) -> str:
     """Returns what happens in a step, in whole sentences."""
-    if step.caption:
-        return step.caption
+    return step.caption or " ".join(f"{sentence}." for sentence in sentences_in(step, model))
+
+
+def sentences_in(step: Step, model: Model) -> Iterator[Sentence | str]:
+    """Yields a sentence for all that is drawn in a step. What several processes do alike shares one."""
     parts: Iterable[Mark | str]
     if model.knows_packets:
         parts = with_packets_told(step.items, {item.message for item in step.items if isinstance(item, Multicasted)})
     else:
         marks = (item for item in step.items if not isinstance(item, (Packet, Sending)))
         parts = sorted(marks, key=lambda mark: isinstance(mark, Marked))
-    sentences: list[object] = []
     for may_merge, same in groupby(parts, lambda part: not isinstance(part, (str, Marked))):
         told = [part if isinstance(part, str) else sentence_of(part, model) for part in same]
-        sentences += merged(each for each in told if isinstance(each, Sentence)) if may_merge else told
-    return " ".join(f"{sentence}." for sentence in sentences)
+        yield from merged(each for each in told if isinstance(each, Sentence)) if may_merge else told
 
 
 def with_packets_told(items: Iterable[T | Note | Packet | Sending], multicast: Collection[str]) -> Iterator[T | str]:

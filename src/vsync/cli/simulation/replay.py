@@ -200,7 +200,7 @@ def _refuse_until(arguments: argparse.Namespace, what: str, remedy: str) -> None
 
 
 def _told(steps: TraceSteps, replay: Replay, reader: TraceReader, arguments: argparse.Namespace) -> Iterator[ToldStep]:
-    """Make all moves of a trace, and yield its steps if anybody reads them. Without moves, each line is a step."""
+    """Make all moves of a trace, and yield its steps if anybody reads them."""
     actions = ActionFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
     try:
         if replay is not steps.replay:
@@ -210,13 +210,16 @@ def _told(steps: TraceSteps, replay: Replay, reader: TraceReader, arguments: arg
             details = (*actions.texts(step.source.recorded), *_notes(step.source, replay)) if step.source else ()
             yield attrs.evolve(step, details=details)
     except NoMoves as error:
-        if not (arguments.until or arguments.only or arguments.addresses) and (timeline := stored_steps(reader.header)):
+        lines = dict(chain([error.first] if error.first else [], reader.objects()))
+        by_line = bool(arguments.until or arguments.only or arguments.bodies or actions.is_on)
+        timeline = [] if arguments.addresses else stored_steps(reader.header)
+        if timeline and not (arguments.until or arguments.only):
             yield from timeline
             raise
-        for line in chain([error.first] if error.first else [], reader.objects()):
-            events, details = tuple(steps.events_in([line]).values()), tuple(actions.texts([line]))
-            if events or details:
-                yield ToldStep(sentences=events, line=line[0], details=details)
+        for step in steps.without_moves([*lines.items()], by_line=by_line):
+            details = tuple(actions.texts([(step.line, lines.get(step.line, {}))]))
+            if step.sentences or details:  # a timeline counts other steps, so a number would mislead beside it
+                yield attrs.evolve(step, details=details, number=None if timeline else step.number)
         raise
 
 

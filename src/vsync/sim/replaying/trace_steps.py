@@ -1,18 +1,20 @@
-"""Turns a trace of the simulator into the steps of its run, by making its moves again while a narrator watches."""
+"""Turns a trace into the steps of its run, by making its moves again while a narrator watches, if it has any."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 import attrs
 
 from vsync.check.narration import Names, sentence_of, view_text, words_for
 from vsync.check.narration.steps import Told, ToldStep, seconds_text
-from vsync.check.show.captions import with_packets_told
+from vsync.check.show.captions import sentences_in, with_packets_told
+from vsync.check.show.flushes import flushes_in
 from vsync.check.show.mechanism import Inside, Mechanism, Move
-from vsync.check.show.naming import MessageNames, given_names
-from vsync.check.show.selection import stops_in
+from vsync.check.show.model import Model
+from vsync.check.show.naming import MessageNames, given_names, names_in
+from vsync.check.show.selection import as_it_ends, groups_of, is_in_line_order, stops_in
 from vsync.check.show.steps import Sending
 from vsync.messages import ProcessMessage
 from vsync.sim.environment import moves
@@ -22,7 +24,8 @@ from vsync.sim.replaying.narrator import Narrator
 from vsync.sim.replaying.replay import Replay, Step
 from vsync.sim.world import SITES, Line
 from vsync.site.arrivals import Arrivals
-from vsync.traces.format import SETUP_MOVES, TraceReader
+from vsync.traces.format import SETUP_MOVES, Crashed, Moved, Stepped, TraceReader
+from vsync.traces.record import Record
 from vsync.types import MessageId
 
 _EVIDENT: Final = (
@@ -43,6 +46,7 @@ class TraceSteps:
     """
 
     def __init__(self, reader: TraceReader, *, with_setup: bool = False, with_addresses: bool = False) -> None:
+        self._reader, self._with_addresses = reader, with_addresses
         self.replay = Replay(reader, on_line=self._observe)
         self._given = Names(given_names(reader.header))
         self.names = Names() if with_addresses else self._given
@@ -71,7 +75,33 @@ class TraceSteps:
         entries = [*self._narrator.mechanism.entries, *(packet for _, packet in self._narrator.in_flight())]
         return Mechanism(entries=entries, moves=[m for m, _ in self._moves], numbers=[n for _, n in self._moves])
 
-    def events_in(self, lines: Iterable[NumberedLine], stops: Collection[int] = ()) -> dict[int, Told]:
+    def without_moves(self, lines: Sequence[NumberedLine], *, by_line: bool) -> Iterator[ToldStep]:
+        """Yield the steps that a page has for all groups; or each line alone, with the number of its step."""
+        header, read = self._reader.header, [self._reader.event(*line) for line in lines]
+        record = Record(each for each in read if each and not isinstance(each, Stepped | Moved))
+        self.names = self.names if self._with_addresses else names_in(header, record)
+        run = as_it_ends(record, header, marked=())
+        group, *others = groups_of(run) or [""]
+        model = Model(
+            run, run.events, group=None if others else group, flushes=flushes_in(read),
+            in_line_order=is_in_line_order(header), names=self.names,
+        )  # fmt: skip
+        if not by_line:
+            for number, step in enumerate(model.steps, 1):
+                sentences = tuple(Told(str(each)) for each in sentences_in(step, model))
+                place = f"line {step.events[0].line}" if step.events else ""
+                yield ToldStep(number=number, sentences=sentences, place=place)
+            return
+        stops = {line for line in record.at_line if not isinstance(run.at_line.get(line), Crashed)}
+        for line, fields in lines:
+            events = self._events_in([(line, fields)], stops).values()
+            # `--until crash` finds whatever such a trace calls a crash.
+            sentences = tuple(attrs.evolve(each, is_crash=fields["event"] == "crash") for each in events)
+            yield ToldStep(
+                number=model.step_of[line] + 1 if line in model.step_of else None, sentences=sentences, line=line
+            )
+
+    def _events_in(self, lines: Iterable[NumberedLine], stops: Collection[int]) -> dict[int, Told]:
         """Return the events among some lines of the trace, by line. The ends on the lines ``stops`` are orderly."""
         found: dict[int, Told] = {}
         for number, line in lines:
@@ -90,7 +120,7 @@ class TraceSteps:
 
     def _step(self, made: Step) -> ToldStep:
         self._learn_names(made.recorded)
-        events = self.events_in(made.recorded, {*stops_in([(made.line, made.fields), *made.recorded])})
+        events = self._events_in(made.recorded, {*stops_in([(made.line, made.fields), *made.recorded])})
         # The events are shown as they were recorded, even if this version makes others.
         entries, first = self._narrator.mechanism.entries, self._narrator.move_began
         lines = (number for number, line in made.recorded if "event" in line)
