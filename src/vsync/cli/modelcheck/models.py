@@ -177,6 +177,7 @@ def _check(
         cores=arguments.cores,
         distributed=arguments.distributed,
         watches=True,
+        for_stories=bool(arguments.counterexamples),
         verbose=len(models) > LONG_RUN_MODELS,
         on_result=pin,
     )
@@ -238,6 +239,7 @@ def check_models(
     cores: int | None,
     distributed: bool = False,
     watches: bool = False,
+    for_stories: bool = False,
     verbose: bool = False,
     on_result: Callable[[ModelResult], None] = lambda _: None,
 ) -> list[ModelResult]:
@@ -250,6 +252,7 @@ def check_models(
             library=module_folders() if models else (),
             distributed=distributed,
             watches=watches,
+            for_stories=for_stories,
         )
 
 

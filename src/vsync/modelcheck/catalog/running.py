@@ -101,6 +101,7 @@ def run_models(
     library: Sequence[Path] = (),
     distributed: bool = False,
     watches: bool = False,
+    for_stories: bool = False,
 ) -> list[ModelResult]:
     """Checks the models with TLC, several at a time, and returns the results in the order of the models.
 
@@ -109,11 +110,14 @@ def run_models(
     `distributed`, models that TLC's distributed mode can check run in it, one after the other. With `watches`, the
     results of the others say which basic events they never reach. If TLC fails on a model, its result has the reason.
     On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC is missing.
+
+    With `for_stories`, each model has a JVM of its own. In a shared one, `CHOOSE` depends on the earlier models, so the
+    evaluator of a story would choose otherwise.
     """
     find_java()
     find_jar()
     cores = max(1, cores or os.cpu_count() or 1)
-    shares = can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
+    shares = not for_stories and can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares, watches=watches)
     remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
