@@ -92,7 +92,7 @@ def disk_has_no_deadline(plant: Planting) -> None:
 @_mutant("The worst member sets the pace", WAITS)
 def slow_member_stays(plant: Planting) -> None:
     """A member leaves only if one write takes ten seconds."""
-    plant.setattr(SicknessMachine, "ask", lambda self: self.lag.seconds if self.is_hung else 0)
+    plant.setattr(SicknessMachine, "ask", lambda self: self.lag.usual_seconds if self.is_hung else 0)
 
 
 @_mutant("The worst member sets the pace", WAITS)

@@ -148,7 +148,7 @@ async def test_a_member_does_not_vouch_unless_its_own_disk_is_far_faster(world, 
     vouching = asyncio.create_task(world.entries[VOUCH](Request(5 if case == "slow meanwhile" else 1)))
     await world.settle(0.5)
     if case == "slow meanwhile":
-        world.recovery._health._machine.is_asking = True
+        world.recovery._health._machine.may_be_leaving = True
         await world.release("disk")
     assert not await vouching
 

@@ -407,10 +407,29 @@ def test_a_node_with_a_slow_disk_stays_out_so_that_new_sessions_keep_their_pace(
         cluster.repair_disk(3)
         told = set()
         while scene.members != [1, 2, 3]:
-            told.add(cluster.sites[3].status()["waits_for"][:25])
+            told.add(cluster.sites[3].status()["waits_for"])
             await asyncio.sleep(0.5)
-        assert {"a faster disk: storing a ", "a faster disk: it is fast"} <= told
+        assert {"a faster disk: storing a ", "a faster disk: it is fast"} <= {each[:25] for each in told}
+        assert not any("fast again" in each and "repair" in each for each in told)
         assert now() < began + seconds + 9
+
+    play(faults, is_idle=True)
+
+
+def test_a_node_that_depends_on_one_with_a_slow_disk_blames_that_disk():
+    async def faults(cluster, scene):
+        cluster.slow_disk(3, 2)
+        await cluster.run_at(2, scene.tables[2].put("key", 1))
+        await asyncio.sleep(12)
+        cluster.crash(2)
+        told, slow = set(), cluster.sites[3].status()["address"]
+        for _ in range(40):
+            await asyncio.sleep(0.5)
+            told.add(cluster.sites[1].status()["waits_for"])
+        blaming = [each for each in told if each.startswith("a lease") or f"{slow} cannot be reached" in each]
+        assert blaming
+        assert all(f"a slow disk can keep {slow} " in each and "lease_seconds" not in each for each in blaming)
+        cluster.repair_disk(3)
 
     play(faults, is_idle=True)
 

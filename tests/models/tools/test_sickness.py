@@ -42,11 +42,11 @@ def machine(waits=(), write_seconds_max=None):
     ],
 )
 def test_somebody_lags_after_a_second_of_slow_waits_in_a_row_or_three_of_ten(waits, seconds):
-    assert lag_after(waits).seconds == seconds
+    assert lag_after(waits).usual_seconds == seconds
 
 
 def test_a_patience_may_be_longer_than_the_memory():
-    assert [lag_after([1] * ticks, 30).seconds for ticks in (119, 120)] == [0, 1]
+    assert [lag_after([1] * ticks, 30).usual_seconds for ticks in (119, 120)] == [0, 1]
 
 
 def test_the_worst_wait_is_forgotten_after_ten_seconds_unless_it_is_the_latest():

@@ -10,6 +10,7 @@ Three drivers apply the rule. They differ in what they measure, and in how they 
 - a daemon, to the silence of a member's process, which cannot act for itself: ``vsync.node.server.hangs``;
 - a node, to the writes of its votes: ``vsync.node.supervision.node_sickness``.
 
+One disk can thus send away both a member and its node. The member returns only after the node: the probations add up.
 A process that crashes remembers nothing, so the other members keep its ``Record``. A node keeps its own.
 
 Spec: Sickness.
@@ -39,7 +40,10 @@ MEMORY_SECONDS: Final = 10
 HICCUP_SECONDS: Final = 2
 """Slow waits with fast ones between them may add up to so much more than slow waits in a row."""
 STRIKES_FOR_PROBATION: Final = 3
-"""A member may be restarted twice in quick succession. The third time, it is flapping."""
+"""A member may be restarted twice in quick succession. The third time, it is flapping.
+
+One that says why it departs is known to be sick, so it gets all these strikes at once.
+"""
 PROBATION_SECONDS_MIN, PROBATION_SECONDS_MAX = 2, 60
 STABLE_SECONDS: Final = 60
 """A record is forgiven after so long without a sign of the sickness."""
@@ -64,7 +68,7 @@ class Lag:
         self._waits = deque[float | None](maxlen=ticks)  # one for each tick, the newest first
 
     def ticked(self, wait_seconds: float | None) -> None:
-        """Note the length of the current wait; None if nobody waits.  Spec: Sickness!Lag, Sickness!CatchUp."""
+        """Note the current wait. 0 ends a lag; None (idle) changes nothing.  Spec: Sickness!Lag, Sickness!CatchUp."""
         self._waits.appendleft(wait_seconds)
         if wait_seconds is not None:
             self.latest_seconds = wait_seconds
@@ -75,8 +79,13 @@ class Lag:
         return max([self.latest_seconds, *filter(None, self._waits)])
 
     @property
-    def seconds(self) -> float:
-        """How long its slow waits usually take, if it lags; otherwise 0. It stops lagging with the first fast wait."""
+    def is_lagging(self) -> bool:
+        """Whether its slow waits have used up the patience. The first fast wait ends that."""
+        return self.usual_seconds > 0
+
+    @property
+    def usual_seconds(self) -> float:
+        """How long its slow waits usually take, if it lags; otherwise 0."""
         if self.latest_seconds < self.slow_seconds:
             return 0
         waits = [each for each in self._waits if each is not None]
@@ -111,7 +120,7 @@ class Others:
     """What somebody who may have to stay out has found out about the rest. The collections have addresses of nodes."""
 
     holders: Collection[str]  # those among which a majority is counted
-    healthy: Collection[str]  # those that have vouched; for one that is out, those that take part and do not lag
+    healthy: Collection[str]  # those known to be well. Unless they are a majority, the others cannot spare it
     present: Collection[str] = ()  # those that take part, however well they do
     write_seconds: float = 0  # the slowest of their recent writes
 
@@ -126,7 +135,7 @@ class SicknessMachine:
 
     def __init__(self, lag: Lag, write_seconds_max: float | None = None) -> None:
         self.lag = lag
-        self.is_asking = False  # from ``ask`` until it stays
+        self.may_be_leaving = False  # while it awaits the answers to ``ask``, and once it has decided to leave
         self._write_seconds_max = write_seconds_max
         self._well_since: float | None = None  # while it is out
         self._records: dict[str, Record] = {}  # by node
@@ -140,13 +149,13 @@ class SicknessMachine:
 
     def ask(self) -> float:
         """Return the lag against which the others are to vouch; 0 if there is nothing to ask.  Spec: Sickness!Ask."""
-        self.is_asking = self._write_seconds_max is None and self.lag.seconds > 0
-        return self.lag.seconds if self.is_asking else 0
+        self.may_be_leaving = self._write_seconds_max is None and self.lag.is_lagging
+        return self.lag.usual_seconds if self.may_be_leaving else 0
 
     def may_vouch(self, asker_seconds: float, own_seconds: float) -> bool:
         """Whether it is far ahead of one that asks, now and in all that it remembers.  Spec: Sickness!MayVouch."""
         # If it vouched while it asks, a and b could each count on the other and on c, and both leave.
-        return not self.is_asking and self._is_far_behind(asker_seconds, max(own_seconds, self.lag.worst_seconds))
+        return not self.may_be_leaving and self._is_far_behind(asker_seconds, max(own_seconds, self.lag.worst_seconds))
 
     @property
     def is_hung(self) -> bool:
@@ -157,12 +166,12 @@ class SicknessMachine:
         """Return whether it leaves.  Spec: Sickness!Leave, Sickness!Stay.
 
         Args:
-            others: Who has vouched.
+            others: The healthy ones are those that have vouched.
             can_continue: Whether they could acknowledge updates without it. Beside a hung disk, that is enough.
         """
         are_enough = is_majority(others.healthy, others.holders) or (self.is_hung and can_continue)
-        self.is_asking = are_enough and self.lag.seconds > 0
-        return self.is_asking
+        self.may_be_leaving = are_enough and self.lag.is_lagging
+        return self.may_be_leaving
 
     # -- Returning ------------------------------------------------------------------------------
 
@@ -175,7 +184,7 @@ class SicknessMachine:
             now: The time in seconds.
             probe_seconds: How long a write has just taken; None if it has failed for lack of space.
             record: Its own record.
-            others: How the others do without it.
+            others: How they do without it. The healthy ones are those that take part and do not lag.
             lacks_room: Whether its disk is so full that it would leave again.
         """
         if probe_seconds is None or lacks_room:
@@ -187,8 +196,8 @@ class SicknessMachine:
         if symptom:
             self._well_since = None
             # A disk that takes no write would only fail again, however badly it is needed.
-            is_needed = probe_seconds is not None and not is_majority(others.present, others.holders)
-            return "" if is_needed else symptom
+            completes_majority = probe_seconds is not None and not is_majority(others.present, others.holders)
+            return "" if completes_majority else symptom
         if self._well_since is None:
             self._well_since = now
         is_needed = not is_majority(others.healthy, others.holders)  # now it can also replace one that lags

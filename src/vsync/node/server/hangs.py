@@ -85,7 +85,7 @@ class HangWatch:
         await asyncio.sleep(TICK_SECONDS)
         seconds = self.silent_seconds()
         self._machine.lag.ticked(seconds - REPORT_SECONDS if seconds and self._has_no_excuse(proxy) else 0)
-        return self._machine.lag.seconds > 0
+        return self._machine.lag.is_lagging
 
     def _has_no_excuse(self, proxy: ProcessProxy) -> bool:
         if not self.logged_services_of(proxy):
@@ -125,7 +125,7 @@ class HangWatch:
         return Others(holders=holders, healthy=[address_of(each.site) for each in vouchers])
 
     async def _exclude(self, proxy: ProcessProxy, deputy: _Deputy, services: list[Group]) -> None:
-        deputy.tell(services, Hang(proxy.address, self._machine.lag.seconds, is_excluded=True))
+        deputy.tell(services, Hang(proxy.address, self._machine.lag.usual_seconds, is_excluded=True))
         # Nothing may be awaited before this: the process could wake up, and vouch for a member that then leaves, too.
         proxy.fail(
             f"it has hung (this time for {self.silent_seconds():.0f} s) while the other members of "

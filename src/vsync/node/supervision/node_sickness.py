@@ -1,8 +1,11 @@
 """A node applies the rule for sick members (``vsync.node.durability.sickness``) to the writes of its votes.
 
-A node does nothing else while it stores a vote. If that takes longer than a lease lasts, it stalls the others until
-they exclude it, each time that it enters the view. So it stays out, and tries a write once a second. Only its own disk
-goes on its record: one application that fails is no reason to keep the others at this node from working.
+A node writes to its disk at each change of the view or of a watermark, as when its own member departs, and does nothing
+else meanwhile. If that takes longer than a lease lasts, the others exclude it. It would stall them at each return, so
+it stays out, and tries a write once a second. Only its own disk goes on its record, never an application that fails.
+
+An excluded node is no part of the view. If one of the other two of three then fails, the view has no majority, and the
+cluster restarts with this node. That is slow, since each of its writes costs the leases again.
 
 Spec: Sickness (the subjects Node).
 """
@@ -24,6 +27,8 @@ from vsync.node.values.events import LOBBY, TOO_FEW
 from vsync.node.values.sick_members import LAGGING, SICK, sick_members
 
 ME: Final = "this node"
+"""The key of the only record that a node keeps: its own."""
+FASTER_DISK: Final = "a faster disk"
 
 
 class NodeSickness:
@@ -39,7 +44,7 @@ class NodeSickness:
     def tick(self, driver: Driver | None) -> None:
         """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""
         if self._node.discovery.system:
-            self._machine.view_changed(self._node.seen.now_ms / 1000, [ME])
+            self._machine.view_changed(self._node.seen.now_ms / 1000, [ME])  # it is in
         elif self._stays_out:
             self._storage.write(as_probe=True)
         self._machine.lag.ticked(0 if self._node.serves() else self._storage.recent_write_seconds)
@@ -66,7 +71,7 @@ class NodeSickness:
         others = Others(holders=self._voters(), healthy=[*map(self._peers.roster.address_of, healthy)])
         return self._machine.answers_received(others)
 
-    def avoided(self) -> tuple[int, ...]:
+    def decide_whom_to_avoid(self) -> tuple[int, ...]:
         """Decide whether it stays out, and if so return all others. No site admits a node that does not reach it."""
         self._stays_out = self._examine()
         return tuple(sorted(self._peers.others)) if self._stays_out else ()
@@ -76,8 +81,8 @@ class NodeSickness:
         if self._node.is_stopping:
             return ""
         if self._is_slow():
-            return "a faster disk: storing a vote takes longer than lease_seconds; repair or replace the disk"
-        return "a faster disk: it is fast again, and has to stay so for up to a minute" if self._stays_out else ""
+            return f"{FASTER_DISK}: storing a vote takes longer than lease_seconds; repair or replace the disk"
+        return f"{FASTER_DISK}: it is fast again, and has to stay so for up to a minute" if self._stays_out else ""
 
     def _is_slow(self) -> bool:
         return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
@@ -88,7 +93,7 @@ class NodeSickness:
         machine, now = self._machine, self._node.seen.now_ms / 1000
         if self._is_slow():
             machine.sickness_announced(ME, "slow_disk")
-            machine.view_changed(now, [])
+            machine.view_changed(now, [])  # it is out, which is a strike if it was in
         elif ME not in machine.sick_nodes(now):
             return False
         record = machine.record_of(now, ME)
@@ -97,14 +102,15 @@ class NodeSickness:
     def _others(self) -> Others:
         """Return how the view does without this node, by the status of a node in it, which is renewed each second."""
         peers, voters = self._peers, self._voters()
+        need_this_node = Others(holders=voters, healthy=(), present=())
         if (number := running_node(peers)) is None or not peers.heard[number].view:
-            return Others(holders=voters, healthy=())
+            return need_this_node
         if not (status := peers.statuses.get(number)):  # it will know in a second
             return Others(holders=voters, healthy=voters, present=voters)
         groups = status["groups"]
         lacks_members = any(TOO_FEW + name in groups or LOBBY + name in groups for name in peers.hello.logs)
-        if lacks_members or not status.get("has_majority"):  # then it is needed
-            return Others(holders=voters, healthy=())
+        if lacks_members or not status.get("has_majority"):
+            return need_this_node
         present = {*status["sites"].values()} - {*status["suspected"], peers.roster.address_of(peers.roster.number)}
         healthy = present - {each.node for each in sick_members(groups, LAGGING)}
         return Others(holders=voters, healthy=healthy, present=present, write_seconds=status.get("vote_seconds", 0))

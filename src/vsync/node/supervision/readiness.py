@@ -17,8 +17,10 @@ from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
 from vsync.node.storage.persistent_state import FILE
 from vsync.node.supervision.enrolment import Enrolment
+from vsync.node.supervision.service_health import announced_sick, shown_sick
 from vsync.node.values.frames import NODES_VERSION
 from vsync.node.values.settings import Settings
+from vsync.node.values.sick_members import LAGGING, SICK
 from vsync.types import SITE_MAX, Address
 
 
@@ -38,15 +40,17 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
         if driver.has_majority and machine.view and not machine.has_quorum():
             present = [site.site for site in machine.view.sites if site not in driver.site.suspects()]
             return f"half of the listed voters: {_too_few(present, settings.address, peers)}"
+        slow_disks = _slow_disks(peers, driver)
         if driver.has_majority:
-            return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
+            cause = slow_disks or "if round trips are that slow, raise lease_seconds"
+            return f"a lease from more than half of its view: {cause}"
         if spared := [peers.roster.address_of(site.site) for site in driver.site.spared()]:
             return f"more than half of its view: {_blocked_by_transfer(spared)}"
         view = driver.site.agreed_view()
         sites = view.voters if view else ()
         missing = [site for site in driver.site.suspects() if site in sites]
         cause = _no_majority(sites, missing, discovery.system, settings.address, settings, peers)
-        return f"more than half of its view: {cause}"
+        return f"more than half of its view: {cause}{slow_disks and f'. Also, {slow_disks}'}"
     if discovery.system:
         return "its first view"
     if chosen := machine.obstructed():
@@ -63,6 +67,15 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
             return f"{_listed(absent)}, but cannot work with {peers.others[number]}: {peers.incompatible[number]}"
         return _no_restart(absent, peers)
     return "the other nodes to bootstrap the cluster"
+
+
+def _slow_disks(peers: Peers, driver: Driver) -> str:
+    """Return the clause that names the other nodes of the view whose disks are known to be slow; empty if none is."""
+    view = driver.site.agreed_view()
+    others = {peers.others.get(site.site) for site in view.sites} if view else set()
+    sick = [*announced_sick(peers, None), *shown_sick(driver, SICK), *shown_sick(driver, LAGGING)]
+    slow = {each.node for each in sick if each.cause == "slow_disk" and each.node in others}
+    return f"a slow disk can keep {_listed(slow)} from answering; repair or replace it" if slow else ""
 
 
 def _refuses_to_bootstrap(machine: LifecycleMachine, peers: Peers) -> str:

@@ -12,6 +12,7 @@ from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.creation import announces_risk
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.disk_gauge import DiskGauge
+from vsync.node.supervision.node_sickness import FASTER_DISK
 from vsync.node.supervision.service_health import announced_sick, shown_sick
 from vsync.node.supervision.supervisor import SiteSupervisor
 from vsync.node.values.events import LOBBY, NO_SPACE_FOR, TOO_FEW
@@ -53,6 +54,8 @@ class StatusReporter:
         address = supervisor.roster.address_of(supervisor.roster.number)
         if cause := supervisor.waits_for():
             sick = [each for each in announced_sick(supervisor.peers, supervisor.driver) if each.node == address]
+            if cause.startswith(FASTER_DISK):  # that has the latest news of the disk
+                sick = [each for each in sick if each.cause != "slow_disk"]
             return "; and for ".join([cause, *map(_recovery_of, sick)])
         causes, lacking = [], self._lacking_states()
         if lacking and supervisor.driver:

@@ -387,7 +387,7 @@ class SiteSupervisor:
         hello = replace(
             hello,
             versions=(oldest, min(newest, self.version_max)),
-            unreached=self._sickness.avoided() or (() if hello.system else self.peers.unreached()),
+            unreached=self._sickness.decide_whom_to_avoid() or (() if hello.system else self.peers.unreached()),
             done=self._is_done,
             checks_views=self.version_max >= NODES_VERSION,
             watermarks=self.watermarks.values,

@@ -212,7 +212,7 @@ class Health:
                 return self._leave_for_disk(counted_seconds, f"disk_seconds_max is {limit:g}")
             if counted_seconds or ended_seconds:  # an idle member keeps nobody waiting
                 self._has_written.set()
-            self._is_outpaced &= self._machine.lag.seconds > 0
+            self._is_outpaced &= self._machine.lag.is_lagging
             self._clients.release_due()
             self._changed.set()
 
@@ -311,7 +311,7 @@ class Health:
         record, lag = self._machine.asked_to_return(_now(), self._node.address_of(request.sender)), self._machine.lag
         self._clients.heard_from(request.sender)
         nodes = self._nodes_of(self._member.group.view.members)
-        return Standing(self._holders(), nodes, lag.worst_seconds, lag.seconds > 0, record.strikes, record.cause)
+        return Standing(self._holders(), nodes, lag.worst_seconds, lag.is_lagging, record.strikes, record.cause)
 
     def _sickness_announced(self, request: Request[Cause]) -> None:
         check_is_member(request.sender, self._member.group.view.members)
