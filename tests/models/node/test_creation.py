@@ -188,7 +188,8 @@ def test_init_after_a_lost_disk_is_refused_whether_the_others_answer_or_not() ->
         stepped.step(lambda cluster: inject(cluster, Partition((1,)), LoseDisk(1), Start((1,)), Wait(1)))
         assert "belongs to a cluster already" in stepped.step(refusal)
         stepped.step(lambda cluster: cluster.crash(2, 3))
-        assert "All nodes in the setting join must run" in stepped.step(refusal)
+        assert "All nodes in the setting join must run" in (text := stepped.step(refusal))
+        assert "correct join" in text
         assert cluster.sites[1].status()["cluster"] == []
 
 
@@ -197,7 +198,12 @@ def test_init_starts_a_restored_cluster_also_at_a_node_that_is_empty() -> None:
         stepped.wait(2)
         stepped.step(lambda cluster: cluster.back_up_cluster(1))
         stepped.step(lambda cluster: cluster.restore_cluster())
-        stepped.step(lambda cluster: inject(with_join(stepped), Crash((1, 2)), Start((1, 2))))
+        stepped.step(lambda cluster: inject(with_join(stepped), Crash((1, 2)), Start((1, 2)), Wait(1)))
+        told = [stepped.cluster.sites[number].status()["waits_for"] for number in (1, 2)]
+        assert [("has restored data" in each, "restore a backup" in each) for each in told] == [
+            (True, False),
+            (False, True),
+        ]
         stepped.step(lambda cluster: init(cluster, 2))
         assert voters_seen_by_all(stepped) == [1, 2]
 

@@ -202,3 +202,34 @@ def test_a_node_that_has_moved_has_its_new_address_before_the_cluster_knows_it()
         cluster._hosts[3], cluster._joins[4] = 4, [A, B]
         happen(stepped, Start((3,)), Wait(0.1))
         assert (cluster.nodes[3].number, cluster.nodes[3].address) == (3, address_of(4))
+
+
+def test_a_node_that_has_moved_asks_its_stored_list_if_join_has_only_its_old_address() -> None:
+    with SteppedCluster(serving(), directories=True, services=["store"]) as stepped:
+        cluster = stepped.cluster
+        stepped.step(Cluster.ready)
+        happen(stepped, Crash((3,)), Wait(2))
+        cluster.directory(3).rename(cluster._folder / "4")
+        cluster._hosts[3], cluster._joins[4] = 4, [C]
+        happen(stepped, Start((3,)), Wait(4))
+        assert (cluster.sites[1].status()["cluster"], waits_for(stepped, 3)) == ([A, B, address_of(4)], "")
+
+
+def test_an_empty_node_whose_join_has_only_itself_is_told_how_to_enter_a_cluster() -> None:
+    with SteppedCluster(serving(), nodes=1, directories=True) as stepped:
+        stepped.cluster._first = []
+        stepped.wait(1)
+        assert "name one of its nodes in the setting join" in waits_for(stepped, 1)
+
+
+def test_init_names_the_way_out_when_empty_nodes_remember_a_cluster_that_is_gone() -> None:
+    with SteppedCluster(serving(), directories=True) as stepped:
+        stepped.cluster._first = []
+        init(stepped)
+        stepped.step(lambda cluster: cluster.add())
+        happen(stepped, Wait(2), Crash((1, 2, 3, 4)), LoseDisk(1), LoseDisk(3), Start((1, 2, 3)), Wait(1))
+        happen(stepped, LoseDisk(2), Start((2,)), Wait(1))
+        with pytest.raises(InputError, match=r"stop all nodes that you have not restored, set their directories aside"):
+            init(stepped)
+        happen(stepped, Crash((1, 2, 3)), LoseDisk(1), LoseDisk(2), LoseDisk(3), Start((1, 2, 3)))
+        assert init(stepped) == [A, B, C]

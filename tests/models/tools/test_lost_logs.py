@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from vsync import Refused, tools
+from vsync.cli.cluster.force_recovery import warning_for
 from vsync.errors import InputError
 from vsync.node.durability import restarts
 from vsync.node.durability.joins import is_ahead
@@ -119,6 +120,7 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
             await waiting_to_restart(address, "tll", network)
         lobby = await waiting_to_restart(address, "till", network)
         assert lobby.nodes == list(cluster.nodes[4].cluster[:2])
+        assert "would restart from the most recent log" in warning_for(lobby)
         assert await force_restart(address, lobby, network)
         await asyncio.sleep(1)
         for _ in range(5):
@@ -137,6 +139,21 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
         await tools.force_recovery(cluster.nodes[4], "till")
         await asyncio.sleep(3)
         assert tills.values() == {1: 101, 2: 101, 3: 101}
+
+    run(script)
+
+
+def test_the_operator_is_told_that_members_on_new_disks_would_start_empty():
+    async def script(tills, cluster):
+        address, network = cluster.nodes[4].address, Plug(cluster._wires, "an operator")
+        await tills.leave_node_2_behind(cluster)
+        await tills.restart(cluster, {1}, lambda: cluster.lose_files(1))
+        await asyncio.sleep(6)
+        lobby = await waiting_to_restart(address, "till", network)
+        assert "'till' would start EMPTY" in warning_for(lobby)
+        assert await force_restart(address, lobby, network)
+        await asyncio.sleep(1)
+        assert tills.values() == {1: 0}
 
     run(script)
 

@@ -16,7 +16,7 @@ from vsync.cli.cluster import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
+from vsync.node.operations.operator_commands import Lobby, force_restart, waiting_to_restart
 
 DESCRIPTION = (
     "Restart a logged service that is waiting for a log that is lost. The service restarts once, from the most recent "
@@ -32,6 +32,13 @@ WARNING: Final = """\
 {service!r} would restart from the most recent log at: {nodes}
 
 Updates that only other logs have are lost, even if they were acknowledged.
+If the log files of these nodes are gone, it starts empty.
+{advice}
+"""
+EMPTY: Final = """\
+{service!r} would start EMPTY: there is no record of a log at {nodes}
+
+All its data is lost, unless you have put a log there yourself. With a backup or an old disk, see `vsync restore`.
 {advice}
 """
 ADVICE: Final = "If another node may have a later log, start its member instead."
@@ -47,13 +54,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
 
 
+def warning_for(waiting: Lobby) -> str:
+    """Return what the operator has to confirm."""
+    advice = AHEAD.format(nodes=", ".join(waiting.ahead)) if waiting.ahead else ADVICE
+    text = EMPTY if waiting.is_empty else WARNING
+    return text.format(service=waiting.service, nodes=", ".join(waiting.nodes), advice=advice)
+
+
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     service = arguments.service
     with status.network_of(arguments) as network:
         waiting = asyncio.run(waiting_to_restart(arguments.address, service, network))
-        advice = AHEAD.format(nodes=", ".join(waiting.ahead)) if waiting.ahead else ADVICE
-        print(WARNING.format(service=service, nodes=", ".join(waiting.nodes), advice=advice), file=sys.stderr)
+        print(warning_for(waiting), file=sys.stderr)
         if not arguments.yes:
             confirm("Type yes to restart it: ")
         restarted = asyncio.run(force_restart(arguments.address, waiting, network))

@@ -173,8 +173,15 @@ class LifecycleState:
 
     def refusal_to_create(self) -> str:
         """Return why this node cannot be in a new cluster; empty if it can.  Spec: Creation!IsEmpty."""
-        if self.stored.counts or self.roster.listed.version or self.discovery.system:
-            return "belongs to a cluster already. A node with a new disk needs no command: it joins by itself"
+        belongs = "belongs to a cluster already. A node with a new disk needs no command: it joins by itself"
+        if self.discovery.system:
+            return belongs
+        if self.stored.counts or self.roster.listed.version:
+            return (
+                f"{belongs}. If you are restoring, a node has run with an old data directory, and the empty ones "
+                "remember its cluster: stop all nodes that you have not restored, set their directories aside, "
+                "then start them with new ones, and run this command again"
+            )
         if self.was_damaged:
             return (
                 "has belonged to a cluster, as its damaged data directory shows. Keep that directory, whose logs "

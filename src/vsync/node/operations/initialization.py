@@ -28,6 +28,7 @@ from vsync.node.values.settings import Settings, normalized
 
 POLL_SECONDS: Final = 0.1
 MUST_RUN: Final = "All nodes in the setting join must run before a cluster is created"
+CONTACT_MUST_RUN: Final = f"{MUST_RUN}. If that address is wrong or out of use, correct join, and restart the node"
 
 
 class _NoAnswer(Exception):
@@ -74,12 +75,12 @@ async def _candidates(address: str, network: Network) -> list[Candidate]:
         try:
             addresses += await network.addresses_of(contact)
         except OSError as error:
-            raise _NoAnswer(f"cannot reach a node at {contact}: {describe_error(error)}") from None
+            raise _NoAnswer(f"cannot reach a node at {contact}: {describe_error(error)}", CONTACT_MUST_RUN) from None
     answers = await _ask_all(addresses, Create(), network)
     others = [_empty(answer) for answer in answers if isinstance(answer, Candidate)]
     for answer in answers:
         if isinstance(answer, _NoAnswer):
-            raise answer
+            raise _NoAnswer(answer, CONTACT_MUST_RUN)
     named = {candidate.address: candidate for candidate in (first, *others)}
     if listening := [candidate.address for candidate in named.values() if candidate.is_listening]:
         raise _NoAnswer(f"{listening[0]} has only just started", "Give the command a longer --timeout")

@@ -18,6 +18,8 @@ from vsync.types import Address, Kind
 RESTART_SECONDS: Final = 10
 POLL_SECONDS: Final = 0.1
 
+NodesByService = dict[str, tuple[str, ...]]
+
 
 async def evict(address: str, process: Address, network: Network) -> tuple[str, bool]:
     """Exclude a process from all its groups, through the node at ``address``.
@@ -48,6 +50,7 @@ class Lobby:
     """The ``nodes`` whose members wait to restart a service, and the watermark and value that would allow it.
 
     ``ahead`` are the running nodes that have written its latest log, and have no member. They may have lost that log.
+    It ``is_empty`` if none of the ``nodes`` has a record of writing a log.
     """
 
     service: str
@@ -55,6 +58,7 @@ class Lobby:
     watermark: str
     start: int
     ahead: tuple[str, ...] = ()
+    is_empty: bool = False
 
 
 async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
@@ -68,13 +72,14 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
         raise InputError(f"no member waits to restart {service!r}: {hint}")
     members = [Address.parse(member) for member in lobby["members"]]
     nodes = sorted(status["sites"][str(member.at)] for member in members)
-    latest = (await _latest_logs(address, status, network)).get(service, ())
+    latest, no_logs = await _logs(address, status, network)
     return Lobby(
         service,
         nodes,
         forced_start(service, status["system"], members),
         status["watermarks"].get(STARTS + service, 0) + 1,
-        tuple(node for node in latest if node not in nodes),
+        tuple(node for node in latest.get(service, ()) if node not in nodes),
+        is_empty=set(nodes) <= set(no_logs.get(service, ())),
     )
 
 
@@ -103,16 +108,16 @@ async def unconfirmed_services(address: str, network: Network) -> list[str]:
     A node that was removed may have the only copy of these. Raises ``InputError`` if this node does not answer.
     """
     status = await _status(address, network)
-    latest = await _latest_logs(address, status, network)
+    latest, _ = await _logs(address, status, network)
     return [
         name for name in logged_services(status["watermarks"]) if not (name in status["groups"] and latest.get(name))
     ]
 
 
-async def _latest_logs(address: str, status: dict[str, Any], network: Network) -> dict[str, tuple[str, ...]]:
-    """Return the running nodes that have the latest log of each service. An older release names none."""
+async def _logs(address: str, status: dict[str, Any], network: Network) -> tuple[NodesByService, NodesByService]:
+    """Return the running nodes that have the latest log, and those that have none. An older release names none."""
     answer = (await answer_of(address, network, Nodes())).answer if "nodes" in status else None
-    return (answer and answer.latest_logs) or {}
+    return (answer and answer.latest_logs) or {}, (answer and answer.no_logs) or {}
 
 
 async def _status(address: str, network: Network) -> dict[str, Any]:

@@ -70,6 +70,14 @@ class DataGuard:
         services = {name: self._copies(name, ()) for name in logged_services(self._peers.hello.watermarks)}
         return {name: tuple(sorted(copies.latest & copies.listed)) for name, copies in services.items()}
 
+    def no_logs(self) -> dict[str, tuple[str, ...]]:
+        """Return, for each logged service, the running nodes that have no record of writing its log."""
+        running = {**self._peers.heard, self._roster.number: self._peers.hello}
+        return {
+            name: tuple(sorted(self._addresses(n for n, hello in running.items() if not hello.logs.get(name))))
+            for name in logged_services(self._peers.hello.watermarks)
+        }
+
     def _needed(self, node: ListedNode, driver: Driver) -> list[str]:
         """Return the services whose states must be kept: the logged ones, and those that a joiner waits for."""
         hellos = {**self._peers.heard, self._roster.number: self._peers.hello}

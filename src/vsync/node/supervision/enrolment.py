@@ -85,6 +85,7 @@ class Enrolment:
         self._problems = {each: problem for each, problem in self._problems.items() if each in (*others, *silent)}
         if addresses and not others:
             self._problems[""] = f"{', '.join(self._settings.contacts)} has no address but that of this node"
+            self._problems[""] += ". To enter a cluster that runs, name one of its nodes in the setting join"
         asking = [asyncio.create_task(self._ask(address, Nodes())) for address in others]
         try:
             for next_answer in asyncio.as_completed(asking):
@@ -103,7 +104,7 @@ class Enrolment:
             self._handle(lambda: self._machine.first_list_found(cluster, first_list(settings)))
 
     async def _contacts(self) -> tuple[list[str], list[str]]:
-        """Return the addresses of the contacts, and the names that have none."""
+        """Return the addresses to ask, and the names that have none."""
         addresses: list[str] = []
         unknown: list[str] = []
         for contact in self._settings.contacts:
@@ -112,6 +113,8 @@ class Enrolment:
             except OSError as error:
                 self._problems[contact] = f"cannot reach a node at {contact}: {describe_error(error)}"
                 unknown.append(contact)
+        if self._settings.join and self._roster.moved_from:  # the others cannot call it, and ``join`` may be outdated
+            addresses += [each for each in self._roster.addresses.values() if each != self._roster.moved_from]
         return list(dict.fromkeys(addresses)), unknown
 
     async def _enrol(self, address: str, answer: NodesAnswer) -> None:

@@ -161,8 +161,10 @@ class NodeChanges:
             services.start(self._pass_on(request, replace(answer, running=running), send))
         else:
             is_done = is_reached and driver.site.installed_view().id == view.id  # so all sites have stored it
-            logs = self._data.latest_logs() if request.action == "list" else None
-            send(NodesAnswer(roster.cluster, roster.listed, running, is_done, latest_logs=logs))
+            answer = NodesAnswer(roster.cluster, roster.listed, running, is_done)
+            if request.action == "list":
+                answer = replace(answer, latest_logs=self._data.latest_logs(), no_logs=self._data.no_logs())
+            send(answer)
 
     def tick(self, driver: Driver | None) -> None:
         """Ask for a vote if this node is a learner that has its states. Called once a second."""

@@ -32,7 +32,7 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
     if not machine.roster.me:
         cause = enrolment.problem or _unlisted(machine.roster)
         if not (machine.refusal_to_create() or enrolment.has_found_cluster):
-            cause += f". If the cluster does not exist yet, {_init(settings)}"
+            cause += f". If the cluster does not exist yet, {_init(machine.roster)}"
         return f"an entry in the list of nodes: {cause}"
     if driver and driver.site.has_directory():
         if driver.check_activity():
@@ -94,15 +94,18 @@ def _refuses_to_bootstrap(machine: LifecycleMachine, peers: Peers) -> str:
             "take them out of the setting join"
         )
     if not machine.may_create(peers.heard):
-        return f"a cluster, since all its nodes are empty. If it does not exist yet, {_init(machine.settings)}"
+        return f"a cluster, since all its nodes are empty. If it does not exist yet, {_init(machine.roster)}"
     if machine.still_listens(peers.heard, doubts=machine.discovery.would_doubt(peers.heard)):
         return f"{machine.listen_ms / 1000:g} s after its start, in which a cluster that has had it could still call"
     return ""
 
 
-def _init(settings: Settings) -> str:
+def _init(roster: Roster) -> str:
+    create = f"create it with `vsync member init {roster.settings.address}`"
+    if roster.is_restored:
+        return f"{create}. This node has restored data, with which it will start"
     # Empty nodes cannot tell a first start from the loss of all disks, and the operator may have a backup.
-    return f"create it with `vsync member init {settings.address}`. If it has lost its disks, restore a backup first"
+    return f"{create}. If it has lost its disks, restore a backup first"
 
 
 def _unlisted(roster: Roster) -> str:

@@ -291,7 +291,7 @@ class NodesAnswer(msgspec.Struct, frozen=True):
 
     A ``delay`` is the reason why the node has not asked for the change yet. A node that is ready answers a request for
     the list with ``latest_logs``: for each logged service, the running nodes whose logs have all acknowledged updates.
-    An older release does not.
+    ``no_logs`` has the running nodes that have no record of writing its log. An older release gives neither.
     """
 
     cluster: str
@@ -301,6 +301,7 @@ class NodesAnswer(msgspec.Struct, frozen=True):
     refusal: str = ""
     delay: str = ""
     latest_logs: dict[str, tuple[str, ...]] | None = None
+    no_logs: dict[str, tuple[str, ...]] | None = None
 
 
 class Nodes(_Frame, frozen=True):
