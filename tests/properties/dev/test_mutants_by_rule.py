@@ -505,6 +505,7 @@ def test_exactly_the_survivors_are_explained(side):
         pytest.param(("--spec", "--sample", "4"), marks=pytest.mark.java, id="spec"),
     ],
 )
+@pytest.mark.long
 def test_a_sample_of_the_stored_kills_is_repeated(words):
     code, report = by_rule(*words)
     assert (code, report["outdated"]) == (0, [])

@@ -56,6 +56,7 @@ def runs():
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_tlc_rejects_each_field_when_it_is_falsified():
     """A new argument of an action fails this test until its Trace module compares it, or fields.toml says why not."""
     fields, listed, untaken = Fields(runs()), reasons("not_compared"), reasons("not_taken")
