@@ -1,9 +1,9 @@
 """Measures the rule for a sick member on three real processes: ``python -m vsync_dev.live.sick SCENARIO``.
 
-Node 2 puts all the time, and opens new sessions. ``slow`` and ``hung`` give node 3 such a disk, and ``crashes`` kills
-it every two seconds. In ``bursts`` all disks are slow at the same times, and in ``overload`` other processes compete
-for every processor: then no member may leave. It prints what it has measured, and exits with 1 if that misses its
-target.
+Node 2 puts all the time. ``slow`` and ``hung`` give node 3 such a disk, while node 2 also opens new sessions.
+``crashes`` kills node 3 every two seconds. In ``bursts`` all disks are slow at the same times, and in ``overload``
+other processes compete for every processor: then no member may leave. It prints what it has measured, and exits with 1
+if that misses its target.
 
 Spec: Sickness.
 """
@@ -45,9 +45,9 @@ BUSY_PER_PROCESSOR: Final = 4
 class Experiment:
     """The three nodes, and what they have reported."""
 
-    def __init__(self, folder: Path, in_flight: int) -> None:
+    def __init__(self, folder: Path, in_flight: int, *, sessions: bool) -> None:
         self._folder = folder
-        program = ["-m", "vsync_dev.live.sick", "member", f"--in-flight={in_flight}"]
+        program = ["-m", "vsync_dev.live.sick", "member", f"--in-flight={in_flight}", *["--sessions"] * sessions]
         # On loopback, a refused connection would prove a crash at once. Between hosts, its lease has to expire.
         self.cluster = LocalCluster(program, 3, directory=str(folder / "{number}"), trust_refusals="false")
         self.puts: list[tuple[float, float]] = []  # when each began, and how long it took
@@ -145,7 +145,8 @@ SCENARIOS: Final[dict[str, tuple[Callable[[Experiment, float], Awaitable[tuple[b
 async def measure(scenario: str, seconds: float | None, folder: Path) -> tuple[bool, str]:
     """Return whether a scenario meets its target, and the figures. Raise ``EngineError`` if a node fails."""
     play, default_seconds = SCENARIOS[scenario]
-    experiment = Experiment(folder, LOAD_IN_FLIGHT if scenario in ("bursts", "overload") else 1)
+    in_flight = LOAD_IN_FLIGHT if scenario in ("bursts", "overload") else 1
+    experiment = Experiment(folder, in_flight, sessions=scenario in ("slow", "hung"))
     async with experiment.cluster, asyncio.TaskGroup() as tasks:
         listening, began = tasks.create_task(experiment.listen()), time.monotonic()
         await experiment.cluster.start()
@@ -171,7 +172,7 @@ class _Departures(logging.Handler):
             _say("left", vars(record)["fields"]["reason"])
 
 
-def _be_member(in_flight: int) -> None:
+def _be_member(in_flight: int, *, sessions: bool) -> None:
     async def put_all_the_time(table: tools.Map[bytes], key: str) -> None:
         while True:
             began = time.monotonic()
@@ -197,7 +198,7 @@ def _be_member(in_flight: int) -> None:
             _say("joined")
             for key in range(in_flight if node.number == CLIENT else 0):
                 tasks.create_task(put_all_the_time(table, str(key)))
-            if node.number == CLIENT:
+            if sessions and node.number == CLIENT:
                 tasks.create_task(open_sessions(node, table))
             await service.serve()
 
@@ -212,9 +213,10 @@ def _main() -> int:
     parser.add_argument("scenario", choices=[*SCENARIOS, "member"], help="member is the program of each node")
     parser.add_argument("--seconds", type=float, help="how long the scenario lasts")
     parser.add_argument("--in-flight", type=int, default=1, help=argparse.SUPPRESS)
+    parser.add_argument("--sessions", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()
     if given.scenario == "member":
-        _be_member(given.in_flight)
+        _be_member(given.in_flight, sessions=given.sessions)
         return 0
     with tempfile.TemporaryDirectory(prefix="vsync-sick-") as folder:
         is_met, text = asyncio.run(measure(given.scenario, given.seconds, Path(folder)))
