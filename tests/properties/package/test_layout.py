@@ -10,9 +10,9 @@ import vsync
 from support.paths import ROOT
 from vsync.site import Site
 from vsync.types import Address
-from vsync_dev.mutants import RECORDS
 
 SOURCE = Path(vsync.__file__).parent
+RECORDS = ROOT / "src/vsync_dev/mutants/records"
 FILES_MAX = 25
 FOLDERS = [path for path in sorted((ROOT / "src").rglob("*")) if path.is_dir() and path.name != "__pycache__"]
 PACKAGES = [folder for folder in FOLDERS if any(folder.glob("*.py"))]
