@@ -3,7 +3,7 @@
 With `--json`, each command writes one object to standard output, even after an error:
 
     {"command": "check",            # the name of the command
-     "version": "0.4.0",            # the version of vsync
+     "version": "0.5.0",            # the version of vsync
      "verdict": "holds",            # "holds", "violated" or "not judged"
      "exit_code": 0,                # 0, 1 or 2, in the same order
      "error": null,                 # why there is no result, as a sentence
