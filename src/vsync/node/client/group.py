@@ -177,6 +177,9 @@ class Group(Generic[T]):
     async def leave(self) -> None:
         """Leave the group before the ``async with`` block ends. Iteration stops after this member's last event.
 
+        A member gives its state only to the joiners whose views it has read. So if it is the last one with the state,
+        it should call this, and read until the events end.
+
         Raises:
             Excluded: This member has failed.
         """
