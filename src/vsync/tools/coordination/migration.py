@@ -61,8 +61,12 @@ class Roster(Struct):
 class Migration:
     """Lets a new process take over the rank of a member in one event: only one of the two answers each request.
 
-    Both may run its entry. All members of the service need this tool. With ``Recovery``, the successor must be at
-    another node.
+    Both may run its entry, and an error in either counts. All members of the service need this tool. With ``Recovery``,
+    the successor must be at another node.
+
+    The successor inherits the permits that the old member has taken with ``acquire`` in this service. The old member's
+    transactions end, as does a ``hold`` without a session, and as a cohort it counts as failed. The requests that it
+    has deferred stay unanswered, unless you use ``resumes``.
 
     Args:
         service: The service, which must not have joined yet.

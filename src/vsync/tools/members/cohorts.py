@@ -89,7 +89,8 @@ def coordinated(
         participants: Chooses from ``request.members`` who may act. It must give the same list at all members.
         got_reply: A plain function that each cohort calls with the request and the result.
         take_over: The handler that a cohort runs instead of the action when it takes over.
-        seconds: The timeout of the action. With None there is none, and members that join later stand by, too.
+        seconds: The timeout of the action. With None there is none, and members that join later stand by, too. The
+            caller still gets ``Unanswered`` once all the original participants are gone.
 
     Returns:
         A decorator, which returns the action unchanged. It raises ``Refused`` as ``Service.entry`` does.

@@ -34,7 +34,8 @@ class Service(Client):
     Add entries and tools first, the same ones at every member. ``async with service`` then joins the group, gets the
     state of the application and of all tools, and serves requests until the block ends. A process that joins the
     group with ``Node.join`` is made to leave again. A tool that only some members have yet is used once all have it.
-    The services of one process handle their events in one order.
+    The services of one process handle their events in one order, so a state transfer in one delays the others. To avoid
+    that, give a service a process of its own with ``Node.spawn``.
 
     By default, a service joins once. When its process is excluded, the block ends with ``Excluded``, and later calls on
     the service or its tools raise that too. Make a new service then, as ``vsync.run`` does by calling ``main`` again.
@@ -43,7 +44,9 @@ class Service(Client):
         node: An open node.
         name: The name of the group.
         state: The application's own replicated state, as for ``Node.join``. Change it only in entries that are not
-            ``async``, and declare them with ``updates=True``.
+            ``async``, and declare them with ``updates=True``. If it is added to a running service, those entries are
+            unavailable until all members have it. Then all get the state of the oldest; but each keeps its own if that
+            is larger than 512 KiB, is saved in chunks, or has an ``async`` ``load``.
         credentials: What the group asks of joiners, as for ``Node.join``; see also ``check_joins``.
         rejoin: After an exclusion, join again and let the block continue, so that a ``Session`` inside it survives.
             The states are first reset to what they were when the block began, as in a restarted program. Meanwhile,
