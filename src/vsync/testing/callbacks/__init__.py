@@ -2,7 +2,14 @@
 
 An ``Application`` reacts to messages and views in callbacks, and runs only in a ``SimulatedGroup``, never on a real
 node. Write new applications as ``async def main(node)``, and test them with ``vsync.testing.search``.
-docs/guides/isis-tools.md is the manual.
+
+Derive a class such as ``Counter`` from ``Application``. The test then chooses the multicasts and the faults::
+
+    group = SimulatedGroup(Counter, sites=3)
+    one, two, three = group.members()
+    group.call(one, Call(payload="add", kind="abcast"))
+    group.crash_site(three.at)
+    group.settle()  # delivers everything, and raises ReplicasDiffer if the states differ
 
 - ``machine``: ``ApplicationMachine``, a Hypothesis state machine that searches for a failing run.
 - ``faults``: the steps of such a run, and strategies that draw them.
