@@ -32,7 +32,8 @@ class Node:
     """A process of the cluster that any thread may use. It is also a context manager, which closes it.
 
     Use it with a daemon. An embedded node works too, but only in one process, and it is excluded if other threads keep
-    the interpreter busy for long. A node that is garbage-collected closes itself.
+    the interpreter busy for long. If it stops, as on a full disk, it does not start again until you call ``close``.
+    A node that is garbage-collected closes itself.
 
     Args:
         timeout: How many seconds a call may take before it raises ``TimeoutError``; None for no limit.
