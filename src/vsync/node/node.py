@@ -327,7 +327,11 @@ class Node:
 
         A loss is reported before the other nodes can exclude this one, unless the process is paused. If the majority is
         lost already, that is the first event. If a daemon has frozen shortly before the block, the loss is reported up
-        to 0.5 s after the block begins, which may be after the exclusion.
+        to 0.5 s after the block begins, which may be after the exclusion. For example::
+
+            async with node.monitor_majority() as events:
+                async for event in events:
+                    print("serving" if event.present else "paused")
 
         Returns:
             An async context manager that yields an async iterator of ``Majority`` events.
