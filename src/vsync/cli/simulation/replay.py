@@ -96,7 +96,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--until",
         metavar="WORDS",
-        help="stop at a time (1.5s), at a crash (crash), or at the first event with these words, such as a name or key",
+        help="stop at a time (1.5s), at a crash (crash), or at the first event with these words, such as a name or "
+        "key; with --main, also before a line of your code (app.py:15)",
     )
     parser.add_argument(
         "--only",
