@@ -1,7 +1,19 @@
 """`vsync inspect ADDRESS [SERVICE [KIND [NAME]]]`: shows what a service holds.
 
-JSON: `services`; or `members`, `is_logged` and `tools`; or `keys` and `revision`; or `jobs` and `counts`; or `locks`.
-`not_shown` says what is missing. docs/operations/inspect.md has the keys of each row.
+JSON: `not_shown`, the reasons for what is missing. For the cluster, `services`, each with `name` and `members`. For a
+service, `is_logged`, `members` (each with `process`, `node` and `pid`) and `tools` (each with `kind`, `name`, and its
+counts, `revision` or `value`). For a map, `keys` (each with `key`, `value`, `revision`, `ttl` and `holder`) and
+`revision`, after which a watch misses no change. A watch first prints one line for each change, with the fields of a
+key and `ends_transaction`; the `value` of a deletion is null. Its last line has the `revision` after which another
+watch can continue. For a store or board, `keys`, each with `key` and `value`, and for a board the id of the `posting`.
+For a queue, `counts` (`waiting`, `delayed`, `taken`, `failed` and `idle_workers`; members of 0.4.0 count only `ready`,
+`taken` and `failed`) and `jobs` (each with `id`, `state`, `value`, `attempts`, `attempts_max`, `priority`, `key`,
+`error`, `holder`, and `delay`, the seconds that are left). For locks, `grace_period` (whether a restarted service
+grants none yet) and `locks`, each with `name`, `holder` and `state` ("held", "waiting" or "abandoned"). A semaphore
+also has `token` and `permits`, and the lock of a transaction has `store` and `mode` ("read", "write" or "scan"). A
+`holder` has `process`, `node`, `pid`, `session`, the session's `timeout`, and `is_away`. What does not apply, or is
+unknown, is null. A `pid` is known if the command can reach the node of the process, and at a daemon only on Linux. In a
+`value`, whatever JSON lacks becomes a string: bytes in Base64, and a time in ISO 8601.
 """
 
 import argparse
