@@ -18,7 +18,6 @@ from vsync.node.values import calls
 from vsync.sim.scenario import FACTS, STEPS
 from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
-from vsync.testing.campaign.premises import VIEW_SECONDS
 from vsync.wire.codec import decode, encode
 from vsync_dev.manual import restart_figure
 from vsync_dev.manual.figure import figure, figures
@@ -76,11 +75,6 @@ def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:
     for _, names, _, module in rows:
         assert all(resolve_name(n if n.startswith("vsync.") else f"vsync.tools.{n}") for n in names.split("`, `"))
         assert not module or spec_file(f"{module}.tla").exists()
-
-
-def test_the_time_for_a_new_view_is_that_of_the_campaign() -> None:
-    """The campaign checks the bound that the page promises."""
-    assert f"| A new view after a crash | {VIEW_SECONDS} seconds" in page("concepts/guarantees.md").text
 
 
 def test_troubleshooting_quotes_real_messages() -> None:

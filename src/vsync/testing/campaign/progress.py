@@ -59,15 +59,18 @@ PROGRESS: Final = {
     "StateSurvival": Guarantee(
         "A joiner gets the state of its group, however slowly that is saved.", "a member that has it stays reachable"
     ),
+    # This concerns only exclusions by the failure detector.
     "NoWrongExclusion": Guarantee(
         "A node or process that was never down, partitioned or too slow is never excluded.",
         "nobody kills or evicts it, its state has not diverged, and a voter continues",
     ),
+    # Unfinished messages to and from absent nodes do not count.
     "BoundedMemory": Guarantee(
         "What a site keeps is bounded by what is there: sites, groups and processes.", "nothing is in flight"
     ),
     "CleanRefusal": Guarantee("A call that is refused has not taken effect.", "always"),
     "NoWrongRefusal": Guarantee("No node refuses what another node has sent.", "always"),
+    # A message may still wait at its destination's node, for a lease or a state. It precedes all later events there.
     "FlushIndication": Guarantee(
         "When `flush` returns, each destination that is still there has the caller's earlier multicasts.", "always"
     ),
