@@ -4,6 +4,8 @@
 neither a clock nor random numbers, so the same moves give the same trace. What chooses the moves is separate: an agenda
 (`vsync.sim.seeded.agenda`), a scenario, a recorded trace, or a test.
 
+If packets go over links, these have a fixed window, and large states bypass them.
+
 Spec: the environment of Flush, SiteViews and Groups.
 Paper: Birman and Joseph 1987, section 2.1.
 """

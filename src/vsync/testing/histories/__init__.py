@@ -1,7 +1,7 @@
 """Client histories: record what the clients of a system asked and were told, then check that for consistency.
 
 The checkers know nothing of the protocols. They see only a ``History``, so they also find faults in the layers above
-the protocols, and in the application itself. ``docs/guides/simulation.md`` is the manual.
+the protocols, and in the application itself. ``docs/guides/histories.md`` is the manual.
 
 Begin with ``history``, which records each operation twice, before it starts and after it ends, in memory or in a file.
 ``values`` copies and compares their arguments and results.
