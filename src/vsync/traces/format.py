@@ -12,6 +12,11 @@ The reader keeps one line at a time in memory. It skips unknown fields, and skip
 later versions may add some. For anything else that it cannot use, it raises an `InputError` that names the line.
 docs/reference/trace-format.md specifies the format for people, `traces/schema.json` for programs.
 
+Only vsync reads the keys that it puts into a header's `configuration`. They are described at their constants: here, and
+in `ends`, `rotated` and `joined`. A trace from `vsync explain --minimise` has the violated guarantee under `minimised`.
+In protocol events, a request for a new list of nodes is written as `["relist", SITE, LIST]`, and a part of a message on
+a link as its length and CRC-32, such as `"24:1c291ca3"`.
+
 Spec: the operators Installed, MulticastedAs, DeliveredAs, Crashed, Left, Stated and ToldSafe of VSProperties.
 Paper: 2.4.
 """

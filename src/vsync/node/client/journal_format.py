@@ -1,11 +1,15 @@
 """The file format of journals, and how they are read.
 
 A journal has a line that names its version, followed by frames. With rotation, the frames continue in further parts.
+A frame is a big-endian length, and then that many bytes of MessagePack.
 In version 3, each frame is an ``Entry``: a call, a notice or another input, with its place in the application's run.
 Versions 1 and 2 have only calls and notices with their times, and nil in place of the bodies of calls.
 
 A *step* is one callback of the application, such as a task that runs until its next ``await``. The event loop runs
 them in the order in which they were scheduled, so their count says where among them an input arrived.
+
+A journal has everything that ``redacted`` does not remove: the bodies of messages, and even the credentials that
+joiners show to a service with ``check_joins``. That is why only its owner may read the file.
 """
 
 from __future__ import annotations

@@ -1,6 +1,11 @@
 """The format of a recording: all inputs of one site, each with a checksum of its effects.
 
-A line of JSON is followed by entries in MessagePack. docs/reference/trace-format.md specifies both.
+``FIRST_LINE`` is followed by frames: a ``Start``, and then an ``Entry`` for each input. They are in MessagePack, with
+values encoded as in packets, except that a ``SiteView`` always has its field ``nodes``. A file may be compressed
+afterwards. A replay is sure to repeat the run only with the release that wrote it.
+
+The reader keeps one or two frames in memory. One normally takes about twice its size there, but one that was crafted to
+do harm can take over 100 times its size.
 """
 
 from __future__ import annotations
@@ -56,7 +61,7 @@ LEASE_INPUTS: Final = (
     "review",
 )
 OUTGOING: Final = "links.outgoing"
-"""The entry that hands the effects of an earlier entry to the links."""
+"""The entry that hands the effects of an earlier entry to the links. It has that entry's number in their place."""
 
 _METHODS: Final = {
     **{f"site.{name}": getattr(Site, name) for name in SITE_INPUTS},
@@ -94,7 +99,11 @@ class Start(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Entry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
-    """One input, with its logical time. ``source`` is the sender, if it is a datagram that a link accepted."""
+    """One input: a call of a method of ``_METHODS``, or ``OUTGOING``. Inputs are numbered from 1.
+
+    ``clock`` is the node's Lamport clock, which orders the inputs of different nodes. ``source`` is the sender, if the
+    input is a datagram that a link accepted.
+    """
 
     clock: int
     name: str
