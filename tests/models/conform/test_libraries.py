@@ -2,7 +2,7 @@
 
 import pytest
 
-from models.conform.libraries.catalog import LIBRARIES, SEARCHES, SOURCE
+from models.conform.libraries.catalog import SEARCHES
 from support.paths import ROOT
 from vsync.conform import Scenario, Settings, check_program, run_scenario
 from vsync.conform.moves import Crash, Lose, Multicast, Until
@@ -76,11 +76,10 @@ def test_only_with_flush_jgroups_passes_on_the_last_message_of_a_crashed_member(
 
 
 def test_the_manual_has_a_row_for_each_search():
-    section = (ROOT / "docs/guides/conformance.md").read_text().partition("## What it finds")[2]
+    section = (ROOT / "docs/guides/raft-libraries.md").read_text().partition("## What it finds")[2]
     rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")][1:]
-    for (library, lines, _, _, found, fix), search in zip(rows, SEARCHES.values(), strict=True):
+    for (library, _, _, found, fix), search in zip(rows, SEARCHES.values(), strict=True):
         assert search.library in library
         assert search.release in library
-        assert int(lines) == (SOURCE / LIBRARIES[search.library].adapter).read_text().count("\n")
         assert found.startswith(search.breaks or "Nothing")
         assert search.fixed_in in fix
