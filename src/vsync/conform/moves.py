@@ -3,6 +3,13 @@
 Moves take no time, except `Wait`, `Until`, `Commit` and `Settle`. A fault ends by itself after its `ms`, and a move
 that does not apply, such as a multicast of a crashed node, is skipped. So any part of a scenario is a scenario, which
 shrinking relies on.
+
+The nodes are named n1, n2 and so on, the messages m1, m2, and the entries of a log e1, e2. As `source` or `dest`, "*"
+stands for every node. Each `ms` is from 1 to 60,000.
+
+A log has `Propose`, `Commit`, `Read`, `Compact`, `AddNode`, `RemoveNode` and `Heal`, in place of `Multicast`, `Burst`,
+`Flush`, `Join`, `Leave` and `Suspect`. There, a step delivers if it writes `apply`, and installs if it writes
+`snapshot`.
 """
 
 from __future__ import annotations
@@ -25,10 +32,7 @@ BURST_MAX: Final = 1_000
 Ms = Annotated[int, Meta(ge=1, le=60_000)]
 """A duration in milliseconds, from 1 to 60,000."""
 Moment = Literal["now", "send", "deliver", "install", "store"]
-"""When a node crashes: at once, or in its next step that sends, delivers, installs or stores something.
-
-In a log, to `deliver` is to apply an entry, and to `install` is to install a snapshot.
-"""
+"""When a node crashes: at once, or in its next step that sends, delivers, installs or stores something."""
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):
@@ -261,8 +265,9 @@ class Partition(_Move, frozen=True):
 class Crash(_Move, frozen=True):
     """A node crashes: now, or in its next step that sends, delivers, installs or stores something.
 
-    Of the packets of that step, only those to the nodes in `reaching` get out; and with `after_packets`, only as
-    far as they are among its first so many. The crash is detected after `ms`.
+    `when` is "now", "send", "deliver", "install" or "store". Of the packets of that step, only those to the nodes in
+    `reaching` get out; and with `after_packets`, only as far as they are among its first so many. The node stays
+    down, and its crash is detected after `ms`.
     """
 
     node: str

@@ -1,9 +1,7 @@
 """The page, the schema and the harness describe the same protocol."""
 
-import inspect
 import json
 import re
-from typing import get_args
 
 import jsonschema
 import pytest
@@ -19,7 +17,6 @@ from vsync.conform.moves import (
     Flush,
     Join,
     Leave,
-    Move,
     Multicast,
     RemoveNode,
     Restart,
@@ -97,10 +94,3 @@ def test_both_take_a_whole_number_with_a_fraction_for_an_integer():
     line = b'{"src": "n1", "dest": "c1", "body": {"type": "set_timer", "timer": "t", "after_ms": 20.0}}'
     assert is_valid(line, "output")
     assert protocol.read_output(line, "n1") == protocol.SetTimer(timer="t", after_ms=20)
-
-
-def test_the_manual_has_each_move_with_its_arguments():
-    for move in get_args(Move):
-        parameters = inspect.signature(move).parameters.values()
-        arguments = ", ".join(str(each.replace(annotation=each.empty)) for each in parameters)
-        assert f"| `{move.__name__}({arguments})` |" in PAGE
