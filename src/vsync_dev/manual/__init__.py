@@ -10,7 +10,7 @@ are in several modules, each imported on demand, because the small installation 
 
 - `reference`: settings, metrics, guarantees and packets. `commands`: the command reference. `api`: the public names.
 - `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.
-- `course`, `paper` and `contents`: the mistakes of students, the costs beside the paper's, and the list of pages.
+- `paper` and `contents`: the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.
 
 The module `figure` draws the figure of the README, and those of `chapter_figures` and `restart_figure`.

@@ -8,7 +8,6 @@ from vsync.errors import InputError
 from vsync.locate import docs_directory
 from vsync.traces.writer import whole_file
 from vsync_dev.checkout import checkout_tests
-from vsync_dev.manual.course import MISTAKES
 from vsync_dev.manual.filling import filled, filled_as_installed, to_store
 
 
@@ -40,7 +39,7 @@ def in_full(path: Path) -> str:
         raise InputError(f"{path} is not a page of the manual: give a path such as concepts/verification.md")
     text = path.read_text(encoding="utf-8")
     try:
-        return filled(text) if (checkout_tests() / MISTAKES).is_file() else filled_as_installed(text)
+        return filled(text) if (checkout_tests() / "properties" / "docs").is_dir() else filled_as_installed(text)
     except ModuleNotFoundError:
         return filled_as_installed(text)
 

@@ -33,14 +33,13 @@ PARTS: Final = {
     "protocol-api": "vsync_dev.manual.api:protocol_api",
     "settings": "vsync_dev.manual.reference:settings",
     "table-1": "vsync_dev.manual.paper:table_1",
-    "typical-mistakes": "vsync_dev.manual.course:typical_mistakes",
     "unspecified": "vsync_dev.manual.evidence:unspecified",
 }
 """The function that writes each part. It is imported on demand, since not every installation has what it needs."""
 
 NOT_STORED: Final = ("evidence apalache", "evidence bounds", "evidence counts", "kill-matrix", "mutants-by-rule")
 """How the markers of the parts begin that only the site has, because they change with nearly each model or mutant."""
-NEED_THE_TESTS: Final = ("mutants-by-rule", "typical-mistakes")
+NEED_THE_TESTS: Final = ("mutants-by-rule",)
 """The parts that read files in `tests/`, which is not installed."""
 
 

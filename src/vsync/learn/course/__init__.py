@@ -4,7 +4,7 @@ In three of them (causal order, total order and the flush) a student writes a pr
 fourth, a student writes a replicated key-value store in Python, which runs on the simulated nodes of `vsync.testing`.
 Begin with `assignments`, which lists the stages of each with their points; `stages` defines what a stage can test.
 `handouts` assembles what a student gets: a handout from `texts/`, pages of the manual, and a program from `starters/`.
-`stage_table` makes the table of stages in a handout.
+`stage_table` makes the table of stages in a handout. `texts/teacher.md` answers the handouts' questions.
 
 A submission is graded like this:
 
