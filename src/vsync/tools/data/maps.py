@@ -64,7 +64,7 @@ class Record(_RecordFields[T]):
     Attributes:
         key: The key.
         value: Its value. In a watch, None says that the key was deleted or has ended.
-        revision: The number of that change among all changes of the map.
+        revision: The number of that change among all changes of the map. A new era makes it jump, but not to 2**53.
         owner: The name of the session with which the key ends; empty if it is not ephemeral.
         ttl: The lifetime in seconds that the change has given it; None if it has none.
         ends_transaction: In a watch, False if further changes under the prefix were made in the same step: by
@@ -154,6 +154,7 @@ class Map(Generic[T]):
                 again, unless the members have ``resume_ttl``.
             ephemeral: The key is deleted when this ``Session`` ends. True stands for one with a timeout of 10 seconds,
                 which lasts as long as the node. If that one is lost, ``vsync.run`` restarts the application.
+                If it restarts that for another reason, the key stays for the timeout, so that there is no gap.
 
         Returns:
             The revision of this change.
@@ -213,7 +214,7 @@ class Map(Generic[T]):
         Args:
             key: The key.
             expected: The value that it must have; None if it must be absent; or its ``Record``, if it must not have
-                changed since, even to an equal value.
+                changed since, even to an equal value. Values are compared as stored, not by the ``==`` of your class.
             new: The new value; None deletes the key.
             ttl: As for ``put``.
             ephemeral: As for ``put``. Pass False to say that a key with a lifetime is meant to become permanent.

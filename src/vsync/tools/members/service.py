@@ -51,7 +51,7 @@ class Service(Client):
         rejoin: After an exclusion, join again and let the block continue, so that a ``Session`` inside it survives.
             The states are first reset to what they were when the block began, as in a restarted program. Meanwhile,
             maps, queues, counters and items work as those of a ``Client`` do, and what needs a member raises
-            ``Excluded``.
+            ``Excluded``. So ``check_senders``, if you use it, has to admit this node.
 
     Attributes:
         states: The states that a joiner gets, by name. Add further ones before the service joins.
