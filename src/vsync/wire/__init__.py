@@ -13,9 +13,9 @@ the receiver in reverse::
 - ``bundles``: reads the bundles of several small packets that release 0.1.0 sends.
 - ``sizes``: the size limit of a process's request, and estimates of the size of a message.
 
-The decoders are strict. Each value has one encoding, and any other bytes raise ``RemoteProtocolError``, so the state
-machines see only well-formed packets. Checks that depend on the receiver's state, such as whether the sender is a
-member, belong to the protocols.
+The decoders are strict. Bytes that are no valid packet raise ``RemoteProtocolError``, so the state machines see only
+well-formed packets. Checks that depend on the receiver's state, such as whether the sender is a member, belong to the
+protocols (``genuine``). Beyond that, sites trust each other to forward messages unchanged.
 
 Strictness limits how the format can grow. Suppose that A is upgraded first, and its views have gained a field. If A
 sent that field, even empty, B would reject every packet with a view in it. That is why ``codec.trimmed`` omits the list
@@ -24,5 +24,5 @@ of nodes from a view that has none.
 On a real network a datagram is carried in a frame of a TCP connection. Frames are in ``vsync.node.values.frames``, and
 the encoding of an application's message bodies is in ``vsync.node.values.bodies``.
 
-Only the names that ``vsync.public`` lists are public. ``docs/reference/wire-format.md`` describes the bytes.
+Only the names that ``vsync.public`` lists are public.
 """

@@ -1,13 +1,17 @@
 """The codec: packets between sites as bytes, and back.
 
 An encoding is one version byte followed by MessagePack. msgspec derives the MessagePack from the types of the fields,
-and rejects what does not fit them. This module adds how addresses and symbol tables are encoded, and that each value
-has exactly one encoding. Constraints that span several fields are in ``vsync.wire.rules``.
+and rejects what does not fit them. A class is an array of its tag, if it has one, and its fields in order. This module
+adds how addresses and symbol tables are encoded, and that each value has one canonical encoding. Constraints that span
+several fields are in ``vsync.wire.rules``.
 
 To add a packet, add its class to the module of its protocol in ``vsync.messages``, with a tag that no class has ever
-had, and to the union at the end of that module. To add a field, append it to its class with a default. If the encoding
-of an existing packet changes, ``VERSION`` must change too. ``docs/reference/wire-format.md`` describes the format for
-authors of other decoders.
+had, and to the union at the end of that module. A site rejects whatever it does not know, so for rolling upgrades:
+
+- Within a ``VERSION``, the encoding and the meaning of a packet never change. To change its fields, give it a new tag.
+  The exception is a last field that is left out while it is empty (``trimmed``).
+- A site may send a new tag or field only to nodes whose wire version has it (``vsync.node.values.frames``).
+- A decoder knows only one ``VERSION``, so sites that differ in it cannot work together.
 
 Paper: Birman and Joseph 1987, section 4.
 """

@@ -8,7 +8,7 @@ A few tables of counts change with nearly each model or mutant. A page has only 
 `site` fills them in when it builds the site, and `python -m vsync_dev.manual PAGE` when it prints one page. The parts
 are in several modules, each imported on demand, because the small installation has no z3 and must still print a page.
 
-- `reference`: settings, metrics, guarantees and packets. `commands`: the command reference. `api`: the public names.
+- `reference`: settings, metrics and guarantees. `commands`: the command reference. `api`: the public names.
 - `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.
 - `paper` and `contents`: the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.

@@ -16,9 +16,7 @@ from vsync.locate import spec_file
 from vsync.node.host.metrics import Histogram, open_metrics
 from vsync.node.values import calls
 from vsync.sim.scenario import FACTS, STEPS
-from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
-from vsync.wire.codec import decode, encode
 from vsync_dev.manual import restart_figure
 from vsync_dev.manual.figure import figure, figures
 
@@ -30,18 +28,6 @@ def test_the_daemon_protocol_has_each_call_and_notice() -> None:
         each.__struct_config__.tag: {"id", *each.__struct_encode_fields__}
         for each in get_args(calls.Call | calls.Notice)
     }
-
-
-def test_the_wire_format_has_the_system_fields_and_valid_examples() -> None:
-    """The bytes of each example are the encoding of a packet of the class that it names."""
-    text = page("reference/wire-format.md").text
-    fields = re.findall(r"^\| `(\$\w+)` \| ([a-z]+) ", text, re.MULTILINE)
-    assert fields == [(name, str(kind)) for name, kind in SYSTEM_FIELDS.items()]
-    examples = re.findall(r"^\| `(\w+)\(.*`([0-9a-f ]+)` \|$", text, re.MULTILINE)
-    assert len(examples) == 3
-    for name, digits in examples:
-        packet = decode(bytes.fromhex(digits))
-        assert (type(packet).__name__, encode(packet).hex(" ")) == (name, digits)
 
 
 def test_the_scenario_format_has_each_step_and_fact() -> None:
