@@ -4,6 +4,8 @@ Node 1 is the donor, node 2 the joiner. The processes at all three nodes are als
 each sends an ABCAST every 10 ms. A pause is the time between two deliveries from one sender at one member, so it shows
 a stalled sender as well as a stalled receiver, and is never below 10 ms.
 
+The targets at 1,024 MB are no exclusion, no pause of 200 ms, and no process above 1.3 times the state.
+
 Paper: Birman and Joseph 1987, section 3.8.
 """
 
