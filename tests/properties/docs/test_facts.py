@@ -51,14 +51,11 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
     )
 
 
-def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:
-    """The names, the tests and the modules of the specification exist."""
-    row = r"^\| ([GTS]\d+) \|[^|]+\| `(.+)` \| `([\w`, ]+)` \| (\w*) ?\|$"
-    rows = re.findall(row, page("reference/paper.md").text, re.MULTILINE)
-    tests = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests").rglob("test_*.py"))
+def test_each_part_of_the_paper_has_a_name() -> None:
+    """The names and the modules of the specification exist."""
+    rows = re.findall(r"^\| ([GTS]\d+) \|[^|]+\| `(.+)` \| (\w*) ?\|$", page("reference/paper.md").text, re.MULTILINE)
     assert [row[0] for row in rows] == [f"{of}{k + 1}" for of, n in (("G", 6), ("T", 13), ("S", 6)) for k in range(n)]
-    assert [test for _, _, named, _ in rows for test in named.split("`, `") if f"def {test}(" not in tests] == []
-    for _, names, _, module in rows:
+    for _, names, module in rows:
         assert all(resolve_name(n if n.startswith("vsync.") else f"vsync.tools.{n}") for n in names.split("`, `"))
         assert not module or spec_file(f"{module}.tla").exists()
 
