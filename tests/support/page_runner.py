@@ -1,4 +1,27 @@
-"""Runs the code blocks of a page as a reader would. `docs/contributing/index.md` describes the rules."""
+"""Runs the code blocks of a page from top to bottom, as a reader would.
+
+The blocks of a page share one Python namespace and one bash. They run in a folder that has `cars.py`, `traces` and
+`spec`. Ports 7001 to 7009 of `127.0.0.1` are replaced by free ones. To start afresh in the middle of a page, write the
+HTML comment `in a new folder`. If the blocks that follow change the source, write `in a copy of the checkout` instead.
+
+What happens to a block depends on its language:
+
+- `python` is run, and `sh` is run one line at a time.
+- In `console`, each line that begins with `$` is run, and its standard output is compared with the lines below.
+  Spacing and durations may differ, and a line `...` stands for lines that are left out.
+- A block with `title="NAME"` is written to that file, which a later block must use. A `diff` is applied to the file.
+- `ini` is checked as a systemd unit, and `yaml` as a Kubernetes StatefulSet or as Prometheus rules for vsync.
+
+An HTML comment on the line before a block changes that. The first three of these can be combined, as in
+`exit codes: 1; numbers vary`.
+
+- `exit codes: 0 1` expects these exit codes, one for each command. Without it, all must be 0.
+- `numbers vary` accepts any number in place of a number in the output.
+- `varies: REGEX` accepts any match of this expression in place of another.
+- `excerpt: PATH` does not run the block, but checks that it is part of that file.
+- `diagram` does not run the block, which must have the language `text`.
+- `not run: REASON` does not run the block.
+"""
 
 from __future__ import annotations
 
@@ -160,7 +183,7 @@ class PageRunner:
         elif block.language == "yaml":
             (check_alerts if block.text.startswith("groups:") else check_manifest)(block.text)
         else:
-            raise AssertionError(f"this block is not tested; see docs/contributing/index.md:\n{block.text}")
+            raise AssertionError(f"this block is not tested; see tests/support/page_runner.py:\n{block.text}")
 
     def _run_commands(self, block: Block) -> None:
         commands, directives = list(block.commands()), block.directives

@@ -17,6 +17,7 @@ BROWSER = next(
     filter(None, map(shutil.which, ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"))), None
 )
 SCREENSHOTS = os.environ.get("VSYNC_SCREENSHOTS")
+"""If this names a folder, a picture of each step is written there."""
 expect.set_options(timeout=90_000)
 WITH_EVERY_CONTROL = (1, 4, 9)
 """These lessons have each kind of control. Tabbing is slow, so the others are taken with the mouse."""

@@ -14,6 +14,7 @@ from vsync.locate import traces_directory
 from vsync.traces.adapters.notes import events_of
 
 RECORDINGS = Path(os.environ.get("VSYNC_RECORDINGS") or traces_directory() / "foreign")
+"""To test logs that you have recorded yourself, put them into a folder like `traces/foreign`, and name that."""
 
 
 @pytest.fixture(autouse=True)
