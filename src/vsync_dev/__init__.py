@@ -2,7 +2,7 @@
 
 The tests and models show that the checks pass. Most of this package asks the next question: would they fail if
 something were wrong, and do the code and the specification describe the same system? The package is installed beside
-`vsync`, which never imports it directly; `vsync dev`, and `vsync examples` for the manual's tables, load it by name.
+`vsync`, which never imports it directly; `vsync dev` loads it by name.
 Begin with `commands`, which has a module for each command of `vsync dev`, and follow its imports.
 
 Does the code do what the specification says?

@@ -1,4 +1,4 @@
-"""`python -m vsync_dev.manual --write` renews the generated parts of the pages; with a PAGE, it prints that in full."""
+"""`python -m vsync_dev.manual --write` renews the generated parts of the pages; with a PAGE, it prints that page."""
 
 import argparse
 import sys
@@ -8,7 +8,7 @@ from vsync.errors import InputError
 from vsync.locate import docs_directory
 from vsync.traces.writer import whole_file
 from vsync_dev.checkout import checkout_tests
-from vsync_dev.manual.filling import filled, filled_as_installed, to_store
+from vsync_dev.manual.filling import filled
 
 
 def outdated_pages(docs: Path) -> dict[Path, str]:
@@ -17,7 +17,7 @@ def outdated_pages(docs: Path) -> dict[Path, str]:
     for path in sorted(docs.rglob("*.md")):
         page, text = path.relative_to(docs).as_posix(), path.read_text(encoding="utf-8")
         try:
-            current = to_store(text, page)
+            current = filled(text)
         except InputError as error:
             raise InputError(f"{page}: {error}") from None
         if current != text:
@@ -33,15 +33,21 @@ def write_pages(docs: Path) -> None:
         print(f"wrote {path.relative_to(docs.parent).as_posix()}")
 
 
-def in_full(path: Path) -> str:
-    """Return a page with all the generated parts that can be made here."""
+def is_in_checkout(docs: Path) -> bool:
+    """Whether these are the pages of a checkout, and not the copy in an installed package."""
+    return docs.resolve() == checkout_tests().resolve().parent / "docs"
+
+
+def current_text(docs: Path, page: str) -> str:
+    """Return a page with its parts renewed. Outside a checkout with the extra `test`, return it as it is stored."""
+    path = docs / page.removeprefix("docs/")
     if path.suffix != ".md" or not path.is_file():
         raise InputError(f"{path} is not a page of the manual: give a path such as concepts/verification.md")
     text = path.read_text(encoding="utf-8")
     try:
-        return filled(text) if (checkout_tests() / "properties" / "docs").is_dir() else filled_as_installed(text)
+        return filled(text) if is_in_checkout(docs) else text
     except ModuleNotFoundError:
-        return filled_as_installed(text)
+        return text
 
 
 def main() -> None:
@@ -55,8 +61,8 @@ def main() -> None:
     arguments, docs = parser.parse_args(), docs_directory()
     try:
         if not arguments.write:
-            sys.stdout.buffer.write(in_full(docs / arguments.page.removeprefix("docs/")).encode())
-        elif docs.resolve() == checkout_tests().resolve().parent / "docs":
+            sys.stdout.buffer.write(current_text(docs, arguments.page).encode())
+        elif is_in_checkout(docs):
             write_pages(docs)
         else:
             parser.error('--write needs an editable installation: run `pip install -e ".[test]"` in a checkout')

@@ -1,4 +1,4 @@
-"""The tables of what is specified, checked and proved. `vsync_dev.evidence` derives their rows."""
+"""The table of what is specified, checked and proved. `vsync_dev.evidence` derives its rows."""
 
 from __future__ import annotations
 
@@ -9,22 +9,10 @@ from vsync.locate import spec_directory
 from vsync_dev.evidence import Evidence
 from vsync_dev.manual.markdown import table
 
-EVIDENCE_HEADINGS = {
-    "overview": ["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"],
-    "counts": ["Behaviour", "Models", "Bugs"],
-    "bounds": ["Behaviour", "Largest model in CI", "Largest model"],
-    "proofs": ["Proof", "Proves", "Leaves out"],
-    "ties": ["Model", "Bounds", "Search"],
-    "refinements": ["Protocol", "Model", "Bounds", "Search"],
-    "store": ["Module", "Model", "Bounds", "Search"],
-    "seams": ["Assumption", "Invariant", "Planted bug", "Holds without the bug"],
-    "apalache": ["Proof", "Sizes", "Invariants", "Planted mistakes"],
-}
 
-
-def evidence(part: str) -> str:
-    """One of the tables of what is specified, checked and proved."""
-    return table(EVIDENCE_HEADINGS[part], getattr(_evidence(), part)())
+def evidence() -> str:
+    """The table of what is specified, checked and proved for each behaviour."""
+    return table(["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"], _evidence().overview())
 
 
 def unspecified() -> str:

@@ -12,15 +12,12 @@ them up to date after a change of the simulator.
 from __future__ import annotations
 
 import json
-from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
 import msgspec
 
 from vsync.errors import InputError
-from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.models import load_models
 from vsync.traces.writer import write_whole
 from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.catalogue import CODE
@@ -95,22 +92,3 @@ def with_new_hints(name: str, row: Row) -> Row | None:
             return None
         hints[STATE_MACHINE] = kill.run
     return Row(violates=row.violates, killed_by={check: hints[check] for check in CHECKS if check in hints})
-
-
-def markdown_table() -> str:
-    """Return the matrix as a table: for each state machine, how many mutants each check is the first to kill."""
-    rows = read_matrix()
-    planted = Counter(model.checks for model in load_models(spec_directory()) if model.kind == "planted bug")
-    machines = sorted({mutant.machine for mutant in CODE.values()})
-
-    def line(title: str, names: Iterable[str], of_specification: object) -> str:
-        first = Counter(next(iter(rows[name].killed_by), "") for name in names)
-        cells = (title, first.total(), *(first[check] or "" for check in (*CHECKS, "")), of_specification)
-        return f"| {' | '.join(map(str, cells))} |\n"
-
-    table = f"| state machine | mutants | {' | '.join(CHECKS)} | none | planted bugs of the specification |\n"
-    table += f"|{'---|' * (len(CHECKS) + 4)}\n"
-    for machine in machines:
-        table += line(machine, (name for name in rows if CODE[name].machine == machine), planted[machine] or "")
-    shown = sum(planted[machine] for machine in machines)
-    return table + line("total", rows, f"{shown}, and {planted.total() - shown} in other modules")

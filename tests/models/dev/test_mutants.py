@@ -31,7 +31,7 @@ from vsync_dev.machines.mutant_killers import KILLERS
 from vsync_dev.machines.oracle import OWN_RULES
 from vsync_dev.mutants import matrix, only_killers, search
 from vsync_dev.mutants.catalogue import CODE, MODULES
-from vsync_dev.mutants.matrix import Row, kill_again, markdown_table, read_matrix, with_new_hints, write_matrix
+from vsync_dev.mutants.matrix import Row, kill_again, read_matrix, with_new_hints, write_matrix
 from vsync_dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
 from vsync_dev.mutants.unseen import UNSEEN
 
@@ -164,11 +164,10 @@ def test_planted_mutants_are_taken_out_again() -> None:
 
 
 def test_the_matrix_is_stored_as_it_is_written(tmp_path: Path) -> None:
-    """The file has a line for each mutant, and the table counts them all."""
+    """The file has a line for each mutant."""
     write_matrix(MATRIX, tmp_path / "matrix.json")
     assert (tmp_path / "matrix.json").read_bytes() == matrix.matrix_file().read_bytes()
-    title, mutants, *by_check, _ = markdown_table().splitlines()[-1].strip("| ").split(" | ")
-    assert (title, int(mutants), sum(int(cell or 0) for cell in by_check)) == ("total", len(CODE), len(CODE))
+    assert MATRIX.keys() == CODE.keys()
 
 
 # -- The command ------------------------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -23,23 +24,21 @@ def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None
     assert checked - SERVICES == {behaviour.module for behaviour in evidence.specified}
     rows = list(evidence.overview())
     assert [name for name in PROOFS if not any(f"`{name}`" in row[-1] for row in rows)] == []
-    assert [row[0] for row in evidence.counts() if row[1] == "none"] == []
+    for each in evidence.specified:
+        assert any(model.verdict == "holds" for model in evidence._models_of(each, each.module)), each.name
 
 
 def test_a_claim_goes_with_its_evidence(tmp_path: Path) -> None:
-    """Without its models in CI, its refinements and its trace module, the row of the links claims none of them."""
+    """Without its refinements and its trace module, the row of the links claims none of them."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
     (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Transmit"]\n')
-    evidence = Evidence(spec)
-    ((_, models, _),), ((_, _, refines, _, traces, proved),) = evidence.counts(), evidence.overview()
-    assert ("**" in models, refines, traces, proved) == (True, "**`Channels`**", "**`TraceLink`**", "no")
+    ((_, _, refines, _, traces, proved),) = Evidence(spec).overview()
+    assert (refines, traces, proved) == ("**`Channels`**", "**`TraceLink`**", "no")
     (spec / "checks" / "traces" / "TraceLink.tla").unlink()
     for listed in (spec / "network" / "models" / "models.toml", spec / "checks" / "rules" / "network" / "models.toml"):
-        listed.write_text(listed.read_text().replace("verify = true", "").replace("ci = true", ""))
         listed.write_text(listed.read_text().replace('"refinement"', '"safety"'))
-    evidence = Evidence(spec)
-    ((_, models, _),), ((_, _, refines, _, traces, _),) = evidence.counts(), evidence.overview()
-    assert ("**" in models, refines, traces) == (False, "no", "no")
+    ((_, _, refines, _, traces, _),) = Evidence(spec).overview()
+    assert (refines, traces) == ("no", "no")
     (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Teleport"]\n')
     with pytest.raises(InputError, match="Link has no Teleport"):
         Evidence(spec)
@@ -60,14 +59,6 @@ def test_a_restart_after_a_change_of_the_list_counts_only_models_that_have_both(
     assert [model.name for model in evidence._models_of(behaviour, "Lifecycle")] == expected
 
 
-def test_a_verdict_of_apalache_on_another_text_is_shown_as_not_checked(tmp_path: Path) -> None:
-    """Whatever results.toml records."""
-    spec = shutil.copytree(spec_directory(), tmp_path / "spec")
-    results = spec / "results.toml"
-    results.write_text(re.sub(r'digest = "\w+"', 'digest = "0123456789abcdef"', results.read_text()))
-    assert {row[2:] for row in Evidence(spec).apalache()} == {("not checked", "not checked")}
-
-
 def composing_modules() -> list[str]:
     return [path.read_text(encoding="utf-8") for path in spec_directory().glob(f"system/{COMPOSED}*.tla")]
 
@@ -77,8 +68,12 @@ def test_each_assumption_of_the_composed_system_is_a_seam_with_a_planted_bug() -
     bar = "(" + "*" * 76 + ")"
     sections = [text.partition("(* Assumptions: ")[2].split(bar)[1:2] for text in composing_modules()]
     stated = {name for texts in sections for text in texts for name in re.findall(r"(?m)^(\w+Inv) ==", text)}
-    listed = {row[1].strip("`") for row in Evidence(spec_directory()).seams()}
+    listed = tomllib.loads((spec_directory() / "checks" / "seams.toml").read_text(encoding="utf-8")).keys()
     assert stated - {"AssumptionsInv", "DirectoriesAgreeInv", "AgreementInv"} == listed
+    models = [model for model in Evidence(spec_directory()).models if model.checks == COMPOSED]
+    twins = StoredTwins(models)
+    assert listed - {model.by for model in models} == set(), "plant a bug that violates each of these"
+    assert [model.name for model in models if model.by in listed and twins.of(model) is None] == []
 
 
 def test_the_planted_bugs_of_the_composed_system_are_between_the_modules() -> None:
@@ -90,13 +85,3 @@ def test_the_planted_bugs_of_the_composed_system_are_between_the_modules() -> No
         replaced = bug.configuration.settings.keys() - twins.of(bug).configuration.settings.keys()
         assert replaced
         assert replaced <= connecting, bug.name
-
-
-def test_a_seam_without_a_planted_bug_is_refused(tmp_path: Path) -> None:
-    """So the table cannot have a gap."""
-    spec = shutil.copytree(spec_directory(), tmp_path / "spec")
-    (spec / "checks" / "seams.toml").write_text(
-        '[StateAtJoinInv]\nmodule = "A"\nprovider = "B"\nassumes = "all is well"\n'
-    )
-    with pytest.raises(InputError, match="no model of System violates StateAtJoinInv"):
-        list(Evidence(spec).seams())

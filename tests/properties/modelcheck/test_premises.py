@@ -9,7 +9,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.errors import InputError
-from vsync.locate import docs_directory, module_folders, spec_directory
+from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
@@ -110,9 +110,9 @@ def test_each_model_has_reached_the_premises_that_it_claims(holding: tuple[Model
     assert not unrecorded(holding), "run `vsync dev premises`"
 
 
-def test_the_manual_lists_what_no_model_of_a_module_reaches(holding: tuple[Model, ...]) -> None:
+def test_the_readme_lists_what_no_model_of_a_module_reaches(holding: tuple[Model, ...]) -> None:
     """`unreached` cannot give up the last claim unnoticed."""
     needed = {(m.checks, name, each.name) for m in holding for each in m.premises for name in each.guarantees}
     claimed = {(m.checks, name, each.name) for m in holding for each in m.claimed for name in each.guarantees}
-    manual = (docs_directory() / "concepts" / "verification.md").read_text(encoding="utf-8")
-    assert needed - claimed == set(re.findall(r"^\| `(\w+)` \| `(\w+)` \| `(\w+)` \|$", manual, re.MULTILINE))
+    readme = (spec_directory() / "checks" / "README.md").read_text(encoding="utf-8")
+    assert needed - claimed == set(re.findall(r"^\| `(\w+)` \| `(\w+)` \| `(\w+)` \|$", readme, re.MULTILINE))

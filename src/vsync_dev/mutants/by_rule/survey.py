@@ -1,4 +1,4 @@
-"""All mutants made by rule with their stored results: which are due, and the table of the manual."""
+"""All mutants made by rule with their stored results: which are due, and the tables of `--list`."""
 
 from __future__ import annotations
 

@@ -89,7 +89,6 @@ def test_the_folder_for_students_is_complete_and_has_no_solution(name, vsync, tm
     titles = [f"{number}. {stage.title}" for number, stage in enumerate(ASSIGNMENTS[name].stages, start=1)]
     assert re.findall(r"^\*\*(\d\. [^*]+)\.\*\*", handout, re.MULTILINE) == titles
     assert re.findall(r"^\| (\d\. [^|]+) \| \d+ \|", handout, re.MULTILINE) == titles
-    assert [page for page in pages if "vsync_dev.manual" in page.read_text(encoding="utf-8")] == []  # a missing table
 
 
 def graded(vsync, tmp_path, name, mistake, stage):
