@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from support.json_keys import unnamed_keys
 from vsync.cli import main
 
 HEADER = '{"format":"vsync-trace","version":1}\n'
@@ -51,7 +52,10 @@ class CommandLine:
 
     @property
     def json(self) -> Any:
-        return json.loads(self.out)
+        """The object that the command has written. The manual must name each of its keys."""
+        written = json.loads(self.out)
+        assert unnamed_keys(written) == [], 'add these keys to the paragraph "JSON:" of the command'
+        return written
 
 
 def as_process(*words: str | Path) -> list[str]:

@@ -1,13 +1,7 @@
 """The result of a command: its exit code, and its output for other programs.
 
-With `--json`, each command writes one object to standard output, even after an error:
-
-    {"command": "check",            # the name of the command
-     "version": "0.5.0",            # the version of vsync
-     "verdict": "holds",            # "holds", "violated" or "not judged"
-     "exit_code": 0,                # 0, 1 or 2, in the same order
-     "error": null,                 # why there is no result, as a sentence
-     ...}                           # further fields: see the docstring of the command's module
+The keys that a command adds to its JSON object stand in the docstring of its module, in paragraphs that begin with
+"JSON". The command reference is generated from those.
 """
 
 import enum

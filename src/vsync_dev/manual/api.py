@@ -1,31 +1,35 @@
-"""The lists of public names in the API reference.
+"""The API reference: the public names, with their signatures and summaries.
 
-The summaries are read from the source text: constants and type aliases have no docstring at run time, and some modules
-cannot be imported without pytest or Hypothesis.
+The summaries are read from the source text, since constants and type aliases have no docstring at run time.
 """
 
 from __future__ import annotations
 
 import ast
+import inspect
 from functools import cache
 from itertools import zip_longest
+from pkgutil import resolve_name
 
 from vsync.locate import PACKAGE
-from vsync.public import APPLICATIONS, PROTOCOLS, public_names
+from vsync.public import APPLICATIONS, public_names
 from vsync_dev.manual.markdown import first_paragraph, table
+from vsync_dev.manual.signatures import methods, signature
 
 SECTIONS = {
-    "vsync.testing.callbacks": "callbacks",
+    "vsync.testing.callbacks": None,
     "vsync.testing": "testing",
-    "vsync.conform": "conform",
+    "vsync.conform.moves": None,
+    "vsync.conform": "checkers",
     "vsync.tools": "tools",
     "vsync.blocking": "blocking",
-    "vsync.check": "traces",
-    "vsync.traces": "traces",
-    "vsync.sim": "traces",
+    "vsync.check": "checkers",
+    "vsync.traces": None,
+    "vsync.sim": None,
     "vsync": "nodes",
 }
-"""The section of `reference/api.md` for each public module; the first matching prefix counts."""
+"""The section of `reference/api.md` for each public module; the first matching prefix counts. Few programs need the
+modules without one, so the page has only their names."""
 
 DEFAULT_TOOLS = (
     *("Service", "Client", "Recovery"),
@@ -38,19 +42,31 @@ DEFAULT_TOOLS = (
 )
 """The names of `vsync.tools` that have the section `default-tools`: each default, then its results and errors."""
 
-FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Cluster", "check_file", "Application")
+FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Cluster", "check_file")
 """The entry points, which precede the other names of their modules."""
 
 
 def api(section: str) -> str:
-    """The public names of one section. The site adds the full documentation of each name."""
+    """The public names of one section, and then the methods of its classes. The site adds all their docstrings."""
     rows: dict[tuple[str, str], tuple[str, str]] = {}
+    members = []
     for module, name in _names_in(section):
         if (found := _definition(module, name)) is None:
             raise LookupError(f"the public name {module}.{name} has no definition with a docstring")
-        home, docstring = found  # a name that two modules export is listed once
-        rows.setdefault((home, name), (f"`{module}.{name}`", first_paragraph(docstring)))
-    return table(["Name", "Summary"], rows.values())
+        home, docstring = found
+        if (home, name) not in rows:  # two modules may export it
+            value = resolve_name(f"{module}:{name}")
+            rows[home, name] = (f"`{signature(f'{module}.{name}', value)}`", first_paragraph(docstring))
+            if inspect.isclass(value) and section != "blocking":
+                members += _methods(name, value)
+    return "\n\n".join([table(["Name", "Summary"], rows.values()), *members])
+
+
+def _methods(name: str, cls: type) -> list[str]:
+    """Return the paragraphs on the methods of a class, without those that it inherits from a default tool."""
+    inherited = {call for base in cls.__mro__[1:] if base.__name__ in DEFAULT_TOOLS for call in methods(base)}
+    calls = [f"- `{call}`" for call in methods(cls) if call not in inherited]
+    return [f"**{name}**", "\n".join(calls)] if calls else []
 
 
 def _names_in(section: str) -> list[tuple[str, str]]:
@@ -60,19 +76,22 @@ def _names_in(section: str) -> list[tuple[str, str]]:
         return defaults
     names, found = public_names(), []
     for module in APPLICATIONS:
-        if next(SECTIONS[prefix] for prefix in SECTIONS if module.startswith(prefix)) == section:
+        if _section_of(module) == section:
             ordered = sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST))
             found += [(module, name) for name in ordered if (module, name) not in defaults]
     return found
 
 
+def _section_of(module: str) -> str | None:
+    if module not in APPLICATIONS:
+        return None
+    return next(SECTIONS[prefix] for prefix in SECTIONS if module.startswith(prefix))
+
+
 def protocol_api() -> str:
-    """The public names for those who drive the state machines themselves."""
-    names = public_names()
-    return table(
-        ["Module", "Public names"],
-        ((f"`{module}`", ", ".join(f"`{name}`" for name in names[module])) for module in PROTOCOLS),
-    )
+    """The public names of the modules that have no section."""
+    rows = [(f"`{module}`", names) for module, names in public_names().items() if not _section_of(module)]
+    return table(["Module", "Public names"], ((module, ", ".join(f"`{n}`" for n in names)) for module, names in rows))
 
 
 def _definition(module: str, name: str) -> tuple[str, str] | None:

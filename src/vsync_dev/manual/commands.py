@@ -1,29 +1,39 @@
-"""The command reference, from the parsers that also print `--help`."""
+"""The command reference, from the parsers that also print `--help`, and the paragraphs "JSON:" of their modules."""
 
 from __future__ import annotations
 
 import argparse
+import re
 import textwrap
 from collections.abc import Iterator
+from importlib import import_module
 from itertools import groupby
+from typing import Final
 
-from vsync.cli.parser import Command, all_commands
+from vsync.cli.commands import COMMANDS, module_of
+from vsync.cli.parser import Command, load_command
 from vsync_dev.manual.markdown import sentence, table
+
+FURTHER_JSON: Final = {
+    "check": ("traces.check_histories",),
+    "replay": ("simulation.replay_journals",),
+    "models": ("modelcheck.exported_models", "modelcheck.apalache_models"),
+}
+"""The modules of `vsync.cli` that write the JSON of some forms of a command."""
 
 
 def commands() -> str:
-    """An overview of all commands, and then a section for each."""
-    groups = [(heading, list(group)) for heading, group in groupby(all_commands(), key=lambda each: each.group)]
-    overview = table(
-        ["Command", "Purpose"],
-        (
-            (f"[`vsync {each.name}`](#vsync-{each.name.replace(' ', '-')})", each.summary)
-            for _, group in groups
-            for each in group
-        ),
-    )
-    sections = (f"## {heading}\n\n" + "\n\n".join(map(_command, group)) for heading, group in groups)
-    return "\n\n".join([overview, *sections])
+    """A section for each command, except those of `vsync dev`."""
+    groups = groupby(map(load_command, COMMANDS), key=lambda each: each.group)
+    return "\n\n".join(f"## {heading}\n\n" + "\n\n".join(map(_command, group)) for heading, group in groups)
+
+
+def json_keys(name: str) -> str:
+    """Return the paragraphs on the keys that a command writes with `--json`."""
+    modules = [module_of(name), *(f"vsync.cli.{each}" for each in FURTHER_JSON.get(name, ()))]
+    paragraphs = [each for module in modules for each in (import_module(module).__doc__ or "").split("\n\n")]
+    text = "\n\n".join(each.strip().replace("\n- ", "\n\n- ", 1) for each in paragraphs if each.startswith("JSON"))
+    return re.sub(r"\bdocs/([\w/-]+\.md)", r"[\1](../\1)", text)
 
 
 def _command(command: Command) -> str:
@@ -34,6 +44,7 @@ def _command(command: Command) -> str:
     if arguments := list(_arguments(command.parser)):
         parts.append(table(["Argument", "Meaning"], arguments))
     parts.append(table(["Exit code", "Meaning"], ((code, sentence(text)) for code, text in command.exit_codes.items())))
+    parts.append(json_keys(command.name))
     if command.examples:
         parts.append("\n".join(["```sh", *command.examples, "```"]))
     return "\n\n".join(parts)

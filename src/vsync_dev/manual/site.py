@@ -31,7 +31,7 @@ from vsync_dev.manual.filling import filled
 CODE_OR_LINK: Final = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?!\w+:)(?P<path>[^)#\s]+)", re.DOTALL | re.MULTILINE)
 HANDOUTS: Final = "src/vsync/learn/course/texts"
 API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
-API_ROW: Final = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
+API_ROW: Final = re.compile(r"^\| (`[a-z ]*(vsync[\w.]*)\.(\w+)[^`]*`) \|", re.MULTILINE)
 
 
 def write_project(docs: Path, folder: Path, pyodide: Path | None = None) -> Path:
@@ -93,8 +93,8 @@ def _with_api(text: str) -> str:
     """Document each name in a table of the API below that table, and link its row there."""
 
     def documented(table: re.Match[str]) -> str:
-        directives = [_directive(module, name) for module, name in API_ROW.findall(table[0])]
-        return "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", table[0]), *directives])
+        directives = [_directive(module, name) for _, module, name in API_ROW.findall(table[0])]
+        return "\n\n".join([API_ROW.sub(r"| [\1][\2.\3] |", table[0]), *directives])
 
     return API_TABLE.sub(documented, text)
 

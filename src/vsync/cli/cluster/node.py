@@ -1,6 +1,6 @@
 """`vsync node`: runs a node as a daemon for the processes of this host, until Ctrl-C or SIGTERM.
 
-JSON: the fields of `Node.status` at shutdown.
+JSON: as for `vsync status`, at shutdown.
 
 Paper: Birman and Joseph 1987, section 4.
 """

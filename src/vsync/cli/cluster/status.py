@@ -1,6 +1,6 @@
 """`vsync status ADDRESS`: shows the state of a running node.
 
-JSON: the fields of `Node.status`.
+JSON: the fields of the status, which docs/operations/monitoring.md explains.
 """
 
 import argparse

@@ -1,18 +1,17 @@
 """`vsync conform`: tests a program in any language against the guarantees (`vsync.conform`).
 
-JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `runs_planned`, and
-`stopped_by` (null, or what ended the search or the shrinking early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP");
-`exercised` (for each guarantee and rule, in how many runs) and `seldom_exercised` (by under a tenth of them);
-`longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
-`absent_faults` (those that never occurred); `situations` (of a log: which of "snapshot transfer", "added node" and
-"removed node" occurred); `costs` (objects with `operation`, `packets`, `delays`,
-`reference_packets`, `reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two
-runs differ);
-`failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
-`details`, `step` (the number of the step at which it breaks, from 1; null for progress), `nodes`, `moves`, `steps`
-(those that the failure depends on), `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`,
-`shrink_runs`, `repeats` (of the shrunk run), `recurrences` (how many of them broke the same rule) and `files`.
+JSON: `program`, `level`, `profile`, `faults`, `features`, `runs`, `runs_planned`, `steps`, `seconds` and `failure`.
 With `--init`, only `file` (the one to edit) and `files`.
+- `failure` is null, or has `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`, `details`,
+  `step` (at which it breaks, from 1; null for progress), `nodes`, `moves`, `steps` (how many it depends on),
+  `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`, `shrink_runs`, `repeats` (of the shrunk run),
+  `recurrences` (how many of them broke the same rule) and `files` (`trace`, `picture`, `steps`, and by node its log).
+- `stopped_by` is null, or what ended the search early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP".
+- `exercised` says for each guarantee and rule in how many runs it was, and `seldom_exercised` names those with under a
+  tenth. `longest_fault_ms`, `most_messages` and `most_nodes` are the most of any run, and `absent_faults` never
+  occurred. For a log, `situations` says which of "snapshot transfer", "added node" and "removed node" occurred.
+- `costs` has objects with `operation`, `packets`, `delays`, `reference_packets` and `reference_delays`.
+- `deterministic` is null in real time, and `nondeterminism` is null or says where two runs differ.
 """
 
 import argparse

@@ -5,9 +5,10 @@ each expected verdict at once. A model counts as violated if its result is not t
 Apalache gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do.
 If any model is not checked, the exit code is 2, even if another one is violated.
 
-JSON: `models`, a list of objects, see `vsync.modelcheck.apalache.symbolic_models.symbolic_json`; with `--list` only the
-expected results, with `recorded`, the version of Apalache that gave that result on the present modules, or null; with
-`--counterexamples` also `counterexamples`, the paths of the written traces; with `--pin` also `pinned`.
+JSON with `--engine apalache`: a model has `model`, `checks`, `kind`, `note`, `expected`, `expected_by`, `proof`,
+`planted`, `fails`, `tlc` and `recorded` (the version of Apalache that gave that result on the present modules, or
+null). A run adds `verdict`, `as_expected`, `reasons`, `not_run`, `files` and `answers`, which are objects with
+`question`, `verdict`, `seconds`, `counterexample_length`, `apalache` and `output`.
 
 Spec: `spec/checks/apalache/apalache.toml`.
 """

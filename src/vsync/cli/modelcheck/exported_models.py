@@ -1,6 +1,6 @@
 """`vsync models NAME --export DIR`: writes models into a folder, and prints the commands that check them there.
 
-JSON: `files`, the names of the files, and `commands`, a list of the words of each command.
+JSON with `--export`: `files`, the names of the files, and `commands`, a list of the words of each command.
 """
 
 import argparse

@@ -8,13 +8,15 @@ workers on this host. That mode cannot check temporal properties, so models that
 A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own_models`.
 `--export` writes the models into a folder instead of checking them: see `vsync.cli.modelcheck.exported_models`.
 
-JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.reports.results_json`; with `--list` only the expected
-results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
-the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
-counterexample, a list of `state`, `action`, `changes`, `told` and `variables`, and `conclusion` has
-`finding`, `rule`, `argument`, `source`, `legend` and `formulas`: see `Step` and `Conclusion` in
-`vsync.modelcheck.stories`. With `--counterexamples` there is `counterexamples` instead, the paths of the files.
-`unread` has a sentence for each file of `--spec-directory` that should have been read, and was not.
+JSON: `models`, an object for each model, and `unread`, a sentence for each file that should have been read.
+- With `--list`, a model has only `model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states` and `depth`.
+- A run adds `verdict`, `violated`, `as_expected`, `reasons` (if not), `pinned`, `generated`, `counterexample_length`,
+  `runs` (if random), `seconds`, `workers`, `distributed`, `tlc` (its version), `formulas`, `bounds`, `files`, and the
+  cases that were reached or not: `premises`, `unreached` and `never_reached`.
+- If one model is checked and violated, `found` lists the states of its counterexample, with `state`, `action`,
+  `changes`, `told` and `variables`. `conclusion` then has `finding`, `rule`, `argument`, `source`, `legend` and
+  `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
+- With `--pin`, `pinned` names the models whose counts were rewritten.
 
 Spec: each `models.toml` below `spec/`.
 """

@@ -6,15 +6,17 @@ repeated. The recordings of real nodes go to `replay_recordings`.
 
 JSON: `file`; `result` ("exact", "equivalent", "departed", "differs" or "failed"); `release` (the version that recorded
 the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many of them no longer apply) and `lines`
-(how many the replay produced); `truncated` (whether the last line is incomplete); `difference` (null, or the first line
-that differs: `line`, `expected` and `came`, the last two each a line or null); `departure` (the same for the first
-service event that differs, if another version recorded the trace); `failure` (null, or `line` and `sentence`). With
-`--step` also `steps`, a list of objects with `line`, `at_ms`, `words`, `move`, `recorded` (the lines that follow it in
-the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
-`vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
-`unused` has a phrase for each cause of `--allow` that applies. For recordings, `moves` counts inputs, and `line` is the
-number of one in its `file`. Each step also has `events`, its events as sentences with addresses. `stop` is null, or the
-step at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
+(how many the replay produced); `truncated` (whether the last line is incomplete); and `unused` (as in `vsync check`).
+- `difference` is null, or the first line that differs: `line`, `expected` and `came`. If another version recorded the
+  trace, `departure` is the same for the first service event. `failure` is null, or has `line` and `sentence`.
+- With `--step`, `steps` has objects with `line`, `at_ms`, `words`, `events` (sentences with addresses), `move`,
+  `recorded` (the lines that follow it in the trace), `lines` (those of the replay) and `skipped` (why, or null). For a
+  run of `vsync simulate --nodes` it is empty, and `timeline` has the faults and logs.
+- `stop` is null, or the step at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
+- For recordings, `moves` counts inputs, `line` is the number of one in its `file`, and `ends_early` names the files
+  that may lack their last inputs.
+- A run of `vsync conform` has only `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure`, which is
+  as for `vsync conform`.
 """
 
 import argparse

@@ -3,7 +3,7 @@
 The application runs in this process and thread, with its standard input, so `breakpoint()` works. Time is virtual, and
 no site is running, so nothing expires while the debugger waits.
 
-JSON: `file`, `result` (the worst of all), and `journals`. Each of those has `file`, `node`, `address`, `processes`,
+JSON for journals: `file`, `result` (the worst of all) and `journals`, each with `file`, `node`, `address`, `processes`,
 `groups`, `began`, `simulated`, `seconds`, `calls` and `end`. With `--main` it also has `result` ("exact", "equivalent",
 "stopped", "differs" or "failed"), `difference` (null, or `seconds`, `expected`, `came` and `place`), `failure` (null,
 or the exception), `departure` (null, or what differed before any call did) and `stop` (null, or where `--until`

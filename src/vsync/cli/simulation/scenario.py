@@ -10,8 +10,8 @@ For one scenario, the command shows its timeline; for several, which of them hol
 everything.
 
 JSON: `scenarios`, a list of objects with `name`, `title`, `steps`, `events`, `expectations`, `met`, `holds`, `failures`
-(sentences), `judgement` (see `CheckResult.as_json`), `spec` (of TLC, see `SpecCheckResult.as_json`, or null), `golden`
-(null, "same", "written", or the difference) and `trace` (the file, or null); with `--list` only `name` and `title`.
+(sentences), `judgement` and `spec` (as in `vsync check`), `golden` (null, "same", "written", or the difference) and
+`trace` (the file, or null); with `--list` only `name` and `title`.
 """
 
 import argparse

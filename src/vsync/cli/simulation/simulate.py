@@ -7,7 +7,7 @@ summary to standard error; but on a terminal it goes to `run.jsonl`. That replac
 which its seed can reproduce, but no other file. With `--nodes`, whole nodes are simulated.
 
 JSON: `seed`, `configuration`, `trace` (the file, null for standard output), `lines`, `settled`, `blocked`,
-`virtual_ms`, `counts` (moves and events, by name), `judgement` (`CheckResult.as_json`), and `failure`, a sentence or
+`virtual_ms`, `counts` (moves and events, by name), `judgement` (as in `vsync check`), and `failure`, a sentence or
 null.
 """
 

@@ -1,6 +1,7 @@
 """`vsync learn`: serves, exports or checks the lessons, or grades an exercise.
 
-JSON: `written`, the files; with `--check`, `lessons`, the problems of each; for an exercise, `sentence` and `moves`.
+JSON: `written`, the files; with `--check`, `lessons`, the problems of each; for an exercise, `sentence` and `moves`;
+or `exercises`, their names.
 """
 
 import argparse

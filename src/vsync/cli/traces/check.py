@@ -17,12 +17,20 @@ With `--merge`, all files form one trace, as when each node writes its own log. 
 files, and `-o` writes the merged trace, so that the other commands can read it. Without it, logs are merged if they
 evidently belong to one run.
 
-JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
-null), `judgement` (the trace checker's result, see `CheckResult.as_json`, or null), `spec` (TLC's, see
-`SpecCheckResult.as_json`, or null), `prefix` (the number of lines that TLC checked, if not all), `disagreement` (a
-sentence, or null), `required_but_not_judged`, `views` (with `--views`), `unused`, `events_for_tlc` and `first_lines`
-(with `--merge`, the line at which each log begins); and `runs`, which lists the files of each run that has several
-logs.
+JSON: `files`, an object for each trace, and `runs`, which lists the files of each run that has several logs.
+- A trace has `file`, `verdict`, `error`, `judgement` (null if it is invalid), `required_but_not_judged`, `unused` (a
+  phrase for each cause of `--allow` that applies) and `first_lines` (with `--merge`, where each log begins).
+- A `judgement` has `holds`, `accepted` (nothing is violated, although something may be undecided), `findings`,
+  `counts`, `source`, `run`, `profile`, `required`, `allowed`, `unused`, `unknown`, `truncated`, `ends_early`, `notes`
+  and `origins`. `help(vsync.check.CheckResult)` explains them.
+- A finding has `guarantee`, `group`, `status` ("held", "violated", "follows" or "not judged"), `reason`, `cases`,
+  `times`, `violation` and `conflict` (at the end of the logs). The last two are null, or have `guarantee`, `group`,
+  `line`, `others` (further lines), `sentence` and `unless`.
+- With `--views`, `views` has objects with `group`, `view`, `line`, `members`, `multicasts`, `deliveries` and
+  `violations`.
+- With `--spec`, `spec` has TLC's `accepted`, `violated`, `conflicts`, `steps`, `unjudged`, `unusable` and `rejected`
+  (null, or `module`, `line` and `reason`). `prefix` and `events_for_tlc` say how much TLC got, if not all, and
+  `disagreement` how the two checkers differ.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """

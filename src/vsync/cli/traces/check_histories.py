@@ -1,6 +1,6 @@
 """`vsync check` for client histories: ours, for linearizability, and Jepsen's, for what their workloads promise.
 
-JSON: `files`, a list of objects with `file`, `verdict`, `reason`, `operations`, which contradict each other,
+JSON for histories: `files` has objects with `file`, `verdict`, `reason`, `operations`, which contradict each other,
 and `minimal`: whether they were reduced until none can be left out. `model` and `property` say what was checked, and
 `notes` has sentences about that. `ends_early` is there if later operations may be missing. With `--spec` there is also
 `spec`, which is null if the file could not be read. It has TLC's `verdict` and `reason`, the `unexplained` operation,
