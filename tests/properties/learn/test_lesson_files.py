@@ -29,6 +29,7 @@ def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
 def test_a_teacher_copies_and_changes_the_lessons(vsync):
     """A changed copy is not overwritten."""
     assert vsync("learn", "--copy", "course") == 0
+    assert "](../" not in Path("course/README.md").read_text(encoding="utf-8")  # the manual is not beside it
     Path("course/03-fifo/teacher.md").write_text("# Mine\n> win: settle\n")
     assert vsync("learn", "--copy", "course") == 2
     assert vsync("learn", "--lessons", "course/03-fifo", "--check") == 1

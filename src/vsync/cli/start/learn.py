@@ -17,6 +17,7 @@ from rich.text import Text
 from vsync.cli.layout import Hanging, counted
 from vsync.cli.options import refuse_alone, refuse_beside, warn_beside
 from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.start.examples import without_dangling_links
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.learn.checking import faults_of
@@ -96,7 +97,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             for each in lessons
             for path in (*each.folder.glob("*.md"), *each.folder.glob(RECORDED))
         }
-        readme = (docs_directory() / "reference" / "lesson-format.md").read_bytes()
+        page = (docs_directory() / "reference" / "lesson-format.md").read_text(encoding="utf-8")
+        readme = without_dangling_links("README.md", page, files).encode()
         return _write_files(arguments.copy, files | {"README.md": readme}, terminal)
     for lesson in lessons if arguments.lessons else ():
         steps_of(lesson)
