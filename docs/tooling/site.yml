@@ -51,39 +51,54 @@ plugins:
         contributing/tests.md: contributing/index.md#tests
         guides/access-control.md: guides/isis-tools.md#access-control
         guides/boards-and-news.md: guides/isis-tools.md#configuration-boards-and-news
-        guides/callback-applications.md: guides/isis-tools.md#callback-applications
+        guides/callback-applications.md: reference/api.md#other-public-names
         guides/clocks.md: guides/isis-tools.md#clocks-and-sensors
+        guides/coordination.md: guides/maps-and-queues.md
         guides/coordinator-cohort.md: guides/isis-tools.md#coordinator-cohort
-        guides/elections.md: guides/coordination.md#leader-election
-        guides/histories.md: guides/simulation.md#checking-client-histories
+        guides/elections.md: guides/sessions-and-locks.md#leader-election
         guides/launcher.md: guides/isis-tools.md#remote-execution
-        guides/locks.md: guides/coordination.md#locks-and-fencing-tokens
-        guides/maps.md: guides/coordination.md#maps-and-counters
+        guides/locks.md: guides/sessions-and-locks.md#locks-and-fencing-tokens
+        guides/maps.md: guides/maps-and-queues.md#maps-and-counters
         guides/migration.md: guides/isis-tools.md#migration
         guides/models.md: reference/models.md
-        guides/queues.md: guides/coordination.md#work-queues
+        guides/queues.md: guides/maps-and-queues.md#work-queues
         guides/recovery.md: guides/tools.md#logs-and-recovery
         guides/replicated-data.md: guides/tools.md#replicated-data
         guides/rpc.md: guides/tools.md#group-rpc
-        guides/sessions.md: guides/coordination.md#sessions
+        guides/sessions.md: guides/sessions-and-locks.md#sessions
         guides/state-transfer.md: guides/groups.md#state-transfer
         operations/daemon.md: operations/deploy.md#run-a-daemon
-        operations/debugging.md: operations/monitoring.md#traces-recordings-and-journals
+        operations/debugging.md: guides/replay.md
         operations/evict.md: operations/change-nodes.md#evict-a-hung-process
         operations/kubernetes.md: operations/deploy.md#run-on-kubernetes
         operations/lost-logs.md: operations/recovery.md#5-force-a-recovery
         operations/lost-quorum.md: operations/recovery.md#4-force-a-quorum
         operations/restart.md: operations/change-nodes.md#restarts-and-failover
         operations/tls.md: operations/deploy.md#tls-and-key-rotation
-        reference/api/callbacks.md: reference/api.md#callback-applications
-        reference/api/conform.md: reference/api.md#conformance
+        reference/api/callbacks.md: reference/api.md#other-public-names
+        reference/api/conform.md: reference/api.md#checking-traces-and-implementations
         reference/api/nodes.md: reference/api.md#nodes-and-groups
-        reference/api/protocols.md: reference/api.md#protocol-state-machines
+        reference/api/protocols.md: reference/api.md#other-public-names
         reference/api/testing.md: reference/api.md#testing
         reference/api/tools.md: reference/api.md#tools
-        reference/api/traces.md: reference/api.md#checker-and-simulator
+        reference/api/traces.md: reference/api.md#checking-traces-and-implementations
+        reference/durability.md: operations/durability.md
+        reference/groups.md: guides/groups.md
         reference/history-format.md: reference/trace-format.md#history-format
-        reference/recording-format.md: reference/trace-format.md#recording-format
+        reference/jepsen.md: guides/jepsen.md
+        reference/logs.md: operations/durability.md
+        reference/maps-and-queues.md: guides/maps-and-queues.md
+        reference/membership.md: operations/change-nodes.md
+        reference/message-counts.md: performance.md#message-counts
+        reference/recording-format.md: guides/replay.md#recordings
+        reference/replay.md: guides/replay.md
+        reference/services.md: guides/tools.md
+        reference/sessions-and-locks.md: guides/sessions-and-locks.md
+        reference/sick-members.md: operations/recovery.md#sick-members
+        reference/simulators.md: guides/simulation.md
+        reference/spec-coverage.md: concepts/verification.md#limits-of-model-checking
+        reference/verdicts.md: guides/checking-traces.md#when-the-logs-lack-something
+        reference/wire-format.md: contributing/architecture.md#add-a-field-to-a-packet
         start/fault-testing.md: start/replicated-service.md#test-it-under-faults
         start/install.md: index.md#install
   - mkdocstrings:
@@ -140,15 +155,19 @@ nav:
       - guides/other-systems.md
       - guides/jepsen.md
       - guides/conformance.md
+      - guides/raft-libraries.md
       - guides/protocol-simulator.md
       - guides/simulation.md
+      - guides/histories.md
+      - guides/replay.md
   - Course:
       - course/teachers.md
       - course/students.md
   - Services:
       - guides/groups.md
       - guides/tools.md
-      - guides/coordination.md
+      - guides/maps-and-queues.md
+      - guides/sessions-and-locks.md
       - guides/transactions.md
       - guides/isis-tools.md
       - guides/blocking.md
@@ -160,38 +179,25 @@ nav:
       - operations/upgrade.md
       - operations/backups.md
       - operations/recovery.md
+      - operations/durability.md
       - operations/troubleshooting.md
       - operations/limits.md
   - Reference:
       - reference/commands.md
       - reference/settings.md
       - reference/api.md
-      - reference/groups.md
-      - reference/services.md
-      - reference/logs.md
-      - reference/maps-and-queues.md
-      - reference/sessions-and-locks.md
-      - reference/simulators.md
-      - reference/membership.md
-      - reference/durability.md
-      - reference/sick-members.md
-      - reference/replay.md
-      - reference/verdicts.md
       - reference/models.md
-      - reference/spec-coverage.md
-      - reference/message-counts.md
       - reference/paper.md
+      - performance.md
+      - changelog.md
+  - Formats:
       - reference/trace-format.md
       - reference/pattern-format.md
       - reference/scenario-format.md
-      - reference/jepsen.md
+      - reference/lesson-format.md
       - reference/conform-protocol.md
       - reference/conform-log.md
       - reference/daemon-protocol.md
-      - reference/wire-format.md
-      - reference/lesson-format.md
-      - performance.md
-      - changelog.md
   - Contributing:
       - contributing/index.md
       - contributing/architecture.md

@@ -72,7 +72,8 @@ def split(words: list[str]) -> tuple[Parser, list[str]]:
 
 def inline_commands(page: Page) -> list[list[str]]:
     found = [shlex.split(code) for code in re.findall(r"`vsync ([^`]+)`", page.prose)]
-    return [words for words in found if words != ["dev"] and words[0].islower() and not words[0].startswith("-")]
+    named = [words for words in found if words not in (["dev"], ["dev", "--help"])]
+    return [words for words in named if words[0].islower() and not words[0].startswith("-")]
 
 
 def test_commands_are_valid() -> None:
