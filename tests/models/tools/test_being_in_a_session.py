@@ -225,7 +225,8 @@ def test_the_writes_of_a_tool_keep_their_order_through_any_faults(seed: int) -> 
             cluster.crash(*victims) if victims else cluster.cut(3)
             await asyncio.sleep(0.3 if victims else 1.5)
             cluster.start(*victims) if victims else cluster.heal()
-        await asyncio.wait([*puts, asyncio.create_task(asyncio.sleep(4))])
+        while len(puts) < 120:
+            await asyncio.sleep(0.5)
         await asyncio.wait(puts)
         cluster.crash(1, 2, 3)
 
