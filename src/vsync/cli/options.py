@@ -53,7 +53,7 @@ def add_addresses(parser: argparse.ArgumentParser) -> None:
 def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that say how a trace is checked."""
     add_profile_options(parser)
-    parser.add_argument("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
+    parser.add_argument("--complete", action="store_true", help="the logs are whole, with every crash and leave")
     parser.add_argument("--ends-early", action="store_true", help="the logs may lack their last events, as copies do")
 
 

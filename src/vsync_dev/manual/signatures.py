@@ -26,7 +26,9 @@ def signature(name: str, value: object) -> str:
     if inspect.isclass(value) and has_public_constructor(value) and not issubclass(value, Exception | enum.Enum):
         constructor = inspect.getattr_static(value, "__init__")
         if inspect.isfunction(constructor) and not getattr(value, "_is_protocol", False):
-            return name + _parameters(constructor, is_method=True, hidden=internal_members(value))
+            hidden, parameters = internal_members(value), inspect.signature(constructor).parameters.values()
+            if not any(each.default is each.empty and f"__init__.{each.name}" in hidden for each in parameters):
+                return name + _parameters(constructor, is_method=True, hidden=hidden)
     return name
 
 
@@ -35,7 +37,8 @@ def methods(cls: type) -> Iterator[str]:
     for name in public_members(cls):
         member = inspect.getattr_static(cls, name, None)
         if inspect.isfunction(function := getattr(member, "__func__", member)):
-            yield _call(name, function, is_method=not isinstance(member, staticmethod))
+            called = name if member is function else f"{cls.__name__}.{name}"
+            yield _call(called, function, is_method=not isinstance(member, staticmethod))
 
 
 def _call(name: str, function: Callable[..., Any], *, is_method: bool) -> str:

@@ -23,7 +23,7 @@ from vsync.tools.logs.streams import STDOUT
 DESCRIPTION = (
     "Write a backup of all logged services of a running cluster, and of its watermarks. It has every update that was "
     "acknowledged before the command began. ADDRESS can be any ready node. FILE appears whole or not at all. It "
-    "replaces an earlier backup, unless that has a service that the cluster does not know."
+    "replaces an earlier backup, unless that has a service that has never run in this cluster."
 )
 EXIT_CODES = {0: "the backup is complete", 2: "no backup was made; a regular FILE is as it was"}
 

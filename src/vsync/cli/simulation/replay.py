@@ -14,9 +14,9 @@ the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many
   run of `vsync simulate --nodes` it is empty, and `timeline` has the faults and logs.
 - `stop` is null, or the step at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
 - For recordings, `moves` counts inputs, `line` is the number of one in its `file`, and `ends_early` names the files
-  that may lack their last inputs.
-- A run of `vsync conform` has only `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure`, which is
-  as for `vsync conform`.
+  that may lack their last inputs. A step has no `move`, `recorded` or `skipped`.
+- A run of `vsync conform` has only `file`, `result` ("passed" or "failed"), `as_recorded`, `unused` and `failure`.
+  That is as for `vsync conform`, without the keys from `moves_found` on.
 """
 
 import argparse

@@ -51,7 +51,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("-o", "--output", required=True, metavar="FILE", help="required: the trace file, or - for stdout")
     add("--profile", choices=PROFILES, metavar="NAME", help="override the system's usual profile")
     add("--incomplete", action="store_true", help="the logs may begin late, or end at different times")
-    add("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
+    add("--complete", action="store_true", help="the logs are whole, with every crash and leave")
     add("--plain", action="store_true", help="do not look for the prefixes of Docker or journald")
     add_allow(parser, GAPS, SKIPPED_LINES)
 
