@@ -24,7 +24,6 @@ from vsync_dev.metered import MeteredRun
 
 KINDS = ("cbcast", "abcast", "uniform", "gbcast")
 GROUP_SIZE = 8
-MEMBERSHIPS = 2
 MULTICASTS = 100
 #: Packets that do not help to deliver a multicast, but only to drop it once it is stable.
 STABILITY_PACKETS = ("Delivered", "Stability")
