@@ -8,7 +8,7 @@ stay so until they are needed.
 import base64
 import json
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import islice
 from typing import Any, Final
 
@@ -143,8 +143,4 @@ def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:
                 found["failure"].append((place, "failure", f"{item.process} {verb}"))
             if number := model.marks.get(getattr(item, "line", 0)):
                 found["violation"].append((place, "violation", f"event {number} of those that break the guarantee"))
-    return [each for of_kind in found.values() for each in _thinned(of_kind)]
-
-
-def _thinned(landmarks: Sequence[tuple[int, str, str]]) -> Sequence[tuple[int, str, str]]:
-    return landmarks[:: 1 + len(landmarks) // LANDMARKS_MAX]
+    return [each for of_kind in found.values() for each in of_kind[:: 1 + len(of_kind) // LANDMARKS_MAX]]

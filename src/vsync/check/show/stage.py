@@ -79,8 +79,3 @@ class Stage:
                 size = f'width="{panel.right - panel.left}" height="{panel.bottom - panel.top}"'
                 panels += f'<rect class="host" x="{panel.left}" y="{panel.top}" {size} rx="18"/>'
         return panels
-
-
-def stacked(layers: Layers) -> str:
-    """Returns the picture of a step from all its layers. The links lie below the cards, and the packets on top."""
-    return "".join(layers[name] for name in sorted(layers))

@@ -14,7 +14,7 @@ from vsync.check.show.markup import quoteattr
 from vsync.check.show.model import Model
 from vsync.check.show.seating import WIDE
 from vsync.check.show.selection import opening_step
-from vsync.check.show.stage import Stage, stacked
+from vsync.check.show.stage import Stage
 from vsync.check.show.style import LIGHT, rules
 from vsync.traces.format import Marked
 
@@ -84,11 +84,11 @@ class _Sheet:
             self.parts.append(text_at(MARGIN, self.y, line, f"words {classes}".strip()) + "\n")
 
     def add_stage(self, stage: Stage) -> None:
-        top, height = self.y + 12, stage.seating.height + 12
+        top, height, layers = self.y + 12, stage.seating.height + 12, next(stage.changes())
         self.parts += (
             f'<rect class="floor" x="{MARGIN}" y="{top}" width="{self.width - 2 * MARGIN}" height="{height}" rx="14"/>',
             f'<g class="stage" transform="translate({(self.width - stage.seating.width) // 2} {top + 6})">',
-            f"{stacked(next(stage.changes()))}</g>\n",
+            f"{''.join(layers[name] for name in sorted(layers))}</g>\n",
         )
         self.y = top + height + 4
 

@@ -1,22 +1,8 @@
-// What all scripts of the page use: elements, data, and what the browser remembers.
+// What all scripts of the page use: elements (built on those of viewer.js), data, and what the browser remembers.
 // They are plain scripts, because a page that is opened from disk may load no modules.
 "use strict";
 
 const DATA = {};
-const byId = id => document.getElementById(id);
-
-// An element. `kind` is like "div.box.bad"; children that are false or empty are left out.
-function element(kind, properties, ...children) {
-  const [tag, ...classes] = kind.split(".");
-  const made = Object.assign(document.createElement(tag), properties);
-  made.classList.add(...classes);
-  return fill(made, ...made.childNodes, children);
-}
-
-function fill(parent, ...children) {
-  parent.replaceChildren(...children.flat(Infinity).filter(Boolean));
-  return parent;
-}
 
 const button = (text, onclick, more) => element("button", { onclick, name: text, ...more }, text);
 const row = (...children) => element("div.row", {}, children);

@@ -1,12 +1,11 @@
 // The page of one run (page.py): shows the viewer for the chosen group, and the lines of each step.
 
-const byId = id => document.getElementById(id);
 let viewer;
 
 function showSources({ sources, caption }) {
   byId("whole")?.replaceChildren(caption);
-  const lines = sources.flatMap(([line, text]) => [part("dt", {}, `line ${line}`), part("dd", {}, text)]);
-  byId("sources")?.replaceChildren(...(lines.length ? lines : [part("dt", {}, "No multicast, delivery or view change.")]));
+  const lines = sources.flatMap(([line, text]) => [element("dt", {}, `line ${line}`), element("dd", {}, text)]);
+  byId("sources")?.replaceChildren(...(lines.length ? lines : [element("dt", {}, "No multicast, delivery or view change.")]));
 }
 
 function openSheet(number) {

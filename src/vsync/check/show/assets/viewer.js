@@ -6,13 +6,19 @@ const SVG = "http://www.w3.org/2000/svg";
 const STEP_MS = 1100, MOTION_MS = 420, NARROW_PIXELS = 600, AHEAD_PIXELS = 100, SCROLLBAR_PIXELS = 10;
 const STAGE_SCALE_MIN = 0.6, HISTORY_SCALE_MIN = 0.7;
 const prefersStills = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+const byId = id => document.getElementById(id);
 
-// An element with classes, as in "div.stage", and with properties and children.
-function part(kind, properties = {}, ...children) {
-  const [tag, ...classes] = kind.split("."), made = Object.assign(document.createElement(tag), properties);
+// An element. `kind` is like "div.box.bad"; children that are false or empty are left out.
+function element(kind, properties, ...children) {
+  const [tag, ...classes] = kind.split(".");
+  const made = Object.assign(document.createElement(tag), properties);
   made.classList.add(...classes);
-  made.append(...children);
-  return made;
+  return fill(made, ...made.childNodes, children);
+}
+
+function fill(parent, ...children) {
+  parent.replaceChildren(...children.flat(Infinity).filter(Boolean));
+  return parent;
 }
 
 function shape(tag, attributes = {}) {
@@ -35,11 +41,11 @@ class Viewer {
     const { margin, height } = playback.history;
     this.names = shape("svg", { class: "vsync names", width: margin, height, viewBox: `0 0 ${margin} ${height}`, "aria-hidden": true });
     this.history = shape("svg", { class: "vsync", height, role: "img", "aria-label": "The history" });
-    this.pane = part("div.pane", { tabIndex: -1 }, this.history);
-    this.caption = part("p.caption");
-    this.table = part("table.state");
-    this.floor = part("div.stage", {}, this.stage, this.table);
-    this.element = part("div.viewer", {}, this.floor, this.caption, this.controls(), part("div.history", {}, this.names, this.pane));
+    this.pane = element("div.pane", { tabIndex: -1 }, this.history);
+    this.caption = element("p.caption");
+    this.table = element("table.state");
+    this.floor = element("div.stage", {}, this.stage, this.table);
+    this.element = element("div.viewer", {}, this.floor, this.caption, this.controls(), element("div.history", {}, this.names, this.pane));
     this.element.style.setProperty("--history-height", height);
     this.element.onkeydown = event => this.pressed(event);
     this.history.onclick = event => this.clicked(event);
@@ -50,20 +56,20 @@ class Viewer {
 
   controls() {
     const { count, landmarks, has_acknowledgements } = this.playback;
-    const button = (text, ariaLabel, onclick) => part("button", { textContent: text, ariaLabel, title: ariaLabel, onclick });
-    this.playButton = part("button.play", { textContent: "Play", onclick: () => (this.timer ? this.pause() : this.play()) });
-    this.slider = part("input", { type: "range", min: 0, max: this.last, ariaLabel: "Step", oninput: () => this.go(Number(this.slider.value)) });
-    this.counter = part("span.counter");
-    this.acknowledgements = part("input", { type: "checkbox" });
-    const overview = part("div.overview", { ariaHidden: true }, ...landmarks.map(([step, kind, title]) => {
-      const mark = part(`i.${kind}`, { title, onclick: () => this.go(step) });
+    const button = (text, ariaLabel, onclick) => element("button", { textContent: text, ariaLabel, title: ariaLabel, onclick });
+    this.playButton = element("button.play", { textContent: "Play", onclick: () => (this.timer ? this.pause() : this.play()) });
+    this.slider = element("input", { type: "range", min: 0, max: this.last, ariaLabel: "Step", oninput: () => this.go(Number(this.slider.value)) });
+    this.counter = element("span.counter");
+    this.acknowledgements = element("input", { type: "checkbox" });
+    const overview = element("div.overview", { ariaHidden: true }, ...landmarks.map(([step, kind, title]) => {
+      const mark = element(`i.${kind}`, { title, onclick: () => this.go(step) });
       mark.style.left = `${(100 * step) / Math.max(1, count - 1)}%`;
       return mark;
     }));
-    return part("div.controls", {}, this.playButton,
+    return element("div.controls", {}, this.playButton,
       button("‹", "Previous step", () => this.step(-1)), button("›", "Next step", () => this.step(+1)),
-      part("div.track", {}, overview, this.slider), this.counter,
-      has_acknowledgements ? part("label.acknowledgements", {}, this.acknowledgements, " Acknowledgements") : "");
+      element("div.track", {}, overview, this.slider), this.counter,
+      has_acknowledgements ? element("label.acknowledgements", {}, this.acknowledgements, " Acknowledgements") : "");
   }
 
   // -- Moving through the run --
@@ -170,7 +176,7 @@ class Viewer {
 
   // What the cards show, for a screen reader.
   showTable(rows) {
-    const line = (tag, texts) => part("tr", {}, ...texts.map(text => part(tag, {}, text)));
+    const line = (tag, texts) => element("tr", {}, ...texts.map(text => element(tag, {}, text)));
     this.table.replaceChildren(line("th", ["process", "view", "delivered", "waiting", "more"]), ...rows.map(row => line("td", row)));
   }
 
