@@ -6,7 +6,7 @@ import re
 import pytest
 
 from support.effort import sample
-from support.pictures import cards_at, history_in, playbacks_in, steps_in, text_of, words
+from support.pictures import cards_at, having, history_in, playbacks_in, steps_in, text_of, words
 from vsync import Trace, tools
 from vsync.check.explanations.explain import Explanation
 from vsync.check.narration import Names
@@ -143,6 +143,10 @@ def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide
     assert f"at node {re.fullmatch(last, captions[playback['opens_at']])[1][1]}," in notes
     assert "raises AssertionError" in words(history_in(playback))
     assert 'n1 delivers accounts.put("alice", 10) from n1.' in captions
+    calls = {each.text: each.get("class") for each in having(history_in(playback), "label") if " of step " in each.text}
+    puts = [f'accounts.put("alice", 10) of step {n}' for n, said in drawn(playback) if "calls accounts.put" in said]
+    assert len({calls[put] for put in puts}) == 2, "each has a colour of its own"
+    assert [words(history_in(playback)).count(put) for put in puts] == [1, 1]
     assert vsync("show", saved / "deposit.jsonl", "-o", saved / "run.html") == 1
     assert len(drawn(playbacks_in(saved / "run.html")[0])) == len(captions)
 

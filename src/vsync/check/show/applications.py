@@ -1,5 +1,6 @@
 """Draws the run of an application from its steps alone. Each of their sentences says what is to be drawn for it."""
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import count
 from typing import Any, Final
@@ -22,7 +23,11 @@ _KINDS: Final[dict[str, Any]] = {each.kind: each for each in (Installed, Left, C
 
 
 def model_of_steps(steps: Sequence[ToldStep], *, with_addresses: bool = False) -> Model:
-    """Returns a model that has no more than the steps. So it has bodies only if they do."""
+    """Returns a model that has no more than the steps. So it has bodies only if they do.
+
+    A name has one colour, so calls that read the same are told apart by the steps in which they are made.
+    """
+    first_steps: dict[str, int] = {}
     names, events, told, lines = Names(by_node=not with_addresses), list[ServiceEvent](), [], count(1)
     for step in steps:
         told.append(attrs.evolve(step, line=next(lines)))
@@ -31,6 +36,9 @@ def model_of_steps(steps: Sequence[ToldStep], *, with_addresses: bool = False) -
             events.append(renamed(msgspec.convert(line | {"line": next(lines)}, kind), Names(by_node=names.by_node)))
             if "message" in line:
                 names.known[line["message"]] = line["label"]
+                first_steps.setdefault(line["message"], step.number or len(told))
+    uses = Counter(names.known.values())
+    names.known |= {m: f"{label} of step {first_steps[m]}" for m, label in names.known.items() if uses[label] > 1}
     groups = {event.group for event in events if isinstance(event, Installed)}
     group = groups.pop() if len(groups) == 1 else None
     return Model(Record(events), events, group=group, told=told, names=names, has_trace=False)

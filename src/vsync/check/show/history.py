@@ -103,6 +103,7 @@ class History:
         self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last mark or number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
         self._last_loss = 0, "", 0, list[str]()  # how many shapes it left; its sender; the line above; its receivers
+        self._calls: set[str] = set()  # those of an application that have been drawn
         self._state: str | None = None  # the last one that a mark has had
         self._folded, self._results = _votings(model.steps) if model.knows_packets else (set(), {})
         left_out = 0
@@ -153,7 +154,7 @@ class History:
         self._items, kinds = items, set(map(type, items))
         is_minor = kinds <= {Note} or (kinds <= {Packet, Sending} and step.is_only_acknowledgements)
         start = self._now + round((STEP // 4 if is_minor else STEP) * self.stretch)
-        installs = [i for i in items if isinstance(i, Installed) and self._is_cut(i)] if Installed in kinds else []
+        installs = [i for i in items if isinstance(i, Installed) and self._model.is_drawn_group(i)]
         if installs and _view_of(installs[0]) not in self._cuts:  # leave room for the label above the cut
             start = max(start, self._free[-1, 0] + 16)
         elif installs and len(installs) == len(items):  # keep the cut as straight as the order of the steps allows
@@ -278,10 +279,8 @@ class History:
         if packet.fate == "lost":
             return self._loss(packet, sent, x)
         # The mark that will stand at the tip of the arrow needs room for its label.
-        if type(following) is Delivered and following.process == packet.to:
-            x, _, _ = self._room(to, packet, x, following.message, _BUSY_NOWHERE)
-        elif isinstance(following, _LABELLED) and following.process == packet.to and not self._is_silent(following):
-            x, _, _ = self._room(to, packet, x, label_of(following, self._model), _BUSY_NOWHERE)
+        if isinstance(following, _LABELLED) and following.process == packet.to and not self._is_silent(following):
+            x, _, _ = self._room(to, packet, x, self._label_of(following), _BUSY_NOWHERE)
         self._arrow(packet, sent, x, 1)
         return x
 
@@ -344,23 +343,30 @@ class History:
 
     # -- Marks and labels -----------------------------------------------------------------------
 
+    def _label_of(self, item: Mark) -> str:
+        """Returns the label of a mark. A call is written once, and its colour and arrows lead to its deliveries."""
+        return "" if type(item) is Delivered and item.message in self._calls else label_of(item, self._model)
+
     def _mark(self, item: Mark, seat: int, x: int, before: Item | None) -> int:
         """Draws an event or a note no further left than x, and returns where."""
         model, line, busy = self._model, getattr(item, "line", 0), _BUSY_NOWHERE
         colour: int | None
         if type(item) is Delivered:  # most events are, and the caption has the sentence
             title, colour = item.message, model.colour_of(item.message)
-            text = "" if type(before) is Multicasted and before.message == item.message else item.message
+            text = "" if type(before) is Multicasted and before.message == item.message else self._label_of(item)
         else:
-            text, message = label_of(item, model), _message_of(item)
+            text = label_of(item, model)
+            message = item.held_back if isinstance(item, Note) else getattr(item, "message", "")
             title = text if isinstance(item, Multicasted) else str(sentence_of(item, model))
             colour = model.colour_of(message) if message else None
             if isinstance(item, Multicasted):
                 busy = self._directions(item.process)
+                if model.names.by_node and not model.has_trace:
+                    self._calls.add(item.message)
             elif isinstance(item, Stated):  # the members of a view have one state, which is written once
                 is_repeated = item.state == self._state and not isinstance(before, Packet)
                 text, self._state = "" if is_repeated else text, item.state
-            elif isinstance(item, Installed) and self._is_cut(item):
+            elif isinstance(item, Installed) and model.is_drawn_group(item):
                 x, text = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4), ""
                 if earlier := self._cuts.get(_view_of(item)):
                     x = max(x, earlier[0][1])
@@ -416,9 +422,6 @@ class History:
         return x, svg, x + left, x + right
 
     # -- Views ----------------------------------------------------------------------------------
-
-    def _is_cut(self, install: Installed) -> bool:
-        return self._model.is_drawn_group(install)
 
     def _view_label(self, install: Installed) -> str:
         group = install.group if self._model.group is None else ""
@@ -481,7 +484,3 @@ def _votings(steps: Sequence[Step]) -> tuple[set[Packet], dict[int, set[str]]]:
 def _view_of(install: Installed) -> Hashable:
     """Returns what the installs of one view share. If a log does not number its views, each install stands alone."""
     return install.group, install.view.id or -install.line, install.view.members
-
-
-def _message_of(item: Item | None) -> str:
-    return item.held_back if isinstance(item, Note) else getattr(item, "message", "")
