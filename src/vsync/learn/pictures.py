@@ -91,16 +91,19 @@ def mechanism_of(run: LessonRun) -> Mechanism:
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}
     stamps = {name: _reading(clocks.stamps[name], who, clocks, shows) for name, who in senders.items()}
 
-    def drawn(packet: Packet) -> Packet:
+    def drawn(entry: Entry) -> Entry:
+        if isinstance(entry, Note) and entry.text.startswith("suspects"):  # in `settle`, each site notices each crash
+            return entry if f"{entry.process} {entry.text}" in run.made else attrs.evolve(entry, label="")
+        if not isinstance(entry, Packet):
+            return entry
         # One mark stands for the voting on a view, unless the lesson shows it or has made the result wait.
-        is_late = packet.topic == "decision" and packet in run.delayed
-        is_unfolded = is_late or (packet.topic in ("voting", "decision") and bool({"packets", "votes"} & {*shows}))
-        label = f"{packet.label} {stamps.get(packet.label, '')}".strip()
-        return attrs.evolve(packet, label=label, topic="agreement" if is_unfolded else packet.topic)
+        is_late = entry.topic == "decision" and entry in run.delayed
+        is_unfolded = is_late or (entry.topic in ("voting", "decision") and bool({"packets", "votes"} & {*shows}))
+        label = f"{entry.label} {stamps.get(entry.label, '')}".strip()
+        return attrs.evolve(entry, label=label, topic="agreement" if is_unfolded else entry.topic)
 
-    entries = [
-        each if each in run.delayed or _is_shown(each, shows) else None for each in _links_together(whole.entries)
-    ]
+    notable = {*_notable_packets(run, whole.entries)}
+    entries = [each if each in notable or _is_shown(each, shows) else None for each in _links_together(whole.entries)]
     # The student decides when each packet arrives, so none that is in flight may be hidden.
     entries += [attrs.evolve(packet, is_acknowledgement=False) for _, packet in run.narrator.in_flight()]
     moves = [
@@ -113,7 +116,7 @@ def mechanism_of(run: LessonRun) -> Mechanism:
             reading = _reading(clocks.after[line], event["process"], clocks, shows)
             facts[line]["clock"] = f"{reading} for {', '.join(clocks.last)}" if "vectors" in shows else reading
     return Mechanism(
-        entries=[drawn(each) if isinstance(each, Packet) else each for each in entries],
+        entries=[*map(drawn, entries)],
         moves=moves,
         details=dict(_reasons(run)),
         facts=facts,
@@ -131,18 +134,29 @@ def _reading(clock: Clock, who: str, clocks: Clocks, shows: tuple[str, ...]) -> 
     return f"#{clock.vector[who]}" if "numbers" in shows else ""
 
 
+def _notable_packets(run: LessonRun, entries: list[Entry]) -> Iterator[Packet]:
+    """Yield the packets that every picture has: they bring a message or a state, or were held for a live receiver."""
+    known, members = set[tuple[str, str]](), run.members()
+    for packet in (each for each in entries if isinstance(each, Packet)):
+        brought = {(packet.to, message) for message in packet.messages}
+        passes_on_known = brought and brought <= known and packet.label not in packet.messages  # a Flush, or a Close
+        is_late = packet in run.delayed and (packet.fate != "lost" or packet.to in members)
+        if is_late or (packet.has_message and not passes_on_known):
+            yield packet
+        if packet.has_message and packet.fate == "arrived":
+            known |= brought | {(packet.source, message) for message in packet.messages}
+
+
 def _is_shown(entry: Entry, shows: tuple[str, ...]) -> bool:
     match entry:
         case Note(topic="flush"):
             return "flushes" in shows
-        case Note(topic="agreement"):
-            return "packets" in shows
         case Packet(topic="flush" | "decision") if "flushes" in shows:
             return True
         case Packet(topic="voting" | "decision") if "votes" in shows:
             return True
-        case Packet():
-            return "packets" in shows or (entry.has_message and not entry.is_redundant)
+        case Packet() | Note(topic="agreement"):
+            return "packets" in shows
     return True
 
 

@@ -10,7 +10,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.show.mechanism import Note, Packet
+from vsync.check.show.mechanism import Packet
 from vsync.check.show.model import Model
 from vsync.check.show.svg import as_file
 from vsync.learn.mistakes import planted, protocol
@@ -35,7 +35,6 @@ class Figure:
     violates: str = ""
     sites: int = 3
     shows: tuple[str, ...] = ("messages",)
-    has_suspicions: bool = False
     notes: dict[str, tuple[str, str]] = attrs.field(factory=dict)
 
 
@@ -45,17 +44,16 @@ FIGURES: Final = {
         moves=f"{PARTITION}, A suspects C, C suspects A, C suspects B, settle",
         mistake="believes_every_time_out",
         violates="PrimaryComponentMembership",
-        has_suspicions=True,
     ),
     "no-flush": Figure(
         title="Wrong: the survivors pass nothing on",
-        moves="A multicasts sale, arrive A>B, crash A, lose A>C, B suspects A, settle",
+        moves="A multicasts sale, arrive A>B, crash A, lose A>C, settle",
         mistake="forwards_nothing",
         violates="VirtualSynchrony",
     ),
     "flush": Figure(
         title="The flush: B passes the sale on, and both wait for Ready",
-        moves="A multicasts sale, arrive A>B, crash A, lose A>C, B suspects A, settle",
+        moves="A multicasts sale, arrive A>B, crash A, lose A>C, settle",
         shows=("flushes",),
     ),
     "flush-in-one-round": Figure(
@@ -113,20 +111,15 @@ def picture_of(figure: Figure) -> str:
             if move in figure.notes:
                 run.narrator.note(*figure.notes[move])
     assert violated_in(run)[:1] == ([figure.violates] if figure.violates else []), violated_in(run)
+    return as_file(plain_model(run), figure.title, with_stage=False)
+
+
+def plain_model(run: LessonRun) -> Model:
+    """Return a run without the decisions on views, the packets that never arrive, and the marks of a violation."""
     model, _ = model_of(run)
-    entries = [None if _is_beside_the_point(entry, figure) else entry for entry in model.mechanism.entries]
+    entries = [
+        None if isinstance(entry, Packet) and (entry.fate == "in flight" or entry.label == "Commit") else entry
+        for entry in model.mechanism.entries
+    ]
     events = [event for step in model.steps for event in step.events]
-    plain = Model(model.record, events, mechanism=attrs.evolve(model.mechanism, entries=entries))
-    return as_file(plain, figure.title, with_stage=False)
-
-
-def _is_beside_the_point(entry: object, figure: Figure) -> bool:
-    is_in_flight_for_good = isinstance(entry, Packet) and entry.fate == "in flight"
-    return is_in_flight_for_good or (is_about_agreement(entry) and not figure.has_suspicions)
-
-
-def is_about_agreement(entry: object) -> bool:
-    """Whether this is a step by which the survivors agree on a view. A figure about something else leaves it out."""
-    if isinstance(entry, Note):
-        return entry.text.startswith("suspects")
-    return isinstance(entry, Packet) and entry.label == "Commit"
+    return Model(model.record, events, mechanism=attrs.evolve(model.mechanism, entries=entries))

@@ -32,15 +32,16 @@ def words_in(frame):
     (4, -1, ["answer [1,1,0]", "C holds back answer (waits for question)", "clock [1,1,0] for A, B, C"], []),
     (5, 4, ["propose 2 for add", "gives add the final number max(1,2)=2", "double final 2 waits behind add",
              "add (number 2; tie: A before B)", "account 220"], []),
-    (5, -1, ["max(1,2,3)=3", "final 3 waits behind double", "double (number 2)"], ["tie"]),
+    (5, -1, ["double final 2", "add final 3", "account 210"], ["propose 2"]),
     (5, 5, ["abcast add"], ["uniform"]),
     (8, 1, ["Take-over", "Promise", "Vote", "Commit"], ["view agreed"]),
     (8, -1, ["update (lost)", "view agreed", "flushes for view 2 (stops sending)", "Flush for view 2: update",
              "has every Flush", "view 2 (B, C): has every Ready", "stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
+    (9, 3, ["Flush for view 3: update"], ["empty"]),
     (10, 3, ["starts again"], ["Flush"]),
     (10, -1, ["asks to join", "State", "state {old}"], ["Close"]),
-    (13, 3, ["slow link to B, C", "Commit", "A stops (it is excluded)", "has stopped"], ["crash"]),
+    (13, 3, ["slow link to B, C", "Commit", "A stops (it is excluded)", "has stopped"], ["crash", "lost", "disk"]),
     (13, -1, ["x, token 1", "y, token 2", "accepts x", "accepts y (highest 2)", "refuses z (1 < 2)", "accepted x, y"],
      []),
 ])  # fmt: skip
@@ -106,6 +107,30 @@ def test_the_voting_on_a_view_is_one_mark_unless_it_is_the_subject():
     assert history_after(A_LOSS, ("flushes",)) == (1, set())
     assert history_after(A_LOSS, ("packets",)) == (0, {"Take-over", "Commit"})
     assert history_after("A multicasts x, crash A, B suspects A", ("flushes",)) == (0, {"Take-over"}), "no result yet"
+
+
+def history_of_messages(moves):
+    return history_in(playback_of(model_of(played(Setting(shows=()), right, moves.split(", "), recording=True))[0]))
+
+
+def test_the_history_labels_a_suspicion_only_if_it_is_a_move():
+    assert words(history_of_messages("crash A, settle")).count("suspects A") == 0
+    assert words(history_of_messages("crash A, B suspects A, settle")).count("suspects A") == 1
+
+
+@pytest.mark.parametrize(("moves", "arrows"), [
+    ("A gbcasts x, settle", ["Close: x from A to B: arrived", "Close: x from A to C: arrived"]),
+    ("hold A>C, A suspects C, settle, crash C", []),
+    ("hold A>C, A suspects C, arrive A>C, crash C, crash B", ["Propose A, B from A to C: arrived"]),
+])  # fmt: skip
+def test_a_picture_of_messages_has_no_packet_that_tells_nothing_new_or_was_held_in_vain(moves, arrows):
+    drawn = [arrow[0].text for arrow in having(history_of_messages(moves), "arrow")]
+    assert [each for each in drawn if not each.endswith("in flight")] == arrows
+
+
+def test_a_delivery_names_a_tie_only_if_there_is_one():
+    said = all_words(playback_of(model_after("A abcasts x, B abcasts y, arrive B>C, arrive A>C, settle")))
+    assert [each in said for each in ("max(1,2,3)=3", "y (number 2)", "tie")] == [True, True, False]
 
 
 @pytest.mark.parametrize(("moves", "label"), [

@@ -17,8 +17,8 @@ Link = tuple[str, str]
 class Packet:
     """A packet between two processes. It was sent after the entry at the index `sent`.
 
-    It has the colour of the first of the `messages` that it carries or is about. It `is_redundant` if it passes on only
-    messages that its receiver has delivered. Its `content` is shown to a reader who points at it.
+    It has the colour of the first of the `messages` that it carries or is about. Its `content` is shown to a reader
+    who points at it. No picture uses `is_redundant`, but the `recorded.json` of a lesson has it.
     """
 
     source: str

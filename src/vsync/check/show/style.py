@@ -1,8 +1,8 @@
 """The colours and fonts of all pictures.
 
 A message has one of six colours, which follow the hues of Okabe and Ito and are dark enough for text. Colour is never
-the only clue: a message always bears its name, and its states differ in shape. The rules use no CSS variables, because
-many programs that show SVG files do not know them.
+the only clue: a message has its name or its arrow, and its states differ in shape. The rules use no CSS variables,
+because many programs that show SVG files do not know them.
 """
 
 from string import Template
@@ -40,7 +40,7 @@ _RULES: Final = Template("""
 & .now { stroke: $muted; stroke-width: 1.5; stroke-dasharray: 2 3; }
 & .flush { fill: $busy; stroke: $busy_edge; stroke-width: 1.2; }
 & .plain { fill: $paper; stroke: $muted; stroke-width: 1.3; }
-& .outlined { stroke-width: 1.6; } & .ring { fill: $paper; stroke-width: 3; }
+& .outlined { stroke-width: 1.6; }
 & .tick { fill: none; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; } & .on-ink { stroke: $paper; }
 & .cross { fill: none; stroke: $bad; stroke-width: 3; stroke-linecap: round; }
 & .violation { fill: none; stroke: $bad; stroke-width: 2.5; }
