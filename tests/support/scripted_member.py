@@ -275,7 +275,7 @@ class World:
             return taken
 
         async def ask(watch, entry: str, body, kind: str, wants, returns=None, among=None):
-            self.among = among
+            self.among, self.wants = among, wants
             answer = await self.call(entry, body)
             return Replies() if answer is None else answer
 

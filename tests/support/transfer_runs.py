@@ -266,6 +266,7 @@ class TransferRun(StateTransferSearch):
         for site, place in self.sites.items():
             members = {(group, p) for group, sharing in self.sharing.items() for p in sharing if p.at == site}
             assert (place.machine.members.keys(), place.machine._left) == (members, {}), "only members are remembered"
+            assert place.machine._of_process.keys() == {process for _, process in members}, "and their processes"
             assert place.machine.inboxes.keys() <= place.running
             for name, kept in place.machine.snapshot().items():
                 assert not any(kept[what] for what in ("blocks", "total", "donor", "sources")), f"{name} keeps {kept}"

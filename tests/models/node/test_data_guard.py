@@ -124,3 +124,10 @@ def test_without_a_recorder_nothing_is_recorded_and_a_service_without_a_watermar
     scene.hellos[3].awaiting.append(("s", Address.of_site(3)))
     scene.guard._recorder = None
     assert scene.removal(2) == ""
+
+
+def test_the_status_names_for_each_service_the_running_nodes_with_the_latest_log_and_those_with_none():
+    guard = Scene({1: None, 2: LATEST, 3: BEHIND, 4: None}, down=[4]).guard
+    first, second, third = (f"127.0.0.1:700{number}" for number in (1, 2, 3))
+    assert guard.latest_logs() == {"a": (first, second, third), "s": (second,)}
+    assert guard.no_logs() == {"a": (), "s": (first,)}

@@ -134,6 +134,12 @@ def test_a_node_that_was_not_restored_may_enter_a_cluster_that_was_not():
     assert started().roster.may_enter("other")
 
 
+def test_a_node_counts_as_restored_only_until_it_has_been_in_a_cluster():
+    """That decides what its operator is told to do when it meets another cluster."""
+    disks = disk(0, system=""), disk(0, system="", watermarks={"restored at": 5}), disk(watermarks={"restored at": 5})
+    assert [started(1, each).roster.is_restored for each in disks] == [False, True, False]
+
+
 @pytest.mark.parametrize("new", [True, False])
 def test_the_latest_restore_names_the_cluster(new):
     restored = disk(0, system="", watermarks={"restored at": 5})

@@ -214,6 +214,14 @@ def test_a_former_member_that_withholds_its_state_does_not_speak_for_another():
     assert site.receive(THERE, replace(ASK, donor=second)) == []
 
 
+def test_a_former_member_that_crashes_does_not_stop_another():
+    second = HERE.process(2)
+    site = Site(HERE, [OLD, second], [OLD, second, NEW], [NEW])
+    site.machine.process_crashed(OLD)
+    assert [*map(type, payloads(site.receive(THERE, ASK)))] == [StateDeclined]
+    assert site.receive(THERE, replace(ASK, donor=second)) == []
+
+
 def test_a_joiner_that_leaves_keeps_no_blocks():
     """Its site remembers it, to decline the request of a younger joiner."""
     site = Site(THERE, [OLD], [OLD, NEW, OTHER])

@@ -139,6 +139,12 @@ async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(wor
 
 
 @scripted
+async def test_a_member_warns_of_named_nodes_that_are_not_in_the_cluster(world):
+    await world.start(nodes=[*NODES, "d"])
+    assert (world.is_serving, world.warnings("not in the cluster")) == (True, [{"group": "s", "nodes": ["d"]}])
+
+
+@scripted
 async def test_a_majority_waits_two_seconds_for_a_member_at_a_node_that_runs(world):
     after_a_total_failure(world)
     del world.waiting[C]

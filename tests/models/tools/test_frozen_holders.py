@@ -132,6 +132,28 @@ def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout, 
     assert caplog.text.count("outlasted a freeze") == 1
 
 
+@pytest.mark.parametrize(
+    ("daemons", "expires", "seconds", "is_lost"),
+    [(True, False, 0.5, False), (True, True, 1.05, False), (True, True, 3, True), (False, False, 1.2, False)],
+)
+def test_a_freeze_that_ends_as_it_did_in_0_4_0_causes_no_warning(daemons, expires, seconds, is_lost, caplog) -> None:
+    """A session that has expired as its block ended counts as lost, not as closed."""
+
+    async def main(node: vsync.Node) -> None:
+        with contextlib.suppress(tools.LockLost):
+            async with tools.Session(node, timeout=1, expire_if_frozen=expires) as session:
+                await asyncio.sleep(0.2)
+                block(seconds)
+                if not is_lost:
+                    await asyncio.sleep(0.2)
+        with pytest.raises(vsync.Excluded) as raised, session.use():
+            pass
+        assert isinstance(raised.value, tools.LockLost) == is_lost
+
+    simulate(main, nodes=1, daemons=daemons)
+    assert "outlasted a freeze" not in caplog.text
+
+
 def test_a_worker_that_was_frozen_while_it_waited_gets_its_job() -> None:
     """The job that it was offered meanwhile has lost no attempt."""
     jobs = []

@@ -120,6 +120,22 @@ async def test_a_session_that_has_expired_causes_no_grace_period(live: Live) -> 
 
 
 @one_node
+async def test_a_holder_that_has_crashed_with_the_members_causes_only_one_grace_period(live: Live) -> None:
+    (a,), client = await services(live, tools.Semaphores, 1)
+    other = tools.Client(await client.node.spawn().__aenter__(), "s")
+
+    async def crash() -> None:
+        async with holding(other, "x", 1):
+            a.node.abort()
+            other.node.abort()
+
+    await asyncio.gather(crash(), return_exceptions=True)
+    assert await grace_seconds(client) == 1
+    async with (await joined(client)).tool.hold("x"):
+        assert await grace_seconds(client) == 0
+
+
+@one_node
 async def test_a_lock_that_is_taken_again_and_again_changes_the_mark_once_a_second(live: Live) -> None:
     """A member that leaves does not wait for that second."""
     (a,), client = await services(live, tools.Semaphores, 1)

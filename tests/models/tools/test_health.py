@@ -7,6 +7,7 @@ import asyncio
 import errno
 
 import pytest
+from msgspec.structs import replace
 
 from support.scripted_member import NODES, A, B, C, Request, failing, replies, scripted
 from vsync import Excluded, Refused
@@ -66,13 +67,15 @@ async def test_a_slow_member_that_stays_only_because_it_is_needed_shows_that_unt
 
 @scripted
 async def test_a_slow_member_that_has_nothing_to_write_is_soon_no_longer_named(world):
-    """Its disk may have been repaired, and nobody waits for it."""
+    """Its disk may have been repaired, and nobody waits for it. So it does not ask the others, either."""
     await world.start()
     world.answers[VOUCH] = lambda seconds: replies({B: True})
     await write_slowly(world, 0.3, 6)
     await world.settle(5)
-    assert len(world.shown) == 1
-    await world.settle(5)
+    world.calls.clear()
+    await world.settle(1)
+    assert (len(world.shown), world.calls[VOUCH]) == (1, [])
+    await world.settle(4)
     assert world.shown == []
 
 
@@ -99,6 +102,51 @@ async def test_a_member_whose_disk_hangs_leaves_beside_members_of_an_older_relea
     assert not world.calls["exclude"]
     await world.settle(2)
     assert world.calls["exclude"]
+
+
+@pytest.mark.parametrize(("prefers_availability", "needed"), [(False, 2), (True, 1)])
+@scripted
+async def test_a_member_whose_disk_hangs_leaves_only_if_enough_vouch_for_an_update(world, prefers_availability, needed):
+    """It waits for no more answers than that. While it is only slow, it needs a majority."""
+    world.status["prefer_availability"] = prefers_availability
+    await world.start()
+    world.answers[VOUCH] = lambda seconds: replies({B: True})
+    world.hold("disk")
+    world.update(b"")
+    await world.settle(9)
+    assert world.wants == 2
+    await world.settle(2)
+    assert (world.wants, bool(world.calls["exclude"])) == (needed, prefers_availability)
+
+
+@scripted
+async def test_a_slow_member_does_not_ask_a_node_without_a_vote(world):
+    world.status["nodes"] = [{"address": "c", "role": "non-voter"}]
+    await world.start()
+    await write_slowly(world, 0.2, 8)
+    assert world.among == [B]
+
+
+@scripted
+async def test_a_slow_member_does_not_count_on_one_that_has_left_since_it_vouched(world):
+    await world.start()
+    world.answers[VOUCH] = lambda seconds: replies({B: True, C: True})
+    world.hold(VOUCH)
+    await write_slowly(world, 0.2, 8)
+    world.install(B, A)
+    world.answers[VOUCH] = lambda seconds: replies({B: True})
+    await world.release(VOUCH)
+    assert world.calls[VOUCH]
+    assert not world.calls["exclude"]
+
+
+@scripted
+async def test_the_only_member_stays_in_spite_of_disk_seconds_max(world):
+    world.node.settings.disk_seconds_max = 0.5
+    await world.start()
+    world.install(A)
+    await write_slowly(world, 1.2, 1)
+    assert not world.calls["exclude"]
 
 
 @scripted
@@ -161,7 +209,10 @@ async def test_a_member_vouches_for_members_only_and_only_while_it_is_one(world)
     await world.start()
     await world.settle(3)
     world.disk.seconds = 0
+    world.hold("disk")  # so that no write ends before the first tick
     await world.release("join")
+    await world.settle(0.3)
+    await world.release("disk")
     await world.settle(1)
     world.calls.clear()
     questions = Request(1), Request(1, Address(2, 9)), Request(0.01)
@@ -193,6 +244,17 @@ async def test_a_member_vouches_against_a_hung_process_only_if_it_is_far_ahead_a
     world.member.on_hangs[0](Hang(hung, 2), sender)
     await world.settle(1)
     assert world.calls["post to"] == [(((C,), "cbcast"), Vouch("s", NODES))] * (case == "well")
+
+
+@scripted
+async def test_a_member_does_not_answer_a_daemon_that_has_asked_during_its_join(world):
+    """The answer would count for a later question, about a hang of another length."""
+    world.hold("join")
+    await world.start()
+    world.member.on_hangs[0](Hang(C, 2), C)
+    await world.release("join")
+    await world.settle(1)
+    assert (world.is_serving, world.calls["post to"]) == (True, [])
 
 
 @scripted
@@ -230,6 +292,40 @@ async def test_a_member_on_probation_says_why_once_and_is_named_until_it_joins(w
     assert (world.calls["join"], world.shown) == ([], [shown("a", "slow_disk")])
     await world.settle(1.5)
     assert (world.is_serving, world.shown, [each["cause"] for each in world.warnings()]) == (True, [], ["slow_disk"])
+
+
+@scripted
+async def test_a_member_on_probation_is_named_only_with_its_present_cause(world):
+    standings(world, "flapping", "flapping")
+    world.disk.seconds = 0.2
+    await world.start()
+    await world.settle(3)
+    assert world.shown == [shown("a", "slow_disk")]
+    world.disk.seconds = 0
+    await world.settle(1)
+    assert world.shown == [shown("a", "flapping")]
+
+
+WELL = Standing(NODES, ("b", "c"), 0.001, False, 0, "")
+FLAPS = replace(WELL, strikes=3, cause="flapping")
+STANDINGS = {  # what b and c answer, the time of its own write, and whether it is in after three seconds
+    "the longer probation": (FLAPS, replace(FLAPS, strikes=4), 0, False),
+    "more strikes without a cause": (replace(WELL, strikes=9), replace(FLAPS, strikes=4), 0, False),
+    "one of them lags": (replace(FLAPS, strikes=4), replace(WELL, is_lagging=True), 0, True),
+    "one of them is as slow": (WELL, replace(WELL, write_seconds=0.2), 0.2, True),
+    "more holders": (replace(WELL, holders=(*NODES, "d")), WELL, 0.2, True),
+}
+
+
+@pytest.mark.parametrize("case", STANDINGS)
+@scripted
+async def test_a_member_that_wants_to_return_goes_by_all_that_the_others_answer(world, case):
+    of_b, of_c, world.disk.seconds, joins = STANDINGS[case]
+    world.running_at = [B, C]
+    world.answers[STANDING] = lambda body: replies({B: of_b, C: of_c})
+    await world.start()
+    await world.settle(3)
+    assert len(world.calls["join"]) == joins
 
 
 @scripted
@@ -310,6 +406,19 @@ async def test_a_probation_ends_with_its_process(world):
 
 
 @scripted
+async def test_a_probation_begins_again_with_the_next_process(world):
+    standings(world, "flapping", "flapping")
+    await world.start()
+    await world.settle(1.2)
+    world.answers["check process"] = failing(Excluded("paused"))
+    await world.settle(0.5)
+    assert isinstance(world.error(), Excluded)
+    await world.start()
+    await world.settle(1.5)
+    assert not world.is_serving
+
+
+@scripted
 async def test_each_sick_node_of_the_cluster_is_reported_once_and_shown_until_it_returns(world):
     await world.start()
     for sender in (B, C):
@@ -350,7 +459,7 @@ def first_call(world, site: Address) -> Request:
 
 @scripted
 async def test_a_client_at_a_flapping_node_waits_until_that_has_stayed_up_for_its_probation(world):
-    """The clients of an incarnation that has crashed get no answer."""
+    """The clients of an incarnation that has crashed get no answer. There is one warning for each incarnation."""
     await world.start()
     let_c_flap(world)
     assert not first_call(world, B).is_deferred
@@ -358,15 +467,24 @@ async def test_a_client_at_a_flapping_node_waits_until_that_has_stayed_up_for_it
     await world.settle(1.5)
     first = first_call(world, Address(3, 6))
     await world.settle(1.5)
-    second = first_call(world, Address(3, 6))
+    second, third = first_call(world, Address(3, 6)), first_call(world, Address(3, 6))
     assert not first.answers
     await world.settle(0.75)
-    assert (crashed.answers, first.answers, second.answers) == ([], [{}], [{}])
+    assert (crashed.answers, first.answers, second.answers, third.answers) == ([], [{}], [{}], [{}])
+    assert [each["peer"] for each in world.warnings("have to wait")] == ["c", "c"]
     crashed = first_call(world, Address(3, 7))
     world.status["sites"] = {}
     await world.settle(3)
     assert crashed.is_deferred
     assert not crashed.answers
+
+
+@scripted
+async def test_a_client_does_not_wait_because_the_disk_of_its_node_is_slow(world):
+    await world.start()
+    world.entries[SICK](Request("slow_disk", C))
+    world.install(B, A)
+    assert not first_call(world, C).is_deferred
 
 
 @scripted

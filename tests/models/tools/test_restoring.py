@@ -17,7 +17,7 @@ from vsync import Refused, StorageError, tools
 from vsync.node.durability.marks import Mark, position
 from vsync.node.storage import persistent_state
 from vsync.node.storage.database import RESTORING, Database
-from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW
+from vsync.node.values.watermark_names import ERA, REMOVED_NODE, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.tools.durability import restoring
 from vsync.tools.durability.restoring import UNTIMED_TOKENS
@@ -114,6 +114,10 @@ def test_the_new_directory_has_the_greatest_watermarks_and_logs_that_reach_them(
         assert stored[VIEW + service] == position(log.mark)
         assert stored[ERA + service] > stored[STARTS + service]
     assert persistent_state.watermarks_in(Path("new")) == stored
+
+
+def test_a_node_that_was_removed_from_the_old_cluster_may_enter_the_new_one():
+    assert REMOVED_NODE + "a" not in restore(backup("backup", {}, {REMOVED_NODE + "a": 1})).watermarks
 
 
 def test_of_two_copies_that_go_equally_far_the_first_is_used_and_one_source_needs_no_list():

@@ -168,6 +168,23 @@ async def test_a_holder_keeps_its_permit_when_it_repeats_its_claim_in_a_later_er
 
 
 @one_node
+async def test_a_block_does_not_begin_with_a_permit_that_it_has_given_back(live: Live) -> None:
+    """Its process is excluded just after the grant, and the next one finds that a new era has outdated the token."""
+    _, client = await services(live, tools.Semaphores, 1)
+    trust = SessionPermit._trust
+
+    async def be_excluded(permit: SessionPermit, caller: Caller, limit) -> None:
+        live.patch.setattr(SessionPermit, "_trust", trust)
+        live.patch.setattr(semaphores, "era_of", lambda process: 1000)
+        caller.process.line.fail("excluded")
+        await caller.process.until(lambda: False)
+
+    live.patch.setattr(SessionPermit, "_trust", be_excluded)
+    async with tools.Session(client.node) as session, tools.Semaphores(client).hold("x", session=session) as token:
+        assert token > semaphores.last_token_before(1000)
+
+
+@one_node
 async def test_a_claim_has_the_members_confirmed_again_if_they_do_not_know_what_the_caller_remembers(
     live: Live,
 ) -> None:
@@ -175,6 +192,7 @@ async def test_a_claim_has_the_members_confirmed_again_if_they_do_not_know_what_
     async with tools.Session(client.node, timeout=1) as session:
         async with tools.Semaphores(client).hold("x", session=session):
             pass
+        await asyncio.sleep(0.1)  # the lowering of the mark has the members confirmed, too
         a._member.share(UpgradedMembers)._confirmed.clear()
         async with asyncio.timeout(1), tools.Semaphores(client).hold("x", session=session) as token:
             assert token

@@ -203,6 +203,35 @@ async def test_a_session_without_a_timeout_is_lost_with_its_process(live: Live) 
 
 
 @one_node
+async def test_a_session_whose_node_is_away_for_its_timeout_is_lost_and_not_closed(live: Live) -> None:
+    """Another task may still use it, and learns of the loss from its call."""
+    _, client = await services(live, build, 1)
+    node, map = client.node, build(client)
+    async with contextlib.AsyncExitStack() as away:
+        with contextlib.suppress(tools.LockLost):
+            async with tools.Session(node, timeout=1) as session:
+                await away.enter_async_context(node._starting)  # the next process has to wait
+                node._process.line.fail("excluded")
+                await asyncio.sleep(2)
+        assert await raised_by(session._keeper.use("s", "item", None)) is tools.LockLost
+        with session.use():
+            assert await raised_by(map.put("k", 1)) is tools.LockLost
+
+
+@one_node
+async def test_a_program_that_nothing_restarts_is_warned_that_its_lost_keys_raise_no_error(live: Live) -> None:
+    (a,), _ = await services(live, build, 1)
+    node, _ = await holder(live)
+    a.stop()
+    await a.task
+    build(again := tools.Service(live.nodes[1], "s"))
+    async with again:
+        await asyncio.sleep(0.3)
+    assert "the loss of keys with ephemeral=True is only logged" in live.caplog.text
+    node.abort()
+
+
+@one_node
 async def test_a_block_begins_only_with_a_lease_and_in_a_session_that_lasts(live: Live) -> None:
     """It waits for the next process, and a doubt from before that does not interrupt it."""
     await services(live, build, 1)
@@ -273,6 +302,8 @@ async def test_a_holder_keeps_looking_at_all_its_services(live: Live) -> None:
 async def test_only_a_confirmed_lease_extends_the_deadline(live: Live) -> None:
     await services(live, build, 1)
     node, session = await holder(live)
+    await asyncio.sleep(1.1)
+    assert not session._is_overdue()
     live.patch.setattr(type(session.process), "confirm", lambda process: asyncio.Event().wait())
     await asyncio.sleep(1.1)
     assert session._is_overdue()

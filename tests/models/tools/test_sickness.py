@@ -39,6 +39,8 @@ def machine(waits=(), write_seconds_max=None):
         ([FAST, 0.7, 0.7] * 5, 0),
         (([FAST] * 7 + [0.7] * 2) * 20, 0),  # hiccups are forgotten
         ([0.25] * 3 + [2], 0.25),  # nobody would vouch against that after a time in which all have been so slow
+        ([0.7] * 20 + [FAST], 0),
+        ([0.09] * 39 + [0.1], 0),
     ],
 )
 def test_somebody_lags_after_a_second_of_slow_waits_in_a_row_or_three_of_ten(waits, seconds):
@@ -164,8 +166,17 @@ def test_a_member_that_says_it_is_sick_is_on_probation_the_first_time():
     member.sickness_announced("c", "full_disk")
     assert member.sick_nodes(0) == {}
     member.view_changed(0, "ab")
+    member.view_changed(0, "a")
     assert (member.sick_nodes(999), member.record_of(999, "c").probation_seconds) == ({"c": "full_disk"}, 2)
     member.view_changed(999, "abc")
     assert member.sick_nodes(999) == {}
     member.view_changed(999, "ab")
     assert member.sick_nodes(999) == {"c": "flapping"}
+
+
+def test_a_member_that_was_sick_is_forgiven_a_minute_after_its_return():
+    member = machine()
+    member.sickness_announced("c", "slow_disk")
+    for now, nodes in ((0, "ac"), (0, "a"), (1, "ac"), (61, "a")):
+        member.view_changed(now, nodes)
+    assert (member.sick_nodes(61), member.record_of(61, "c").probation_seconds) == ({}, 0)

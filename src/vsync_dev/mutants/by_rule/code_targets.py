@@ -87,7 +87,10 @@ TARGETS: Final = {
         files=("tools/durability/restoring.py", "tools/logs/backup_format.py"),
         tests=("models/tools/test_restoring.py",),
     ),
-    "ReadGate": Target(files=("tools/members/read_gate.py",), tests=("models/tools/test_read_gate.py",)),
+    "ReadGate": Target(
+        files=("tools/members/read_gate.py",),
+        tests=("models/tools/test_read_gate.py", "models/tools/test_durable_reads.py"),
+    ),
     "DataGuard": Target(files=("node/supervision/data_guard.py",), tests=("models/node/test_data_guard.py",)),
     "Ownership": Target(
         files=("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
@@ -98,6 +101,7 @@ TARGETS: Final = {
             "models/tools/test_frozen_holders.py",
             "models/tools/test_session_calls.py",
             "models/tools/test_session_deadline.py",
+            "models/tools/test_being_in_a_session.py",
         ),
     ),
     "SessionWrites": Target(
@@ -118,7 +122,11 @@ TARGETS: Final = {
     ),
     "GracePeriod": Target(
         files=("tools/locking/grace_period.py", "tools/locking/session_*.py"),
-        tests=("models/tools/test_session_lock_rules.py", "models/tools/test_session_locks.py"),
+        tests=(
+            "models/tools/test_session_lock_rules.py",
+            "models/tools/test_session_locks.py",
+            "models/tools/test_grace_period.py",
+        ),
     ),
     "Access": Target(
         files=(
