@@ -167,6 +167,7 @@ def test_a_member_that_says_it_is_sick_is_on_probation_the_first_time():
     assert member.sick_nodes(0) == {}
     member.view_changed(0, "ab")
     member.view_changed(0, "a")
+    assert [member.record_of(0, node).strikes for node in "abc"] == [0, 1, 3]
     assert (member.sick_nodes(999), member.record_of(999, "c").probation_seconds) == ({"c": "full_disk"}, 2)
     member.view_changed(999, "abc")
     assert member.sick_nodes(999) == {}
