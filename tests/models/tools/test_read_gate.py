@@ -143,8 +143,9 @@ async def attempt(world, standstills, item: str = "x", updates: str = "abcast", 
     return task
 
 
-@nothing_undone
-@pytest.mark.parametrize("case", ["logged", "late", "replaced", "failed", "error"])
+@pytest.mark.parametrize(
+    "case", ["logged", *(pytest.param(each, marks=nothing_undone) for each in ("late", "replaced", "failed", "error"))]
+)
 @scripted
 async def test_a_standstill_makes_a_replica_durable_only_if_all_have_logged_its_marker(world, case):
     await attempt(world, standstills := standstills_of(world))
