@@ -160,9 +160,6 @@ class Narrator:
         if same := self._in_flight.get(key := (channel, id(payload))):
             packet = same.pop(0 if fate == "arrived" else -1)
             packet.fate = fate
-            if isinstance(payload, packets.Flush | packets.Close) and (site := self._world.sites.get(channel[1])):
-                carried = [m for m in messages_in(payload) if multicasts_in(m.payload)]
-                packet.is_redundant = all(site.multicasts.has_delivered(m.id) for m in carried)
             self.mechanism.entries.append(packet)
             if not same:
                 del self._in_flight[key]
