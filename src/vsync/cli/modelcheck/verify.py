@@ -9,13 +9,16 @@
 - A campaign: seeded runs with crashes, joins and false suspicions, each checked by the trace checker. TLC checks some
   of them as well, and the two must agree. The traces of failing runs are kept.
 
-JSON: `seed`, `models` (as for `vsync models`), `scenarios` (a list of `name`, `lines`, `failures`), `campaigns` (a list
-of objects: `name`, `first_seed`, `runs`, `settled`, `blocked`, `events`, `views`, `installations`, `multicasts`,
-`deliveries`, `joins`, `leaves`, `faults` (how often each happened), `cases` (how often each guarantee was exercised),
-`failures` (a list of `seed`, `configuration`, `guarantees`, `sentence`, `trace`), `spec`: `traces`, `accepted`,
-`steps`, `disagreements` (a list of `seed`, `sentence`, `trace`), `seconds`), `seconds`, `problems` (a list of
-sentences), `proofs` (a list of `proof`, `verdict`, `refuted`, `not_refuted`), `uses` (a list of `use`, `checks`, a
-number, and `problems`) and `skipped_models`, a number.
+JSON: `seed`, `seconds`, `problems` (sentences), `skipped_models` (a number), and these lists of objects.
+- `models` is as for `vsync models`.
+- `scenarios` has `name`, `lines` and `failures`.
+- `proofs` has `proof`, `verdict`, `refuted` and `not_refuted`.
+- `uses` has `use`, `checks` (a number) and `problems`.
+- `campaigns` has `name`, `first_seed`, `runs`, `twice` (how many were repeated), `settled`, `blocked`, `events`,
+  `views`, `installations`, `multicasts`, `deliveries`, `joins`, `leaves`, `faults` (how often each happened), `cases`
+  (how often each guarantee was exercised), `seconds`, `failures` and `spec`. A failure has `seed`, `configuration`,
+  `guarantees`, `sentence` and `trace`. `spec` has `traces`, `accepted`, `steps` and `disagreements`, each of which has
+  `seed`, `sentence` and `trace`.
 """
 
 import argparse
