@@ -3,6 +3,8 @@
 The tests of the scenarios check that TLC evaluates all of the specification, as they run TLC anyway.
 """
 
+from collections import Counter
+
 import attrs
 import pytest
 
@@ -34,6 +36,15 @@ def test_runs_reach_all_of_the_code_and_take_every_action() -> None:
     covered.explained = attrs.evolve(EXPLAINED, explanations=(reached, gone))
     assert covered.gaps().outdated == (reached, gone)
     assert {type(part) for part in covered.gaps().unexplained} == {str, Statement}
+
+
+def test_scripted_runs_enter_every_module() -> None:
+    """A new module that the runs do not use needs a reason, and the gate says so."""
+    covered = RunCoverage(EXPLAINED)
+    statements = Counter(each.module for each in covered.code.statements())
+    covered.run_scripted()
+    missed = Counter(each.module for each in covered.gaps().unexplained if isinstance(each, Statement))
+    assert [module for module in missed if missed[module] == statements[module]] == []
 
 
 @pytest.mark.parametrize(
