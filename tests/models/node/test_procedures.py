@@ -45,8 +45,10 @@ def waits_for(stepped: SteppedCluster, number: int) -> str:
     return stepped.cluster.sites[number].status()["waits_for"]
 
 
-def test_the_promise_holds_in_random_runs() -> None:
-    outcome = PROCEDURES.until_failure(seed() + 7, count := runs(2, 500))
+@pytest.mark.parametrize("part", range(runs(1, 20)))
+def test_the_promise_holds_in_random_runs(part: int) -> None:
+    """The search has parts, so that none holds a worker for long."""
+    outcome = PROCEDURES.until_failure(seed() + 7 + 30 * part, count := min(25, runs(2, 500)))
     assert (outcome.held, outcome.error) == (count, None)
 
 

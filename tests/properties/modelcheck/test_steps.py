@@ -52,7 +52,7 @@ def test_actions_are_found_through_choices_instances_combinators_and_replacement
     (tmp_path / "Room.tla").write_text(ROOM)
     (tmp_path / "Mine.tla").write_text("---- MODULE Mine ----\nEXTENDS Room\n====\n")
     (tmp_path / "Mine.cfg").write_text("CONSTANTS Hand = {h} Shut <- Slam\nSPECIFICATION Spec\nINVARIANT Works\n")
-    assert vsync("models", tmp_path / "Mine.cfg", "--json") == 1
+    assert vsync("models", tmp_path / "Mine.cfg", "--json", "--cores", "1") == 1  # several may find a longer run
     assert [step["action"] for step in vsync.json["found"][1:]] == ["Brighten(h)", "Open", "Shut(h)", "Fail"]
 
 
