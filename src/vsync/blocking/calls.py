@@ -22,7 +22,9 @@ Handle = Callable[[asynchronous.Node], Awaitable[tuple[T, Guard]]]
 
 
 class Client:
-    """Calls the entries of a service, like ``vsync.tools.Client``. Each call may also raise like ``Node.run``.
+    """Calls the entries of a service, like ``vsync.tools.Client``.
+
+    Each call may also raise the errors of ``Node.run``.
 
     Args:
         node: A blocking node.
@@ -68,7 +70,9 @@ class Client:
 
 
 class Item:
-    """A handle on a replicated item, like ``vsync.tools.Item``. Each call may also raise like ``Node.run``.
+    """A handle on a replicated item, like ``vsync.tools.Item``.
+
+    Each call may also raise the errors of ``Node.run``.
 
     Args:
         client: A blocking client of the service.

@@ -16,7 +16,9 @@ from vsync.tools.locking.actors import ACTS_FOR
 
 
 class Semaphores(_Hosted[tools.Semaphores]):
-    """Distributed locks, like ``vsync.tools.Semaphores``. Each call may also raise like ``Node.run``.
+    """Distributed locks, like ``vsync.tools.Semaphores``.
+
+    Each call may also raise the errors of ``Node.run``.
 
     A semaphore is held by a thread, so deadlocks among threads are detected as those among tasks are.
 

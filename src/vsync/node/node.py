@@ -55,7 +55,7 @@ class Sessions(Protocol):
 
 
 class Node:
-    """A node of a cluster: ``async with Node(address=..., cluster=[...]) as node``.
+    """A node of a cluster: ``async with Node(address=..., join=[...]) as node``.
 
     With ``socket=``, the application attaches to a daemon instead. Without it, the node runs in the application's event
     loop, and code that blocks the loop for a second can get it excluded.

@@ -7,14 +7,17 @@ from __future__ import annotations
 
 import ast
 import inspect
+import re
 from functools import cache
 from itertools import zip_longest
 from pkgutil import resolve_name
 
+import vsync
+from vsync import tools
 from vsync.locate import PACKAGE
 from vsync.public import APPLICATIONS, public_names
 from vsync_dev.manual.markdown import first_paragraph, table
-from vsync_dev.manual.signatures import methods, signature
+from vsync_dev.manual.signatures import attributes, methods, signature
 
 SECTIONS = {
     "vsync.testing.callbacks": None,
@@ -29,7 +32,7 @@ SECTIONS = {
     "vsync": "nodes",
 }
 """The section of `reference/api.md` for each public module; the first matching prefix counts. Few programs need the
-modules without one, so the page has only their names."""
+modules without one, so the page refers to `vsync.public` for them."""
 
 DEFAULT_TOOLS = (
     *("Service", "Client", "Recovery"),
@@ -56,17 +59,42 @@ def api(section: str) -> str:
         home, docstring = found
         if (home, name) not in rows:  # two modules may export it
             value = resolve_name(f"{module}:{name}")
-            rows[home, name] = (f"`{signature(f'{module}.{name}', value)}`", first_paragraph(docstring))
-            if inspect.isclass(value) and section != "blocking":
-                members += _methods(name, value)
+            rows[home, name] = (f"`{signature(f'{module}.{name}', value)}`", _summary(docstring, value))
+            if inspect.isclass(value) and (lines := _differences(value) if section == "blocking" else _methods(value)):
+                members += [f"**{name}**", "\n".join(f"- {line}" for line in lines)]
     return "\n\n".join([table(["Name", "Summary"], rows.values()), *members])
 
 
-def _methods(name: str, cls: type) -> list[str]:
-    """Return the paragraphs on the methods of a class, without those that it inherits from a default tool."""
-    inherited = {call for base in cls.__mro__[1:] if base.__name__ in DEFAULT_TOOLS for call in methods(base)}
-    calls = [f"- `{call}`" for call in methods(cls) if call not in inherited]
-    return [f"**{name}**", "\n".join(calls)] if calls else []
+def _summary(docstring: str, value: object) -> str:
+    """Return the first paragraph of a docstring, and the attributes of a class. The settings have their own page."""
+    is_listed = value not in (vsync.Settings, vsync.SettingsArguments)
+    names = attributes(value) if inspect.isclass(value) and is_listed else []
+    return " ".join([first_paragraph(docstring), *_listed("Attributes:", names)])
+
+
+def _methods(cls: type) -> list[str]:
+    """Return the lines on the methods of a class, without those that it inherits from another tool."""
+    bases = [base for base in cls.__mro__[1:] if base.__name__ in tools.__all__ and methods(base)]
+    inherited = {call for base in bases for call in methods(base).values()}
+    return [
+        *_listed("All methods of", [base.__name__ for base in bases[:1]]),
+        *(f"`{call}`" for call in methods(cls).values() if call not in inherited),
+    ]
+
+
+def _differences(cls: type) -> list[str]:
+    """Return the lines on a blocking class. They only name the methods that are called like their asyncio twins."""
+    twin = getattr(tools, cls.__name__, None) or getattr(vsync, cls.__name__)
+    alike = {re.sub(r"^(await|async) ", "", call) for call in methods(twin).values()}
+    differing = {name: call for name, call in methods(cls).items() if call.replace("tools.", "") not in alike}
+    return [
+        *_listed("As with asyncio:", [name for name in methods(cls) if name not in differing]),
+        *(f"`{call}`" for call in differing.values()),
+    ]
+
+
+def _listed(label: str, names: list[str]) -> list[str]:
+    return [f"{label} " + ", ".join(f"`{name}`" for name in names) + "."] if names else []
 
 
 def _names_in(section: str) -> list[tuple[str, str]]:
@@ -83,15 +111,7 @@ def _names_in(section: str) -> list[tuple[str, str]]:
 
 
 def _section_of(module: str) -> str | None:
-    if module not in APPLICATIONS:
-        return None
     return next(SECTIONS[prefix] for prefix in SECTIONS if module.startswith(prefix))
-
-
-def protocol_api() -> str:
-    """The public names of the modules that have no section."""
-    rows = [(f"`{module}`", names) for module, names in public_names().items() if not _section_of(module)]
-    return table(["Module", "Public names"], ((module, ", ".join(f"`{n}`" for n in names)) for module, names in rows))
 
 
 def _definition(module: str, name: str) -> tuple[str, str] | None:

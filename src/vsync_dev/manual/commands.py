@@ -21,11 +21,20 @@ FURTHER_JSON: Final = {
 }
 """The modules of `vsync.cli` that write the JSON of some forms of a command."""
 
+ONLY_IN_HELP: Final = ("the simulated system",)
+"""The titles of the groups of options that the page leaves to `--help`."""
+
+REPEATED_WORDS_MAX: Final = 6
+"""An option with a longer help text is explained only at the first command that has it."""
+
 
 def commands() -> str:
     """A section for each command, except those of `vsync dev`."""
-    groups = groupby(map(load_command, COMMANDS), key=lambda each: each.group)
-    return "\n\n".join(f"## {heading}\n\n" + "\n\n".join(map(_command, group)) for heading, group in groups)
+    explained: dict[tuple[str, str], str] = {}
+    parts: list[str] = []
+    for heading, group in groupby(map(load_command, COMMANDS), key=lambda each: each.group):
+        parts += [f"## {heading}", *(_command(each, explained) for each in group)]
+    return "\n\n".join(parts)
 
 
 def json_keys(name: str) -> str:
@@ -36,13 +45,18 @@ def json_keys(name: str) -> str:
     return re.sub(r"\bdocs/([\w/-]+\.md)", r"[\1](../\1)", text)
 
 
-def _command(command: Command) -> str:
+def _command(command: Command, explained: dict[tuple[str, str], str]) -> str:
     description = "\n\n".join(
         textwrap.fill(sentence(each), 120, break_on_hyphens=False) for each in command.description.split("\n\n")
     )
     parts = [f"### vsync {command.name}", description]
-    if arguments := list(_arguments(command.parser)):
+    if arguments := list(_rows(command, explained)):
         parts.append(table(["Argument", "Meaning"], arguments))
+    parts += [
+        f"`vsync {command.name} --help` also lists the options for {group.title}."
+        for group in command.parser._action_groups
+        if group.title in ONLY_IN_HELP
+    ]
     parts.append(table(["Exit code", "Meaning"], ((code, sentence(text)) for code, text in command.exit_codes.items())))
     parts.append(json_keys(command.name))
     if command.examples:
@@ -50,9 +64,23 @@ def _command(command: Command) -> str:
     return "\n\n".join(parts)
 
 
+def _rows(command: Command, explained: dict[tuple[str, str], str]) -> Iterator[tuple[str, str]]:
+    """Yield the rows of a command's arguments. `explained` collects the first command that has had each row."""
+    shared: dict[str, list[str]] = {}
+    for spelling, meaning in _arguments(command.parser):
+        first = explained.setdefault((spelling, meaning), command.name)
+        if first != command.name and spelling.startswith("`-") and len(meaning.split()) > REPEATED_WORDS_MAX:
+            shared.setdefault(first, []).append(spelling)
+        else:
+            yield spelling, meaning
+    for first, spellings in shared.items():
+        yield ", ".join(spellings), f"as for [`vsync {first}`](#vsync-{first})"
+
+
 def _arguments(parser: argparse.ArgumentParser) -> Iterator[tuple[str, str]]:
+    omitted = [each for group in parser._action_groups if group.title in ONLY_IN_HELP for each in group._group_actions]
     for action in sorted(parser._actions, key=lambda action: bool(action.option_strings)):
-        if action.dest in ("help", "json") or action.help == argparse.SUPPRESS:
+        if action.dest in ("help", "json") or action.help == argparse.SUPPRESS or action in omitted:
             continue
         value = action.metavar or ("{" + ",".join(action.choices) + "}" if action.choices else action.dest.upper())
         value = {0: "", "?": f"[{value}]", "*": f"[{value} ...]", "+": f"{value} ..."}.get(action.nargs, value)

@@ -74,7 +74,8 @@ from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
-    "violations. A guarantee that a trace does not exercise is counted as not checked; --all lists these. "
+    "violations. If a trace does not exercise a guarantee, the summary counts it among those that do not apply, and "
+    "--all lists it as not checked. "
     "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises."
 )
 EXAMPLES = (

@@ -27,7 +27,7 @@ from vsync.node.values.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decod
 from vsync.node.values.settings import Settings, is_loopback, joined, split
 
 CONNECTIONS_MAX: Final = 256
-"""A node accepts so many connections of operators and state transfers, besides one from each other node."""
+"""A node accepts so many connections of operators and state transfers, besides one for each address in ``cluster``."""
 DIAL_SECONDS: Final = 3.0
 PROBE_SECONDS: Final = 1.25  # TCP sends a lost SYN again after a second
 UNSENT_BYTES_MAX: Final = 1 << 20

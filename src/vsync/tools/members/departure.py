@@ -26,7 +26,9 @@ RETRY_SECONDS: Final = 0.2
 
 
 class LockLost(Excluded):
-    """The holder of a semaphore can no longer be sure that it holds it: its node lost its lease, or its service ended.
+    """A session, lock, job or leadership is lost, or its holder can no longer be sure that it has it.
+
+    For a semaphore without a session, that happens when the node loses its lease, or the service ends.
 
     Catch it inside the block of the service. Otherwise the member leaves as soon as another one has its state, and
     ``vsync.run`` starts the application again.

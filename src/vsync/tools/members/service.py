@@ -33,7 +33,9 @@ class Service(Client):
 
     Add entries and tools first, the same ones at every member. ``async with service`` then joins the group, gets the
     state of the application and of all tools, and serves requests until the block ends. A process that joins the
-    group with ``Node.join`` is made to leave again. A tool that only some members have yet is used once all have it.
+    group with ``Node.join`` sees no requests, and is made to leave if the service has tools, or the process has a
+    state. A tool that only some members have yet is used once all have it.
+
     The services of one process handle their events in one order, so a state transfer in one delays the others. To avoid
     that, give a service a process of its own with ``Node.spawn``.
 
