@@ -2,7 +2,7 @@
 
 The blocks of a page share one Python namespace and one bash. They run in a folder that has `cars.py`, `traces` and
 `spec`. Ports 7001 to 7009 of `127.0.0.1` are replaced by free ones. To start afresh in the middle of a page, write the
-HTML comment `in a new folder`. If the blocks that follow change the source, write `in a copy of the checkout` instead.
+HTML comment `in a new folder`.
 
 What happens to a block depends on its language:
 
@@ -149,12 +149,6 @@ class PageRunner:
             self._run(block, self.example.blocks[index + 1 :])
 
     def _prepare_folder(self) -> None:
-        if self.example.needs_checkout:
-            for folder in ("docs", "spec", "src", "tests", "traces"):
-                shutil.copytree(ROOT / folder, folder)
-            shutil.copy(ROOT / "pyproject.toml", ".")
-            self.shell.run('export PYTHONPATH="$PWD/src"; unset PYTEST_DISABLE_PLUGIN_AUTOLOAD')
-            return
         for folder in ("spec", "traces"):
             Path(folder).symlink_to(ROOT / folder)
         shutil.copy(examples_directory() / "cars.py", ".")

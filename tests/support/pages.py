@@ -15,7 +15,7 @@ from vsync_dev.manual.filling import PART
 
 DOCS = ROOT / "docs"
 FENCE = re.compile(r'^(?:<!-- ([^\n]*) -->\n)?```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
-NEW_FOLDER = re.compile(r"^<!-- in a (new folder|copy of the checkout) -->\n", re.MULTILINE)
+NEW_FOLDER = re.compile(r"^<!-- in a new folder -->\n", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,6 @@ class Example:
 
     name: str
     blocks: list[Block]
-    needs_checkout: bool
 
 
 @dataclass(frozen=True)
@@ -78,11 +77,11 @@ class Page:
     @cached_property
     def examples(self) -> list[Example]:
         """The parts of the page that have code. The first is named like the page, and the others get a number."""
-        parts, examples = ["new folder", *NEW_FOLDER.split(PART.sub("", self.text))], []
-        for folder, text in zip(parts[::2], parts[1::2], strict=True):
+        examples: list[Example] = []
+        for text in NEW_FOLDER.split(PART.sub("", self.text)):
             if blocks := [Block(*found) for found in FENCE.findall(text)]:
                 name = f"{self}-{len(examples) + 1}" if examples else str(self)
-                examples.append(Example(name, blocks, needs_checkout=folder != "new folder"))
+                examples.append(Example(name, blocks))
         return examples
 
     @cached_property

@@ -10,6 +10,9 @@ place by what a step says and not by its line, so it still applies after the pro
 collects the recipes. A mistake that only gives one field another value needs no recipe: `falsified` does that to each
 field by rule.
 
+After a change of a protocol, a run may no longer contain the step that its recipe looks for. `vsync dev recorded` then
+fails in that recipe, and you have to change the moves of its run.
+
 - The recipes are in a module for each protocol: `cbcast`, `gbcast`, `site_views`, `groups`, `state_transfer`, `link`
   and `failure_detector`. `system` has the mistakes between two layers.
 - Their runs use no randomness. `machine_network` connects bare state machines, `one_group` and `multicasts` run the
