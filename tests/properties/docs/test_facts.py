@@ -53,9 +53,9 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
 
 def test_each_part_of_the_paper_has_a_name() -> None:
     """The names and the modules of the specification exist."""
-    rows = re.findall(r"^\| ([GTS]\d+) \|[^|]+\| `(.+)` \| (\w*) ?\|$", page("reference/paper.md").text, re.MULTILINE)
-    assert [row[0] for row in rows] == [f"{of}{k + 1}" for of, n in (("G", 6), ("T", 13), ("S", 6)) for k in range(n)]
-    for _, names, module in rows:
+    rows = re.findall(r"^\|[^|]+\| `(.+)` \| (\w*) ?\|$", page("reference/paper.md").text, re.MULTILINE)
+    assert len(rows) == 6 + 13 + 6  # the facilities for groups, the tools, and the system facilities
+    for names, module in rows:
         assert all(resolve_name(n if n.startswith("vsync.") else f"vsync.tools.{n}") for n in names.split("`, `"))
         assert not module or spec_file(f"{module}.tla").exists()
 
