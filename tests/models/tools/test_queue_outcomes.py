@@ -191,3 +191,32 @@ def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minut
     assert 99 < ended["short"] < 102
     assert 110 <= ended["long"] < 125 if resume_ttl else "long" not in ended
     assert caplog.text.count("pass resume_ttl=True") == (0 if resume_ttl else 1)
+
+
+def test_a_job_for_each_revision_misses_no_change() -> None:
+    """The manual's recipe for a search index. The second change comes when the first job has read the user."""
+    index = {}
+
+    async def queue_the_changes(users, jobs):
+        async for change in users.watch(after=0):
+            await jobs.put(change.key, key=f"reindex {change.key} at {change.revision}")
+
+    async def work(users, jobs):
+        while True:
+            async with jobs.take() as job:
+                name = await users.get(job.body)
+                await asyncio.sleep(1)
+                index[job.body] = name
+
+    async def main(node):
+        service = tools.Service(node, "app")
+        users, jobs = tools.Map(service, "users", str), tools.Queue(service, "reindex", str)
+        async with service, asyncio.TaskGroup() as tasks:
+            tasks.create_task(queue_the_changes(users, jobs))
+            tasks.create_task(work(users, jobs))
+            await users.put("17", "Ann")
+            await asyncio.sleep(0.5)
+            await users.put("17", "Anne")
+
+    simulate(main, nodes=1, seconds=4)
+    assert index == {"17": "Anne"}

@@ -246,3 +246,18 @@ def test_a_prefix_and_a_disagreement(vsync, tmp_path, monkeypatch):
     bad, good = (each["spec"] for each in vsync.json["files"])
     assert (good["verdict"], good["reason"]) == ("holds", "TLC accepts the history up to line 4 as a behavior of Store")
     assert "the Python checker and TLC disagree" in bad["reason"]
+
+
+@pytest.mark.java
+def test_tlc_names_the_line_of_a_stale_read_in_edn(vsync, tmp_path):
+    """Jepsen's format is checked like our own."""
+    (history := tmp_path / "history.edn").write_text(
+        "{:process 0, :type :invoke, :f :write, :value 1}\n"
+        "{:process 0, :type :ok, :f :write, :value 1}\n"
+        "{:process 0, :type :invoke, :f :write, :value 2}\n"
+        "{:process 0, :type :ok, :f :write, :value 2}\n"
+        "{:process 1, :type :invoke, :f :read, :value nil}\n"
+        "{:process 1, :type :ok, :f :read, :value 1}\n"
+    )
+    assert vsync("check", "--model", "register", "--spec", history) == 1
+    assert "no behavior of Store explains line 5: 1: read() -> 1" in unwrapped(vsync.out)
