@@ -495,7 +495,7 @@ class Map(Generic[T]):
         if page.rows is None:
             raise Compacted(
                 f"the map {self.name!r} is at revision {page.revision}, and does not have the changes that were asked "
-                "for: scan it again. Unless it was restored or forced to continue, give its members a larger history="
+                "for: scan it again. If this happens often, see history= and its limits in help(vsync.tools.Map)"
             )
         return page
 
