@@ -6,6 +6,7 @@ If VSYNC_IN_CI is set, it fails instead: the installation includes TLC, and `.ci
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import gc
 import os
@@ -28,13 +29,6 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _choices_do_not_depend_on_earlier_tests():
-    """Some tests import modules that they have written, and Hypothesis would draw their literals from then on."""
-    with without_local_constants():
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
 def _expected_failures_leave_no_files_and_no_lines(tmp_path_factory: pytest.TempPathFactory):
     """Many tests expect a simulation to fail. It would be saved in the checkout, and announced past the capture."""
     with pytest.MonkeyPatch.context() as patch:
@@ -44,7 +38,13 @@ def _expected_failures_leave_no_files_and_no_lines(tmp_path_factory: pytest.Temp
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Generate the sample traces once, before the workers collect the tests that list them."""
+    """Prepare for the collection of the tests, which each worker repeats."""
+    gc.set_threshold(20_000)
+    # Hypothesis would parse all imported modules and draw their literals, so its choices would depend on earlier tests.
+    changes = contextlib.ExitStack()
+    changes.enter_context(without_local_constants())
+    config.add_cleanup(changes.close)
+    # The sample traces are generated once, before the workers collect the tests that list them.
     if not hasattr(config, "workerinput"):
         try:
             update_generated_traces()
@@ -62,7 +62,6 @@ def pytest_collection_finish() -> None:
     """Keep the garbage collector from scanning thousands of collected tests again and again."""
     gc.collect()
     gc.freeze()
-    gc.set_threshold(20_000)
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
