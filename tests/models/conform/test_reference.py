@@ -8,6 +8,7 @@ import itertools
 import pytest
 from hypothesis.internal.conjecture.data import ConjectureData
 
+from support import effort
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
@@ -54,7 +55,7 @@ def rewriting(kind, change):
     return Rewriting
 
 
-@pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize("level", effort.sample(LEVELS, "causal", "total", "state"))
 def test_the_site_passes(level):
     tally = search(Settings(level=level), 25)
     assert (tally.failed and tally.failed.failure, tally.nondeterminism, tally.runs) == (None, "", 25)
@@ -77,7 +78,7 @@ def test_the_textbook_protocol_passes():
     [
         ("forwards_nothing", Settings(level="views")),
         ("orders_by_the_first_proposal", Settings(level="total", primitives=["abcast"])),
-        ("forgets_early", Settings(level="state", primitives=["cbcast"])),
+        pytest.param("forgets_early", Settings(level="state", primitives=["cbcast"]), marks=pytest.mark.long),
     ],
 )
 def test_a_mutant_is_found_and_shrunk(name, settings):

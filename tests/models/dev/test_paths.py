@@ -60,7 +60,7 @@ def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     ("mutant", "model", "specified", "implemented"),
     [
         ("installs_after_flush", "PathsFlushSmall", "no more", "also Advance("),
-        ("ends_an_epoch_early", "PathsGbcast", "no more", "also End("),
+        pytest.param("ends_an_epoch_early", "PathsGbcast", "no more", "also End(", marks=pytest.mark.long),
         ("forgets_views_that_others_lack", "PathsSiteViewsJoin", "also Install(", "also Install and Forget("),
     ],
 )

@@ -81,7 +81,7 @@ def test_has_majority_follows_the_clock(daemons):
 
 
 @pytest.mark.parametrize("daemons", [False, True])
-@pytest.mark.parametrize("seed", effort.seeds(3, 5))
+@pytest.mark.parametrize("seed", effort.seeds(1, 5))
 @pytest.mark.parametrize("fault", ["outage", "two restart"])
 def test_a_lost_lock_that_nobody_catches_loses_no_state(fault, seed, daemons):
     """Each member holds a lock, so each block ends, although nobody is excluded."""

@@ -88,7 +88,12 @@ def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
 @pytest.mark.parametrize(
     ("owner", "name", "bug"),
     [
-        (LeaseMachine, "_grant", lambda self, m: [SendGrant(request=self.waiting.pop(m.site))]),
+        pytest.param(
+            LeaseMachine,
+            "_grant",
+            lambda self, m: [SendGrant(request=self.waiting.pop(m.site))],
+            marks=pytest.mark.long,
+        ),
         (LeaseMachine, "may_grant", lambda self, request: request.site in self.view.sites),
         (lease, "promise_ms", lambda lease_ms: lease_ms // 2),
     ],

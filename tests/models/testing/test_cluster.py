@@ -9,11 +9,12 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from vsync import tools
 from vsync.errors import InputError
 from vsync.testing import simulate
 
-REPEATED = """
+REPEATED = f"""
 import asyncio, hashlib
 from vsync.testing import crashes, simulate
 
@@ -32,7 +33,7 @@ async def main(node):
             pass
 
 for daemons in (False, True) * 2:
-    run = simulate(main, seed=7, seconds=12, daemons=daemons, faults=crashes(1, cuts=True))
+    run = simulate(main, seed=7, seconds={effort.runs(4, 12)}, daemons=daemons, faults=crashes(1, cuts=True))
     print(hashlib.sha256(b"".join(run.traces)).hexdigest())
 """
 

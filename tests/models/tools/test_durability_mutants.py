@@ -2,6 +2,7 @@
 
 import pytest
 
+from support import effort
 from vsync_dev.machines.durability import DurabilitySearch
 from vsync_dev.machines.durability_mutants import MUTANTS, PROCEDURE
 from vsync_dev.machines.durability_procedures import ProcedureSearch
@@ -69,9 +70,10 @@ PROGRAMS = {
     "removal_is_forgotten": ["state.reseed(sizes=(2, 2))", "state.shrink()"],
     "recovery_is_forced_beside_the_latest_log": ["state.reseed(daemons=True)", "state.lose_latest_logs(is_hasty=True)"],
 }
+ONE_FOR_EACH_CHECK = {mutant.killer: name for name, mutant in MUTANTS.items()}
 
 
-@pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.parametrize("name", effort.sample(MUTANTS, *ONE_FOR_EACH_CHECK.values()))
 def test_the_shrunk_program_fails_without_the_fix(name: str) -> None:
     mutant = MUTANTS[name]
     search = ProcedureSearch if mutant.machine == PROCEDURE else DurabilitySearch

@@ -69,7 +69,7 @@ class PlainLocks:
 def test_the_lock_table_decides_as_its_definition(families, children, depths) -> None:
     """With children, scans, ages and two stores; and a joiner's copy goes on in the same way."""
     refusals = 0
-    for seed in effort.seeds(80, 240):
+    for seed in effort.seeds(40, 240):
         chance, machine, plain = Random(seed), LocksMachine(), PlainLocks()
         keys, stores = chance.choice((["a"], ["a", "ab", "b"])), chance.choice(("s", "st"))
         for number in range(1, 50):

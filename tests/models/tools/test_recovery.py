@@ -54,7 +54,7 @@ def orders(left: frozenset):
 ORDERS = [*orders(frozenset(range(1, 5)))]
 
 
-@pytest.mark.parametrize("order", effort.sample(ORDERS, *ORDERS[::20]), ids=str)
+@pytest.mark.parametrize("order", effort.sample(ORDERS, *ORDERS[::50]), ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     """Who failed first is back first, and has to wait. If a member is left, nobody restarts. Views shrink freely."""
 
@@ -165,7 +165,7 @@ def test_a_kill_at_every_write_of_many_updates(updates, tmp_path) -> None:
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_a_disk_that_is_full_from_any_write_on(tmp_path) -> None:
     """The member ends with the reason. When there is space, it continues with all that was acknowledged."""
-    for writes in itertools.count():
+    for writes in itertools.count(step=1 if effort.runs(0, 1) else 3):
         acknowledged, left = [], iter(range(writes))
 
         def fill(when: str, left=left, acknowledged=acknowledged) -> None:

@@ -130,7 +130,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str, violations: li
     assert count >= 2, f"traces/bad needs two traces that violate {guarantee}"
 
 
-@pytest.mark.parametrize("guarantee", PLANTED)
+@pytest.mark.parametrize("guarantee", effort.sample(PLANTED, "Causal"))
 def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp_path: Path) -> None:
     """One violation among over a thousand events is found, explained by at most ten events, and minimised."""
     record = Record(PLANTED[guarantee](run))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from support import effort
 from vsync.check.checker import check_events
 from vsync.check.explanations.explain import explanation
 from vsync.check.explanations.minimise import ViolationTest
@@ -74,7 +75,7 @@ def test_the_words_of_small_examples(guarantee: str) -> None:
     assert "\n".join(line.plain for line in explanation_lines(explanation(record, violation))) == WORDS[guarantee]
 
 
-@pytest.mark.parametrize("guarantee", LONG)
+@pytest.mark.parametrize("guarantee", effort.sample(LONG, "VirtualSynchrony", "WeakTotalOrder"))
 def test_long_examples_are_explained_by_few_events(guarantee: str) -> None:
     """A violation in a run of over a thousand events is explained by a few events, and each is needed."""
     example = long_example(guarantee)

@@ -119,6 +119,7 @@ def test_the_interval_is_that_of_the_sign_test(pairs: int, interval: tuple[int, 
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_two_real_clusters_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """Both answer every kind of burst."""
     monkeypatch.setattr(paired, "PAIRS_PER_ROUND", 2)
@@ -129,6 +130,7 @@ def test_two_real_clusters_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_the_tools_are_measured_beside_raw_multicasts() -> None:
     """Each call has a rate for each round, with one call in flight and with many."""
     samples = asyncio.run(rates(0.01, rounds=2))
@@ -137,6 +139,7 @@ def test_the_tools_are_measured_beside_raw_multicasts() -> None:
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_the_table_is_measured_and_its_leader_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each load has a rate. Without trust in refused connections, the gap includes the rest of a lease."""
     monkeypatch.setattr(table, "WORKLOADS", dict.fromkeys(table.WORKLOADS, ("", (2,))))
@@ -177,6 +180,7 @@ def test_puts_are_compared_burst_by_burst(capsys: pytest.CaptureFixture[str], mo
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_a_map_is_measured_in_a_checkpoint_and_a_join() -> None:
     """Puts go on in both."""
     found = asyncio.run(measure_large_map(3000))

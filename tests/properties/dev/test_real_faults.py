@@ -20,25 +20,18 @@ from vsync_dev.live.proxies import ProxiedLoop, Proxies
 
 pytestmark = pytest.mark.sockets
 
-FEW_KINDS = ("SIGKILL",), ("deaf",)
 FLIPPED_BIT = "bit flipped", ["--daemons"]
 
 
-@pytest.mark.parametrize(
-    ("kinds", "network_kinds"),
-    sample([FEW_KINDS, (faults.KINDS, faults.NETWORK_KINDS)], FEW_KINDS),
-    ids=["few", "all"],
-)
-def test_faults_hit_all_workloads(kinds, network_kinds, monkeypatch, capsys):
+@pytest.mark.long
+def test_faults_hit_all_workloads(monkeypatch, capsys):
     """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
 
     The partitions go through proxies, so this needs neither root nor nftables, and is never skipped.
     """
     monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
     monkeypatch.setattr(faults, "RECOVERY_SECONDS", 240)  # beside other tests, a single call can take seconds
-    monkeypatch.setattr(faults, "KINDS", kinds)
-    monkeypatch.setattr(faults, "NETWORK_KINDS", network_kinds)
-    kinds += network_kinds
+    kinds = faults.KINDS + faults.NETWORK_KINDS
     code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), f"--seed={seed()}", "--json"])
     report = json.loads(capsys.readouterr().out)
     assert report["wrong"] == []

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import attrs
 import pytest
 
 from support import effort
@@ -17,7 +18,8 @@ def in_a_folder(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("name", effort.sample(EXERCISES, "causal"))
-def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
+def test_an_exercise_refuses_its_task_and_takes_its_solution(name, monkeypatch):
+    monkeypatch.setitem(EXERCISES, name, attrs.evolve(EXERCISES[name], runs=effort.runs(20, EXERCISES[name].runs)))
     wrong = graded(name, EXERCISES[name].task)
     assert wrong["verdict"] == "violated", wrong
     assert wrong["sentence"]

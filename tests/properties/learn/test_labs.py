@@ -22,7 +22,7 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.parametrize("lesson", effort.sample(ALL, *ALL[3::4]), ids=lambda lesson: lesson.folder.name)
+@pytest.mark.parametrize("lesson", effort.sample(ALL, ALL[3]), ids=lambda lesson: lesson.folder.name)
 def test_a_search_beats_the_mutant_and_not_the_right_protocol(lesson):
     assert [*faults_of(lesson)] == []
 

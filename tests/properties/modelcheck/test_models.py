@@ -497,7 +497,6 @@ OF_EACH_KIND = (
     "MCReads",
     "MCGivingWay",
     "MCProveMulticastsAnyViews",
-    "MCProveBystander",
     "MCProveSiteViewsJoin",
 )
 """Safety, refinement, liveness, random runs, and ties to proofs. For the others, the gate relies on `test_checked`."""

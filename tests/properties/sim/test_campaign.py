@@ -185,6 +185,7 @@ def test_a_full_disk_is_not_a_failing_run(keep: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_samples_are_accepted_by_the_specification(keep: Path, tmp_path: Path) -> None:
     """TLC accepts the service and protocol events of sampled runs, and says how many it has checked."""
     report = run_campaign(SMALL, cores=1, keep=keep, sample=SMALL, samples=tmp_path)

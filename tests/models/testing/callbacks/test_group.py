@@ -44,7 +44,7 @@ def run(application, seed: int) -> None:
 def test_a_correct_application_never_fails(application) -> None:
     """Each run has its own mix of steps."""
     first = 100_000 * [*CORRECT].index(application)
-    for seed in effort.seeds(30, 150):
+    for seed in effort.seeds(10, 150):
         run(application, first + seed)
 
 

@@ -33,7 +33,7 @@ def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
 
 def chosen_mistakes():
     groups = [[key for key in mistakes() if key[0] == name] for name in ASSIGNMENTS]
-    in_gate = [(*key, False) for group in groups for key in (group[0], group[-1])]
+    in_gate = [(*key, False) for key, *_ in groups]
     return effort.sample([*in_gate, *((*key, True) for key in mistakes())], *in_gate)
 
 

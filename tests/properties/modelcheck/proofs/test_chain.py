@@ -15,7 +15,6 @@ from vsync.modelcheck.proofs.proofs import MULTICASTS, PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
-FIRST_MISTAKES = [(proof.name, next(iter(proof.planted))) for proof in PROOFS.values()]
 WHOLE = [PROOFS["site_views"], MULTICASTS, PROOFS["durability"]]
 
 
@@ -41,7 +40,9 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
         assert [(a["action"], a["about"], a["cvc5"]) for a in solved if a["cvc5"] != "confirmed"] == [], proof["proof"]
 
 
-@pytest.mark.parametrize(("name", "bug"), sample(MISTAKES, *FIRST_MISTAKES))
+@pytest.mark.parametrize(
+    ("name", "bug"), sample(MISTAKES, ("flush", "InstallsAfterFlush"), ("durability", "ShowsOwnLog"))
+)
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
     """By a small state; if the mistake is in an action, by a step of that action."""
     answer = refute(PROOFS[name], bug)

@@ -39,7 +39,7 @@ RUNS = [
 
 
 @pytest.mark.java
-@pytest.mark.parametrize(("inner", "bounds", "model", "within", "bug"), sample(RUNS, *RUNS[:2]))
+@pytest.mark.parametrize(("inner", "bounds", "model", "within", "bug"), sample(RUNS, RUNS[0]))
 def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, within, bug) -> None:
     """The bounded models take only steps of the unbounded specification. TLC needs an inner module as a file."""
     [text] = re.findall(rf"^-+ MODULE {inner} -+$.*?^=+$", TEXT, re.MULTILINE | re.DOTALL)
