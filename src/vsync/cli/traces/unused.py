@@ -20,7 +20,11 @@ SKIPPED_LINES = "skipped-lines"
 def add_allow(parser: argparse.ArgumentParser, *causes: str) -> None:
     """Declare `--allow`, with the causes that a command can find."""
     parser.add_argument(
-        "--allow", action="append", choices=causes, metavar="CAUSE", help=f"accept unused input: {', '.join(causes)}"
+        "--allow",
+        action="append",
+        choices=causes,
+        metavar="CAUSE",
+        help=f"accept missing or unused input: {', '.join(causes)}",
     )
 
 

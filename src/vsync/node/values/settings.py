@@ -68,10 +68,11 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             clients, so that its absence does not count against the majority.
         services: The names of the services, or other groups, that this node should run. It is ready only while each has
             a member at this node that has its state. With a daemon, this is a setting of the daemon.
-        prefer_availability: Keep a cluster with logged services working with fewer than half of its voters, as far as
-            views can shrink. One lost disk can then lose acknowledged updates. Set it at all nodes or daemons.
-        disk_seconds_max: How long a write to the log of a service may take before its member leaves, however the other
-            disks do. Without it, a member leaves when its disk lags far behind the others.
+        prefer_availability: Keep a cluster with logged services working with fewer than half of its voters, if they
+            are a majority of the last view. One lost disk can then lose acknowledged updates. Set it at all nodes or
+            daemons.
+        disk_seconds_max: How long a write to the log of a service may take before its member leaves, even if the other
+            disks are as slow. Without it, a member leaves when its disk lags far behind the others.
         record: A folder in which to record all inputs of the node, including message bodies, for ``vsync replay``.
         hang_seconds_max: How long a member of a logged service may hang before its daemon excludes it, if a healthy
             majority remains; at least 3. Without it, updates wait for that member for ``unread_seconds_max``.
