@@ -524,3 +524,19 @@ def test_a_signal_ends_pytest_but_loses_nothing(test: str, number: int, exit_cod
     announced = re.search(r"found a failure in run \d+, saved at (\S+); shrinking", ended.stderr)
     assert repeat in Path(announced[1]).read_text()
     assert (repeat in ended.stderr) == (number != signal.SIGKILL)
+
+
+def test_ctrl_c_ends_a_search_outside_the_task_that_it_meets(capsys) -> None:
+    """An exception inside the application's task would count as the error of that task."""
+    steps = []
+
+    async def main(node) -> None:
+        signal.raise_signal(signal.SIGINT)
+        steps.append("the present step")
+        await asyncio.sleep(1)
+        steps.append("a later step")
+
+    with pytest.raises(KeyboardInterrupt):
+        search(main, nodes=1, runs=1)
+    assert steps == ["the present step"]
+    assert "None of them has failed" in capsys.readouterr().err

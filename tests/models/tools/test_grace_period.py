@@ -195,3 +195,20 @@ async def test_the_mark_is_lowered_only_when_the_last_older_member_has_left(live
     assert await grace_seconds(client) == 30
     older.node.abort()
     assert await grace_seconds(client) == 0
+
+
+@one_node
+async def test_a_service_without_sessions_does_not_read_its_mark_for_a_joiner(live: Live) -> None:
+    """A joiner cannot make the mark too high, so the oldest member makes no call for it."""
+    (a,), client = await services(live, tools.Semaphores, 1)
+    await asyncio.sleep(0.1)
+    readers, read_mark = [], grace_period.read_mark
+
+    async def counting(process, service: str) -> int:
+        readers.append(process)
+        return await read_mark(process, service)
+
+    live.patch.setattr(grace_period, "read_mark", counting)
+    await joined(client)
+    await asyncio.sleep(0.1)
+    assert a._member.process not in readers

@@ -519,3 +519,19 @@ async def test_a_call_in_another_event_loop_is_not_in_the_session(live: Live) ->
         with ThreadPoolExecutor() as threads:
             elsewhere = threads.submit(contextvars.copy_context().run, asyncio.run, is_in_session()).result()
         assert (await is_in_session(), elsewhere) == (True, False)
+
+
+@one_node
+async def test_a_write_that_was_applied_is_not_called_refused_if_the_next_member_lacks_its_item(live: Live) -> None:
+    """``Refused`` would say that nothing was sent."""
+    (first,), client = await services(live, notes, 1)
+    with contextlib.suppress(tools.LockLost):
+        async with tools.Session(client.node):
+            await notes(client).update("before")
+            live.patch.setattr(first._member.replies, "send", lambda held: None)
+            writing = asyncio.gather(notes(client).update("applied"), return_exceptions=True)
+            await until(lambda: "applied" in first.tool.data.notes)
+            first.node.abort()
+            await join(client.node, lambda service: None)
+            await asyncio.shield(writing)
+    assert [*map(type, await writing)] == [tools.Unanswered]
