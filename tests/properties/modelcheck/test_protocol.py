@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from support.effort import sample, seeds
+from support.effort import seeds
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -107,19 +107,17 @@ def test_tlc_accepts_good_traces() -> None:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("folders", sample(["system", "*"], "system"))
-def test_tlc_rejects_other_traces_at_their_line(folders: str) -> None:
+def test_tlc_rejects_other_traces_at_their_line() -> None:
     """Stored ones, simulated ones in which a variable was changed, and ones that name a view that never existed."""
-    stored = [path for path in FORBIDDEN if path.parent.match(folders)]
     changed = [tampered(simulated(seed), Random(seed)) for seed in seeds(1, 8)]
     view_arguments = {"SiteViews!Install": "previous", "Flush!ReceiveFlush": "k", "Flush!ReceiveReady": "k"}
     unknown = [with_unknown_view(action, argument) for action, argument in view_arguments.items()]
-    traces = [*(read(path)[1] for path in stored), *(lines for lines, _ in changed + unknown)]
+    traces = [*(read(path)[1] for path in FORBIDDEN), *(lines for lines, _ in changed + unknown)]
     verdicts = iter(check_protocol_with_tlc(traces))
-    of_stored, of_changed, of_unknown = (list(islice(verdicts, len(each))) for each in (stored, changed, unknown))
+    of_stored, of_changed, of_unknown = (list(islice(verdicts, len(each))) for each in (FORBIDDEN, changed, unknown))
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
     assert {path.parent.name for path in FORBIDDEN} == {*kinds, "system"}
-    for path, verdict in zip(stored, of_stored, strict=True):
+    for path, verdict in zip(FORBIDDEN, of_stored, strict=True):
         assert not verdict.accepted, path.name
         assert {"line": verdict.line, "module": verdict.module} == read(path)[0]["forbidden"], path.name
     assert [verdict.line for verdict in of_changed] == [line for _, line in changed]

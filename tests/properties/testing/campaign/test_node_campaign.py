@@ -83,6 +83,7 @@ def test_a_failure_on_another_host_leaves_the_files_of_a_local_one(tmp_path: Pat
     """They are its trace and its timeline."""
     make_run = partial(campaign_run, mutant="counts_in_two_steps", workload="counter")
     plan = campaign._Plan(sampled=frozenset(), repeated=frozenset(), all_steps=False, make_run=make_run)
+    # The run of seed 0 would do too, but is a long one.
     run, files = next(
         each for each in (campaign._remote_run(seed, plan=plan) for seed in range(1, 50)) if each[0].failure
     )
@@ -447,10 +448,11 @@ def test_a_replay_on_nodes_that_departs_reports_its_own_failure(tmp_path: Path, 
 def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: Path, capsys) -> None:
     """The command that it names fails in the same way; the timeline is kept beside the trace."""
     words = ["--nodes", "--mutant", "each_service_has_its_own_order", "--cores", "1", "--keep", str(tmp_path)]
-    assert main(["dev", "campaign", *words, "--seed", "5", "--runs", "500", "--twice", "0", "--json"]) == 1
+    first = 5  # any seed will do, but this one is just before a failing run
+    assert main(["dev", "campaign", *words, f"--seed={first}", "--runs", "500", "--twice", "0", "--json"]) == 1
     (report,) = json.loads(capsys.readouterr().out)["campaigns"]
     (failure,) = report["failures"]
-    assert (report["runs"], failure["guarantees"]) == (failure["seed"] - 5 + 1, ["delivery order"])
+    assert (report["runs"], failure["guarantees"]) == (failure["seed"] - first + 1, ["delivery order"])
     assert report["faults"].keys() >= {"site crashes", "lost datagrams", "lost logs"}
     assert "workload order" in Path(failure["trace"]).with_suffix(".log").read_text()
     assert main([*failure["repeat"][1:], "-o", str(tmp_path / "again.jsonl"), "--json"]) == 1
