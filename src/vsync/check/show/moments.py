@@ -5,7 +5,7 @@ time. The moment of an event is then greater than that of the previous event of 
 greater than that of the multicast. Time stamps are ignored. All installs of a view share one moment, because virtual
 synchrony makes them appear simultaneous. If a wrong trace makes that impossible, as a message would go back in time,
 the installs get separate moments. Views follow each other in order where possible, and multicasts and states come as
-late as possible. If the events form a cycle, its deliveries may come before their multicasts.
+late as possible. If the events form a cycle, one of its events comes before its multicast.
 
 Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
@@ -16,6 +16,7 @@ from collections.abc import Hashable, Sequence
 
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
+from vsync.traces.merge import merge
 from vsync.traces.record import Record
 
 _Node = int
@@ -68,7 +69,19 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
         if views:
             separate |= views
         else:
-            unconstrained |= {event.line for event in blocked if isinstance(event, Delivered | ToldSafe)}
+            unconstrained = _premature(record, events)
+
+
+def _premature(record: Record, events: Sequence[ServiceEvent]) -> set[int]:
+    """Returns the lines of the events that come before their multicasts in the checkers' order, which has no cycle."""
+    lines: set[int] = set()
+    to_come = {event.line for event in events}
+    for event in merge(events):
+        to_come.discard(event.line)
+        causes = record.multicasts.get(key_of(event)) if isinstance(event, Delivered | ToldSafe) else None
+        if causes and causes[0].line in to_come:
+            lines.add(event.line)
+    return lines
 
 
 def _view(event: Installed) -> tuple[str, int]:

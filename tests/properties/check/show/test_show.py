@@ -34,7 +34,17 @@ from vsync.check.show.svg import as_file
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.sim.replaying.trace_steps import TraceSteps
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View, open_trace
+from vsync.traces.format import (
+    Crashed,
+    Delivered,
+    Installed,
+    Left,
+    Multicasted,
+    ServiceEvent,
+    ToldSafe,
+    View,
+    open_trace,
+)
 from vsync.traces.record import Record, key_of, record_of
 
 BAD = traces_directory() / "bad" / "weak_total_order" / "sequencer_lost_its_number.jsonl"
@@ -97,6 +107,18 @@ def test_a_delivery_is_later_than_its_multicast(events: list[ServiceEvent]) -> N
 
 def _single(record: Record, event: Delivered) -> bool:
     return len(record.multicasts[key_of(event)]) == 1
+
+
+@pytest.mark.parametrize("too_early", [ToldSafe, Delivered])
+def test_an_event_before_its_multicast_takes_no_correct_delivery_back_in_time(too_early) -> None:
+    """Only p is wrong, so the message still travels forwards to q."""
+    events = [
+        Delivered(line=2, process="q", message="m"),
+        too_early(line=3, process="p", message="m"),
+        Multicasted(line=4, process="p", message="m"),
+    ]
+    moment = moments(Record(events), events)
+    assert moment[3] < moment[4] < moment[2]
 
 
 def test_a_view_is_one_straight_cut_and_a_message_keeps_its_colour() -> None:
