@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 import z3
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from support import effort
 from support.planted_violations import PLANTED, long_run
-from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
+from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.checker import check_events, check_file, checker_for
 from vsync.check.explanations import reasoning
 from vsync.check.explanations.explain import Explanation, contradicting, explanation, explanations
@@ -28,7 +28,7 @@ from vsync.check.explanations.order_constraints import (
     uniform_deliveries,
 )
 from vsync.check.guarantees.properties import GUARANTEES, Violation
-from vsync.check.results import Status
+from vsync.check.results import MISSING_EVENTS, Status
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.traces.format import ABCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
@@ -253,6 +253,19 @@ def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[li
     return list(moves.values())
 
 
+def disorder_beside_a_silent_group() -> list[ServiceEvent]:
+    """p and q deliver the ABCASTs of g in two orders. They then move together only in h, which has no messages."""
+    events: list[ServiceEvent] = []
+    for process, order in (("p", "ab"), ("q", "ba")):
+        at = {"line": 0, "process": process}
+        events += [Installed(**at, view=View(id=1, members=("p", "q")), group=group) for group in "gh"]
+        events.append(Multicasted(**at, message=order[0], group="g", primitive=ABCAST))
+        events += [Delivered(**at, message=message, group="g") for message in order]
+        events.append(Installed(**at, view=View(id=2, members=("p", "q")), group="h"))
+    return numbered(events)
+
+
+@example(disorder_beside_a_silent_group())
 @given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
 def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> None:
     """z3 and the checker agree on whether an order of logs, uniform ABCASTs and ABCASTs exists.
@@ -273,7 +286,10 @@ def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> No
         if finding.guarantee == "WeakTotalOrder" and "it was not exercised" not in finding.reason:
             together = abcasts_together(merged, finding.group)
             cycle = any(contradiction(delivering(sequences)) for sequences in together)
-            assert cycle == (finding.status in (Status.VIOLATED, Status.FOLLOWS))
+            if finding.reason.startswith(MISSING_EVENTS):  # the guarantee for all groups must then report the cycle
+                assert not cycle or ("", "ABCASTOrder") in broken_ones
+            else:
+                assert cycle == (finding.status in (Status.VIOLATED, Status.FOLLOWS))
 
 
 def test_a_core_is_a_cycle() -> None:

@@ -69,7 +69,7 @@ class Site:
 
     def start_server(self, number: int, *words: str) -> str:
         (address,) = free_addresses(1)
-        with self.waiting_for("Booting worker"):
+        with self.waiting_for(f"Listening at: http://{address}"):
             self._start(number, [sys.executable, "-m", "gunicorn", "--bind", address, *words])
         return address
 
