@@ -95,7 +95,7 @@ OF_LINKS = ("loss", "duplication", "reordering", "corruption")
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.usage = "%(prog)s [options]"
-    parser.add_argument("--help-all", action="help", help=argparse.SUPPRESS)  # a released name of --help
+    parser.add_argument("--help-all", action="help", help="same as --help")
     parser.add_argument("--seed", type=int, metavar="N", help="the seed of the run (default: a random one)")
     parser.add_argument(
         "-o", "--output", metavar="FILE", help=f"the trace file (default: {TRACE}; stdout if redirected or with --json)"
