@@ -123,7 +123,7 @@ def test_a_site_that_most_peers_do_not_answer_blames_nobody(silent: int, blamed:
     assert detector.blamed == set(others[:blamed])
 
 
-@pytest.mark.parametrize(("non_voters", "blamed"), [((), 3), ((2,), 2), ((3,), 3), ((2, 3), 3)])
+@pytest.mark.parametrize(("non_voters", "blamed"), [((), 3), ((1,), 3), ((2,), 2), ((3,), 3), ((2, 3), 3)])
 def test_of_two_that_do_not_hear_each_other_a_non_voter_is_blamed_first(non_voters: tuple[int], blamed: int) -> None:
     sites = one, two, three = tuple(map(Address.of_site, (1, 2, 3)))
     detector = FailureDetectorMachine(one)

@@ -348,6 +348,25 @@ async def test_only_a_small_file_of_an_older_release_is_rebuilt_in_memory(file, 
     assert [sql.execute(f"PRAGMA {name}").fetchone() for name in ("temp_store", "auto_vacuum")] == [(2,), (2,)]
 
 
+@pytest.mark.parametrize(
+    ("name", "is_raised"),
+    [("SQLITE_CANTOPEN", False), ("SQLITE_IOERR_GETTEMPPATH", False), ("SQLITE_IOERR_WRITE", True)],
+)
+def test_a_rebuild_may_lack_a_temporary_directory_but_reports_a_failing_disk(name, is_raised):
+    class Failing(sqlite3.Connection):
+        def executescript(self, script):
+            if script == "VACUUM":
+                error = sqlite3.OperationalError(name)
+                error.sqlite_errorname = name
+                raise error
+            return super().executescript(script)
+
+    with contextlib.closing(Failing(":memory:")) as sql:
+        with pytest.raises(sqlite3.OperationalError, match=name) if is_raised else contextlib.nullcontext():
+            log._rebuild(sql, log.REBUILD_MEMORY_BYTES_MAX + 1)
+        assert sql.execute("PRAGMA temp_store").fetchone() == (2,)
+
+
 # -- Copies -------------------------------------------------------------------------------------
 
 
