@@ -274,3 +274,12 @@ def test_a_page_has_only_the_steps_with_the_words(vsync, logs, tmp_path, source)
     assert "not a member" not in text_of(page)
     vsync("replay", run, "--only", "refund", "--page", page)
     assert "No event has 'refund'" in vsync.out
+
+
+def test_a_card_does_not_deny_the_deliveries_that_only_leaves_out(vsync, tmp_path):
+    """alpha has delivered hello, too. If its card said "nothing", the run would seem to violate virtual synchrony."""
+    vsync("scenario", "handover", "-o", run := tmp_path / "run.jsonl")
+    vsync("replay", run, "--only", "beta", "--page", page := tmp_path / "run.html")
+    cards = cards_at(playbacks_in(page)[0], -1)
+    assert "delivered" not in cards["alpha"]
+    assert "delivered … hello" in cards["beta"]

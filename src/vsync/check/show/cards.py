@@ -90,7 +90,7 @@ def content_of(model: Model, width: int, state: ProcessState, host: str | None) 
         rows.fact(name, value)
     if state.given and not state.deliveries:
         rows.fact("first state", state.given)
-    if state.deliveries or state.status == "member":
+    if state.deliveries or (state.status == "member" and not model.is_selection):
         rows.delivered(state)
     if not state.has_ended:
         if inside.unstable:
@@ -157,7 +157,10 @@ class _Rows:
             chips.insert(0, chip)
         while True:
             earlier = state.deliveries - len(chips)
-            lines = self._lines([_words(f"{earlier:,} +"), *chips] if earlier else chips or [_words("nothing")])
+            if self._model.is_selection:  # it may lack any number of deliveries
+                lines = self._lines([_words("…"), *chips])
+            else:
+                lines = self._lines([_words(f"{earlier:,} +"), *chips] if earlier else chips or [_words("nothing")])
             if len(lines) <= lines_max or len(chips) <= 1:
                 return self._write(lines)
             del chips[0]

@@ -109,7 +109,7 @@ class Model:
     Attributes:
         seats: For each process, the number of its place on the stage, and of its line in the history.
         step_of: The index of the step of each event, by its line.
-        is_selection: Whether events were left out by their words, so that a process may be in a view that is not drawn.
+        is_selection: Whether events were left out by their words, so that a card may lack views and deliveries.
     """
 
     def __init__(

@@ -81,7 +81,9 @@ def _write(model: Model, verdict: str, arguments: argparse.Namespace, terminal: 
         model.is_selection = True
         words = " and ".join(map(repr, arguments.only))
         is_empty = not any(step.caption for step in model.steps)
-        selection = f"No event has {words}." if is_empty else f"Only the events with {words} are drawn."
+        selection = (
+            f"No event has {words}." if is_empty else f"Only the events with {words} are drawn, also on the cards."
+        )
         verdict = f"{selection} {verdict}"
     sheet = Sheet(name=arguments.file, model=model, opens_at_end=fails)
     write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict))
