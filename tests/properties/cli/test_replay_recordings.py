@@ -118,6 +118,14 @@ def test_stepping_stopping_and_drawing(vsync, logs, tmp_path) -> None:
     assert "installs view 1" in vsync.out
 
 
+def test_a_departure_has_no_time_of_day_from_a_simulated_clock(vsync, logs, monkeypatch) -> None:
+    """That holds although no earlier step is told. And nobody who has given --actions is advised to give it."""
+    monkeypatch.setattr(FlushMachine, "has_readies", FlushMachine.has_flushes)
+    assert vsync("replay", logs, "--actions") == 1
+    assert "UTC)" not in vsync.out
+    assert "--actions" not in vsync.out
+
+
 def test_changed_code_departs_in_the_flush(vsync, logs, monkeypatch) -> None:
     """The planted bug installs a view without waiting for Ready."""
     monkeypatch.setattr(FlushMachine, "has_readies", FlushMachine.has_flushes)

@@ -23,7 +23,7 @@ from vsync.effects import Cease, Deliver, DeliverReply, ForProcess, RecordMultic
 from vsync.messages import Heartbeat, NumberGiven, NumberProposed, ProcessMessage, Unheard
 from vsync.messages.multicast import is_packet, messages_in
 from vsync.node.site.recorder import names_of
-from vsync.node.site.replay import ClusterReplay, Replayed
+from vsync.node.site.replay import ClusterReplay, Replayed, SiteReplay
 from vsync.node.values.bodies import bodies_in
 from vsync.sim.replaying.move_words import shown
 from vsync.tools.request_text import (
@@ -92,7 +92,7 @@ class RecordingTeller:
         if step.site.start.system != self._run:  # addresses repeat in each run
             self._run = step.site.start.system
             self._forget()
-            self._first_clock = step.entry.clock
+            self._first_clock = self._beginning(step)
             introduction = self.introduction(step)
         self._learn_names(step)
         numbered = list(enumerate(step.lines, first_line))
@@ -125,10 +125,9 @@ class RecordingTeller:
     def introduction(self, step: Replayed) -> tuple[str, ...]:
         """Return the lines that say which run a step belongs to."""
         runs = self._replay.runs
-        sites = [site for site in runs[step.site.start.system] if not site.start.is_witness] or [step.site]
         run = f"Run {[*runs].index(step.site.start.system) + 1} of {len(runs)}" if len(runs) > 1 else "The run"
-        lines = [f"{run} began at {_time_of_day(min(site.start.clock for site in sites))}; times count from then."]
-        for site in sorted(sites, key=lambda site: site.start.site):
+        lines = [f"{run} began at {_time_of_day(self._beginning(step))}; times count from then."]
+        for site in sorted(self._sites_of_run(step), key=lambda site: site.start.site):
             nodes = site.start.first_view.nodes
             hosts = [node.address for node in (nodes.nodes if nodes else ()) if node.number == site.start.site.site]
             lines.append(f"  {self._names.of(site.start.site)}{''.join(f' at {host}' for host in hosts)}: {site.path}")
@@ -308,6 +307,13 @@ class RecordingTeller:
         texts = {str(each): self._contents[each] for each in concerned if each in self._contents}
         labels = (label_for(packet, self._names.of, texts) for packet in step.packets if step.entry.source)
         return [f"{site} receives “{label}” from {source}" for label in labels]
+
+    def _sites_of_run(self, step: Replayed) -> list[SiteReplay]:
+        return [site for site in self._replay.runs[step.site.start.system] if not site.start.is_witness] or [step.site]
+
+    def _beginning(self, step: Replayed) -> int:
+        """Return the wall clock at the start of a step's run, whether or not the earlier steps are told."""
+        return min(site.start.clock for site in self._sites_of_run(step))
 
     def _wall_clock(self, step: Replayed) -> str:
         """Return the time of day, by which logs and journals know a moment; nothing if the clock is not a real one."""

@@ -210,7 +210,8 @@ def _fault(told: ToldStep, fields: dict[str, Any], terminal: Terminal) -> Outcom
     if (release := step.site.start.release) != __version__:
         terminal.show(Text(f"It was recorded by vsync {release}: use that version to repeat it."))
         return Outcome(exit=Exit.NOT_CHECKED, fields=fields | {"result": "departed", "departure": difference})
-    terminal.show(Text("Its effects differ from the recorded ones. --actions shows the protocol steps that it takes."))
+    advice = "" if told.details else " --actions shows the protocol steps that it takes."
+    terminal.show(Text(f"Its effects differ from the recorded ones.{advice}"))
     return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "differs", "difference": difference})
 
 
