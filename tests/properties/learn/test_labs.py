@@ -29,13 +29,16 @@ def test_a_search_beats_the_mutant_and_not_the_right_protocol(lesson):
 
 
 ADVICE = {
-    "hold": r"\bHold |held link",
+    "hold": r"\b[Hh]old\b|held link",
     "step": "One step",
     "compare": "Side by side",
     "fork": r"\bFork\b",
     "crash": r"(to|must) crash|[Cc]rash [A-E]\b|\b(lose|drop) ",
     "join": r"add a member|one join",
     "timers": "timers",
+    "send": r"\b[Ss]end\b|([A-E]|may|still|to) (multi|[ag]b)cast\b",
+    "suspect": r"\b[Ss]uspect\b",
+    "overtake": r"[Oo]vertake|each packet on a link",
 }
 """The words with which a lab asks for a control, or for a kind of move."""
 
@@ -45,7 +48,8 @@ def test_a_lab_advises_only_what_it_offers(lesson):
     (step,) = [step for step in lesson.steps if "lab" in step.keys]
     text = " ".join([step.prose, step.text("goal"), *(hint for _, hint in step.keys["hint"])])
     advised = {name for name, words in ADVICE.items() if re.search(words, text)}
-    assert advised <= {*step.items("controls"), *lesson.lab.setting.allows}
+    setting = lesson.lab.setting
+    assert advised <= {*step.items("controls"), *setting.allows, *(["send"] if setting.sends else [])}
 
 
 def wins(lesson, moves, *, may_skip=True):

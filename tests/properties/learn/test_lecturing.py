@@ -51,6 +51,17 @@ def test_a_clicker_goes_through_the_steps_then_the_answer_and_then_to_the_next_p
     lecturer.sees("Each side", "h1")
 
 
+def test_a_clicker_opens_a_lab_where_its_moves_begin(lecturer):
+    lecturer.goes_to("9.4", "A second change")
+    for _ in range(100):
+        if lecturer.page.evaluate("location.hash").startswith("#9.5"):
+            break
+        lecturer.page.keyboard.press("PageDown")
+    lecturer.sees("Lab", "h1")
+    assert lecturer.page.evaluate(f"{VIEWER}.at") == lecturer.page.evaluate(f"{VIEWER}.last") > 0
+    assert lecturer.page.locator(".handles button").count() > 0
+
+
 def test_the_speed_lasts_from_page_to_page(lecturer):
     def steps_in_five_seconds():
         lecturer.goes_to("6.9", "Terms")

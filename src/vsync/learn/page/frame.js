@@ -20,7 +20,7 @@ const continues = (frame, before) =>
 
 // The viewer of `vsync show`, at the end of a run. What has happened since the frame `before` is played first.
 // `atEnd` is called with the stage whenever it shows the end. `look` is a step that must stay in sight in the history.
-function viewerOf(frame, { before, atEnd, look = null } = {}) {
+function viewerOf(frame, { before, atEnd, look = null, isLab = false } = {}) {
   const onshow = (_, { at, last, stage }) => at === last && atEnd?.(stage);
   const viewer = new Viewer(frame.playback, { onshow, keeps: look });
   const isLonger = before && continues(frame, before), isNews = isLonger && !prefersStills();
@@ -28,6 +28,8 @@ function viewerOf(frame, { before, atEnd, look = null } = {}) {
   // A clicker leaves out the steps that the page before has shown.
   const isSame = before && String(before.moves) === String(frame.moves);
   viewer.begins = firstNew >= 0 ? firstNew : isLonger || isSame ? viewer.last : 0;
+  // A lab's text and buttons are about the end of its run.
+  if (usesClicker && isLab) viewer.begins = viewer.last;
   // The packets of the stage that this one replaces fly on from where they are.
   if (isNews) viewer.stage.innerHTML = byId("stage").querySelector(".stage > svg")?.innerHTML ?? "";
   viewer.element.viewer = viewer;

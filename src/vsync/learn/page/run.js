@@ -94,7 +94,7 @@ class Run {
       if (wasOnStage && usesKeys && document.activeElement === document.body) refocus(stage, [".movable", ".handles button", "#controls button:enabled"]);
     };
     closeMenu();
-    this.showFrame({ beside, before, atEnd: isOnDisk ? null : atEnd });
+    this.showFrame({ beside, before, atEnd: isOnDisk ? null : atEnd, isLab: !!this.step.lab });
     if (isOnDisk) return fill(byId("controls"), box("plain", ON_DISK), this.step.lab && prose(this.step.right));
     fill(byId("controls"), this.frame.is_livelocked && box("bad", "Stopped. ", LIVELOCK), this.controls());
     if (wasInControls) refocus(byId("controls"), ["#controls [name=Reset]"]);
