@@ -108,7 +108,7 @@ class ViolationTest:
             return False
         one, two = self._record.at_line[found.line], self._record.at_line[in_context.line]
         same_move = one.process == two.process and isinstance(one, Installed) and isinstance(two, Installed)
-        return in_context.line in lines or same_move
+        return in_context.line in lines or (same_move and found.line not in in_context.others)
 
     def _valid_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
         check_result = check_events(events)
