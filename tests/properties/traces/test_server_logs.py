@@ -44,6 +44,17 @@ HABITS = {
         "--profile same-view",
         {"checking": "--profile same-view"},
     ),
+    "hexadecimal numbers": (
+        {"a": "view 9: a; view d: a; view 11: a"},
+        'view = "0x{view}"',
+        {"patterns": VIEW + 'view = "0x{view}"\n'},
+    ),
+    "views with names": (
+        {"a": "view red: a"},
+        "capture no view",
+        {"patterns": rule("install", r"view \S+: (?P<members>.*)")},
+    ),
+    "other lines": ({"a": "listening; view 1: a"}, "must_match", {"patterns": "must_match = 'view'\n"}),
     "two runs": ({"a": "view 1: a; view 2: a; view 1: a"}, "import each part", {"logs": {"a": "view 1: a; view 2: a"}}),
     "members by port": ({"error": "view 1: db1:3306"}, "db1:3306.log", {"logs": {"db1:3306": "view 1: db1:3306"}}),
     "a journal": ({"1": SYSLOG + "view 1: 1"}, "--plain", {"importing": "--plain"}),
@@ -69,6 +80,24 @@ def test_views_alone_show_a_split_brain_and_the_import_says_that_they_show_no_mo
     assert code == 1
     assert "PrimaryComponentMembership" in said
     assert "views, but no messages" in said
+
+
+def test_the_remedy_for_a_restart_says_what_it_hides(check):
+    assert "also allows a split brain" in check(HABITS["the same name after a restart"][0])[1]
+
+
+def test_a_skipped_view_is_not_blamed_on_the_member_that_has_installed_all(check):
+    """Without its first install, that member would seem to come from no view."""
+    _, said = check(HABITS["the same name after a restart"][0], checking="--without AgreementOnSuccessors")
+    assert "b installs view 3" in said
+    assert "from no view" not in said
+
+
+def test_the_check_knows_the_mark_of_skipped_lines(check, vsync):
+    check({"a": "listening; view 1: a"})
+    assert vsync("check", "t.jsonl") == 2
+    assert "The import has skipped lines" in vsync.out
+    assert "unknown kinds" not in vsync.out
 
 
 @pytest.mark.parametrize("log", ["view 1: a; view 1: a b", "view 1: a; view 2: a; view 1: a"])

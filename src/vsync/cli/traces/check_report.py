@@ -24,6 +24,7 @@ from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import STYLES, Exit
 from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.file_result import FileResult
+from vsync.cli.traces.unused import SKIPPED_LINES
 from vsync.traces.files import opened
 from vsync.traces.format import KINDS, open_trace
 
@@ -34,7 +35,10 @@ SNIFFED_LINES = 1000
 LOGGING_HINTS = {
     "RankByAge": "If views do not list their members by age, add --without RankByAge.",
     "RankAgreement": "If the order of members means nothing, add --without RankAgreement --without RankByAge.",
-    "AgreementOnSuccessors": "If a process keeps its name when it restarts, add --profile same-view.",
+    "AgreementOnSuccessors": (
+        "If a process keeps its name when it restarts, give it a new name at each start. "
+        "Or add --profile same-view, which also allows a split brain."
+    ),
 }
 STATUS_STYLES = {Status.HELD: "green", Status.VIOLATED: "bold red", Status.FOLLOWS: "red", Status.NOT_CHECKED: "dim"}
 
@@ -83,8 +87,11 @@ def _notes(each: FileResult) -> Iterator[Text]:
         yield Text(f"Lines are counted through all files: {starts}.")
     if (lost := result.unused.get(CUT_OFF)) and lost not in each.verdict:
         yield Text(f"Not all input was used: {lost}.", style="yellow")
-    if result.unknown:
-        names = ", ".join(f"{name} ({count})" for name, count in sorted(result.unknown.items()))
+    unknown = dict(result.unknown)
+    if unknown.pop(SKIPPED_LINES, 0):
+        yield Text("The import has skipped lines of the logs: repeat it, and follow its advice.", style="yellow")
+    if unknown:
+        names = ", ".join(f"{name} ({count})" for name, count in sorted(unknown.items()))
         yield Text(
             f"Skipped events of unknown kinds: {names}. The known kinds are {', '.join(sorted(KINDS))}."
             + (f" If one of yours means {each.missing_event}, rename it." if each.missing_event else ""),

@@ -101,6 +101,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         why = "no rule matches" if by_patterns else "messages are unreliable, incomplete or outside a view in"
         unused[SKIPPED_LINES] = f"{why} {counted(skipped.count, 'line')}, from {skipped.first} on"
     allowed = [*(arguments.allow or ()), *[GAPS] * arguments.incomplete]
+    if by_patterns and skipped.count and SKIPPED_LINES not in allowed:
+        terminal.say(
+            f"If only some lines matter, say which in {arguments.system}, as with must_match = 'view|deliver'."
+        )
     return concluded(Outcome(exit=Exit.HOLDS, fields=fields | {"notes": notes}), unused, allowed, terminal)
 
 

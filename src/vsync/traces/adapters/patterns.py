@@ -203,8 +203,13 @@ class PatternImport:
             return names
         if key != "view":
             return text
+        if re.fullmatch(r"0x[0-9a-fA-F]{1,24}", text):
+            text = str(int(text, 16))
         if not re.fullmatch(r"-?[0-9]{1,30}", text):
-            raise InputError(f"{line.origin}: {rule.name}: the view {text!r:.60} is not a number: capture its digits")
+            raise InputError(
+                f"{line.origin}: {rule.name}: the view {text!r:.60} is not a number: capture only its digits. "
+                'If they are hexadecimal, add view = "0x{view}" to the rule. If there are none, capture no view'
+            )
         if int(text) < self.patterns.first_view:
             raise InputError(
                 f"{line.origin}: view {text} is below first_view: set first_view = {text} in {self.patterns.path}"
