@@ -65,6 +65,21 @@ def test_no_tutorial_hides_who_does_what() -> None:
             assert re.fullmatch(r"[\d,. ]+(s|steps)|(line|input) \d+", masked[0])
 
 
+def test_the_replay_tutorial_blames_the_node_and_the_lines_that_its_output_shows() -> None:
+    """`test_a_page_runs` ties that output to a real run."""
+    (tutorial,) = [page for page in TUTORIALS if page.path.stem == "replay"]
+    output, prose = "".join(block.text for block in tutorial.blocks), " ".join(tutorial.prose.lower().split())
+    first, second = re.findall(r'n(\d) calls stock.put\("sold", 1\) at service', output)
+    read, write = re.findall(rf"n{second} calls stock\..*\(shop.py:(\d+)\)", output)
+    for claim in (
+        f"node {first} wrote 1, and then node {second} wrote 1 again",
+        f"node {second} has the first",
+        f"node {second} reads the count in line {read}, then waits for the lock, and writes in line {write}",
+        f"node {first} sold a ticket, so node {second} wrote",
+    ):
+        assert claim in prose
+
+
 def test_few_blocks_are_not_run() -> None:
     """Exempting a block is a decision that shows here."""
     counts = {str(page): sum(block.comment.startswith("not run") for block in page.blocks) for page in manual()}
