@@ -20,6 +20,7 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
+import sys
 import unittest
 from collections.abc import Callable, Sequence
 from typing import Any, ClassVar
@@ -59,6 +60,7 @@ class ApplicationMachine(RuleBasedStateMachine):
     ask: ClassVar[Callable[..., None]]
     TestCase: Any
     _is_reducing = False
+    _earlier_error: BaseException | None = None
 
     def consistent(self, group: SimulatedGroup) -> bool | None:
         """Override this to assert a condition after every step; `group.replicas()` has the applications."""
@@ -121,6 +123,7 @@ class ApplicationMachine(RuleBasedStateMachine):
     def bootstrap(self) -> None:
         """Start a group with one member at each site."""
         self.over = True
+        self._earlier_error = sys.exception()
         self._steps_taken: list[faults.Step] = []
         made: list[SimulatedGroup] = []
         try:
@@ -161,7 +164,8 @@ class ApplicationMachine(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """Let the group settle, and check the conditions for the end."""
-        if hasattr(self, "group") and not self.over:
+        # A new exception means that an invariant has failed, or that Hypothesis drops the run.
+        if hasattr(self, "group") and not self.over and sys.exception() is self._earlier_error:
             self._attempt(self._settle)
 
     # -- Helpers --------------------------------------------------------------------------------

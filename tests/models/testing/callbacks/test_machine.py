@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, Phase, assume, given, settings
 from hypothesis import strategies as st
+from hypothesis.errors import StopTest
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from support.callback_applications import Counter
@@ -186,3 +187,23 @@ def test_a_misspelt_attribute_is_reported() -> None:
     """Without calls, the search could find nothing."""
     with pytest.raises(InputError, match="rename call to calls"):
         type("Typo", (ApplicationMachine,), {"application": Counter, "call": st.just(Call("add"))}).search()
+
+
+def test_a_run_that_hypothesis_drops_is_not_checked_to_its_end() -> None:
+    """An `assume` or a failure in the teardown would replace the exception with which Hypothesis ends the run."""
+
+    class Choosy(CounterMachine):
+        def consistent(self, group):
+            assume(False)
+
+    machine = Choosy()
+    machine.bootstrap()
+    try:
+        raise StopTest(0)
+    except StopTest:
+        machine.teardown()
+        during_another_error = Choosy()
+        during_another_error.bootstrap()
+        during_another_error.at_rest = lambda group: False
+        with pytest.raises(AssertionError):
+            during_another_error.teardown()
