@@ -46,6 +46,8 @@ from vsync.conform.slicing import sliced
 HELD_MS: Final = 30
 """For how long a link is held back, to see whether the failure needs its packets."""
 _TIMES_MS: Final = (1, 2, 5, 10, 30, 100, 300, 1_000, 3_000)
+_BEGINNINGS: Final = range(16, 257, 16)
+"""How many of its first moves a run keeps, when its end is dropped."""
 
 
 Variants = Callable[[RunResult], Iterator[Scenario]]
@@ -171,6 +173,14 @@ def _duration_ms(result: RunResult, start: int, length: int) -> int:
     return min(following[0].at_ms - result.made[start].at_ms, MS_MAX) if following else 0
 
 
+def _without_end(result: RunResult) -> Iterator[Scenario]:
+    """A log may be stuck long before its last move. In a livelock, the moves after that take most of the steps."""
+    if result.failure and result.failure.rule == "Progress":
+        for length in _BEGINNINGS:
+            if length < len(result.made):
+                yield _spliced(result, length, len(result.made))
+
+
 def _without_beginning(result: RunResult) -> Iterator[Scenario]:
     """Drop the earlier episodes of a log. Another node may then lead, so the later ones are tried with other names."""
     scenario = applied(result)
@@ -276,7 +286,7 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
 FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))
 # A log's clients keep trying after the last move, so fewer moves can make a run longer, and harder to follow.
-_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_beginning, *_SIMPLER, _without_heals))
+_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_end, _without_beginning, *_SIMPLER, _without_heals))
 _FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER))
 
 

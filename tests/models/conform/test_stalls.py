@@ -164,6 +164,13 @@ def test_shrinking_never_reports_a_run_that_is_merely_slow():
     assert play(nodes, LOG, runs[0].scenario).failure.rule == "Progress"
 
 
+def test_the_moves_after_a_log_is_stuck_are_dropped_first(monkeypatch):
+    """In a livelock they are so costly that the shrinking could spend its whole budget on them."""
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 1)
+    smallest, *_ = shrunk(copies(Sleeps), Scenario(3, (*ONCE, *ONCE, *[Wait(1)] * 80)))
+    assert len(smallest.made) < 20
+
+
 def test_shrinking_keeps_three_nodes_and_a_bootstrap_that_has_succeeded():
     class NeedsItsFounder(LogNode):
         def await_leader(self):
