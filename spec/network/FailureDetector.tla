@@ -271,11 +271,13 @@ TogetherProp ==
         /\ HearsNobody(s) => suspected'[s] = Watched(s)]_vars
 
 (* Excused. When a site is heard again after a silence, no site that fell   *)
-(* silent with it stays suspected.                                          *)
+(* silent with it stays suspected. One that is doubted, but has missed no   *)
+(* heartbeat, has not fallen silent.                                        *)
 ExcusedProp ==
     [][\A s \in Site : \A u \in Watched(s) :
         silence[s][u] > Apart /\ silence'[s][u] = 0 /\ view'[s] = view[s] =>
             \A t \in suspected'[s] \ blamed[s] :
+                \/ silence[s][t] <= Apart
                 \/ silence[s][t] - silence[s][u] > Apart
                 \/ silence[s][u] - silence[s][t] > Apart]_vars
 

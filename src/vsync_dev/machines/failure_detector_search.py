@@ -168,7 +168,8 @@ class FailureDetectorSearch(Search):
     def all_excused(self, site: Address, source: Address, fell_silent_ms: int) -> None:
         """Check that a site that breaks its silence excuses those that fell silent with it."""
         suspected = [t for s, t in self.suspicions if s == site and t != source]
-        left = [t for t in suspected if abs(self.heard[site, t].last_ms - fell_silent_ms) <= 2 * PACE.period_ms]
+        silent = [t for t in suspected if self.silence_ms(site, t) > 2 * PACE.period_ms]  # the others are only doubted
+        left = [t for t in silent if abs(self.heard[site, t].last_ms - fell_silent_ms) <= 2 * PACE.period_ms]
         self.demand("ExcusedProp", not left, f"{site} hears {source}, and suspects {left}, which fell silent with it")
 
     def few_mistakes(self, site: Address, other: Address, heard: Heard) -> None:

@@ -20,6 +20,23 @@ def test_failure_detector() -> None:
     run_state_machine_as_test(FailureDetectorSearch, settings=settings(stateful_step_count=30))
 
 
+def test_a_doubted_site_that_has_missed_no_heartbeat_is_trusted_by_its_own_next_one() -> None:
+    """It has not fallen silent, so the end of another site's silence says nothing about it."""
+    model = FailureDetectorSearch()
+    model.bootstrap(sites=3)
+    one, two, three = model.view
+    model.advance(150)
+    model.latency_ms[one, three] = 150
+    model.advance(340)
+    model.suspicions[three, two] = False
+    model.step(three, lambda machine: machine.doubt((two,), model.now_ms))
+    model.advance(360)
+    assert model.silence_ms(three, one) < 20
+    assert model.machines[three].suspected == {two}
+    model.advance(410)
+    assert not model.machines[three].suspected
+
+
 # -- Examples ---------------------------------------------------------------------------------------------
 
 
