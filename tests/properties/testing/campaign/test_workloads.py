@@ -52,6 +52,21 @@ def test_a_workload_passes_its_checks(name, daemons):
     assert sum(workload.counts().get(action, 0) for action in workload.PROGRESS) > 5
 
 
+def test_members_stop_restarting_while_their_clients_cannot_finish(monkeypatch):
+    """On a busy host, the calls of a client take longer than the members stay. That is no lack of progress."""
+    monkeypatch.setattr("vsync.testing.campaign.workloads.hosting.STARVED_SECONDS", 2)
+    workload = WORKLOADS["map"](Random(0), History())
+    workload.variant["restarts"], workload.ticks_per_start = True, 1
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        await workload.recovery(20)
+        cluster.crash(*cluster.numbers)
+
+    simulate(workload.main, faults=faults, directories=True, **workload.settings)
+    assert workload.stalled() == []
+
+
 def test_a_seed_gives_one_history():
     """A workload draws from its own seed only."""
     assert [*map(str, run("register", 1).history)] == [*map(str, run("register", 1).history)]

@@ -14,6 +14,8 @@ from vsync.tools.rpc.background import in_background
 
 TIMEOUTS: Final = (0, 0, 1.5)
 """Those of sessions, in seconds. A run is too short for the default."""
+STARVED_SECONDS: Final = 30
+"""A member stays while its client has completed nothing for so long. A busy host may be too slow for the restarts."""
 
 H = TypeVar("H")
 
@@ -50,9 +52,15 @@ class Hosting(Logged, Generic[H]):
                 own = self.tool(service)
                 self.add_log(session, service)
                 async with service, in_background(lambda own=own: keep_stepping(own)):  # type: ignore[misc]
-                    while await session.tick() % self.ticks_per_start or not self.variant["restarts"]:
+                    while await session.tick() % self.ticks_per_start or not self._may_restart(session):
                         pass
                 await asyncio.sleep(session.chance.uniform(0.1, 0.5))
+
+    def _may_restart(self, session: Session) -> bool:
+        if not self.variant["restarts"]:
+            return False
+        last = max(each.end for each in self.succeeded("start", *self.PROGRESS) if each.process == session.name)
+        return session.now() - last < STARVED_SECONDS
 
     async def turn(self, session: Session) -> None:
         """Wait for one of the next ticks at which the service exists: unknown outcomes make a check expensive."""
