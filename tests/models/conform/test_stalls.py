@@ -171,6 +171,15 @@ def test_the_moves_after_a_log_is_stuck_are_dropped_first(monkeypatch):
     assert len(smallest.made) < 20
 
 
+def test_shrinking_gets_a_new_budget_while_the_run_gets_much_shorter(monkeypatch):
+    """Here each try uses up the budget."""
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_STEPS_MAX", 1)
+    nodes, tries = copies(Sleeps), []
+    found = play(nodes, LOG, Scenario(3, (*ONCE, *ONCE, *[Wait(1)] * 80)))
+    Batch(nodes, found, is_repeatable=True, on_run=tries.append).shrink(found)
+    assert len(tries) == 2
+
+
 def test_shrinking_keeps_three_nodes_and_a_bootstrap_that_has_succeeded():
     class NeedsItsFounder(LogNode):
         def await_leader(self):
