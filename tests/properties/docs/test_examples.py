@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections.abc import Callable
 from pathlib import Path
@@ -53,7 +54,9 @@ def test_a_tutorial_is_true_for_a_reader_who_repeats_each_step(
     blocks = []
     for block in example.blocks:
         is_repeated = block.language in ("sh", "console") and not re.search(r" &\n|\b(kill|init) ", block.text)
-        blocks += [block, block] if is_repeated else [block]
+        # The file that the first call writes is no solution yet.
+        again = dataclasses.replace(block, comment="exit codes: 0 1") if "next time, grade it" in block.text else block
+        blocks += [block, again] if is_repeated else [block]
     run(Example(example.name, blocks))
 
 

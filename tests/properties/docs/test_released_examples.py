@@ -38,6 +38,8 @@ BREAKS = {
     ],
 }
 """The only exceptions. An example with a break still runs, after its edits."""
+UNUSED = {("0.2.0/docs/start/fault-testing.md", "book.py")}
+"""Files that a page inherits from the one before it, and that only that page runs."""
 
 
 def cases():
@@ -56,7 +58,7 @@ def cases():
 @pytest.mark.parametrize("example", list(cases()))
 def test_an_example_of_a_release_runs(example, run):
     """If it fails, bring the old behavior back, and make the new one an option."""
-    blocks = example.blocks
+    blocks = [block for block in example.blocks if (example.name, block.title) not in UNUSED]
     for each in BREAKS.get(example.name, ()):
         assert each.announced in " ".join(page("changelog.md").text.split())
         assert any(each.old in block.text for block in blocks)

@@ -48,8 +48,9 @@ def test_each_step_has_its_result(steps: int, command: str, exit_code: int, word
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     for name, text in edited_files(steps).items():
         (tmp_path / name).write_text(text, encoding="utf-8")
-    environment = os.environ | {"PYTHONPATH": str(tmp_path / "src")}
+    environment = os.environ | {"PYTHONPATH": str(tmp_path / "src"), "COLUMNS": "1000"}
     words_of_command = [sys.executable, "-m", *command.split()]
     done = subprocess.run(words_of_command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == exit_code, done.stdout + done.stderr
-    assert words in done.stdout.splitlines()[-1]
+    assert words in " ".join(done.stdout.split())
+    assert ("NOT VERIFIED" if exit_code else "passed") in done.stdout.splitlines()[-1]
