@@ -108,6 +108,7 @@ class ViolationTest:
             return False
         one, two = self._record.at_line[found.line], self._record.at_line[in_context.line]
         same_move = one.process == two.process and isinstance(one, Installed) and isinstance(two, Installed)
+        # An install that the violation needs in another role, such as the start of the move, cannot stand for its end.
         return in_context.line in lines or (same_move and found.line not in in_context.others)
 
     def _valid_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
