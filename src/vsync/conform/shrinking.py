@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
-from itertools import combinations, permutations
+from itertools import combinations, groupby, permutations
 from typing import Final, NamedTuple
 
 from msgspec import UNSET
@@ -29,6 +29,7 @@ from vsync.conform.moves import (
     Move,
     Multicast,
     Partition,
+    Propose,
     Redeliver,
     Restart,
     Scenario,
@@ -46,6 +47,7 @@ from vsync.conform.slicing import sliced
 HELD_MS: Final = 30
 """For how long a link is held back, to see whether the failure needs its packets."""
 _TIMES_MS: Final = (1, 2, 5, 10, 30, 100, 300, 1_000, 3_000)
+_SEEDS: Final = range(10)
 _BEGINNINGS: Final = range(16, 257, 16)
 """How many of its first moves a run keeps, when its end is dropped."""
 
@@ -54,10 +56,14 @@ Variants = Callable[[RunResult], Iterator[Scenario]]
 
 
 class Goal(NamedTuple):
-    """What a phase of shrinking makes smaller, and the variants of a run's scenario that it tries."""
+    """What a phase of shrinking makes smaller, and the variants of a run's scenario that it tries.
+
+    The `last_resorts` take many runs. They are for a run that is still long when no pass makes it smaller.
+    """
 
     size: Callable[[RunResult], tuple[float, ...]]
     passes: tuple[Variants, ...]
+    last_resorts: tuple[Variants, ...] = ()
 
 
 def applied(result: RunResult) -> Scenario:
@@ -109,8 +115,7 @@ def _rearranged(result: RunResult) -> Iterator[Scenario]:
     scenario = applied(result)
     yield from _without_join(scenario, result.settings.nodes is not None)
     yield from _with_crash_in_multicast(scenario)
-    for one, other in combinations(node_names(scenario.nodes), 2):  # the oldest member often has more to do
-        yield replace(scenario, moves=_renamed(scenario.moves, {one: other, other: one}))
+    yield from _with_two_swapped(scenario)  # the oldest member often has more to do
 
 
 def _without_join(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
@@ -186,10 +191,28 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
     scenario = applied(result)
     starts = [n for n, move in enumerate(scenario.moves) if n and (move == Settle() or _is_everywhere(move))]
     for start in reversed(starts):
-        rest = scenario.moves[start:]
-        yield replace(scenario, moves=rest)
-        for one, other in combinations(node_names(scenario.nodes), 2):
-            yield replace(scenario, moves=_renamed(rest, {one: other, other: one}))
+        rest = replace(scenario, moves=scenario.moves[start:])
+        yield rest
+        yield from _with_two_swapped(rest)
+
+
+def _with_first_leader(result: RunResult) -> Iterator[Scenario]:
+    """The moves up to a `Commit` at some nodes may only make one of them lead. Then the first leader does as well.
+
+    Without those moves, the later elections get other random numbers. So several seeds are tried.
+    """
+    scenario = applied(result)
+    for seed in _SEEDS:
+        for place, move in enumerate(scenario.moves):
+            if place and isinstance(move, Commit) and move.nodes:
+                rest = Scenario(scenario.nodes, (Commit(), *scenario.moves[place + 1 :]), seed)
+                yield rest
+                yield from _with_two_swapped(rest)
+
+
+def _with_two_swapped(scenario: Scenario) -> Iterator[Scenario]:
+    for one, other in combinations(node_names(scenario.nodes), 2):
+        yield replace(scenario, moves=_renamed(scenario.moves, {one: other, other: one}))
 
 
 def _without_heals(result: RunResult) -> Iterator[Scenario]:
@@ -203,6 +226,31 @@ def _ended_by(made: Made, end_ms: int) -> Move:
     if isinstance(made.move, Partition | Lose):
         return replace(made.move, ms=min(made.move.ms, max(end_ms - made.at_ms, 1)))
     return made.move
+
+
+def _with_commit(result: RunResult) -> Iterator[Scenario]:
+    """A wait for a leader, a proposal, and a wait for its answer may be one `Commit`."""
+    moves = applied(result).moves
+    for place in range(len(moves)):
+        match moves[place:]:
+            case (Wait(), Propose(node=node), Wait(), *_):
+                yield _spliced(result, place, 3, Commit((node,)))
+            case (Propose(node=node), Wait(), *_):
+                yield _spliced(result, place, 2, Commit((node,)))
+
+
+def _with_node_cut_off(result: RunResult) -> Iterator[Scenario]:
+    """Several faults of one moment may only serve to cut off one node, which a single partition does too."""
+    place = 0
+    for _, at_once in groupby(result.made, key=lambda made: made.at_ms):
+        moves = [made.move for made in at_once]
+        faults = [move for move in moves if type(move) in FAULT_OF]
+        if len(faults) > 1:
+            ms = max(getattr(fault, "ms", 1) for fault in faults)
+            others = [move for move in moves if move not in faults]
+            for name in node_names(result.scenario.nodes):
+                yield _spliced(result, place, len(moves), Partition((name,), ms), *others)
+        place += len(moves)
 
 
 def _is_everywhere(move: Move) -> bool:
@@ -286,7 +334,11 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
 FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))
 # A log's clients keep trying after the last move, so fewer moves can make a run longer, and harder to follow.
-_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_end, _without_beginning, *_SIMPLER, _without_heals))
+_FEW_MOVES_OF_A_LOG: Final = Goal(
+    _steps_first,
+    (_without_end, _without_beginning, *_SIMPLER, _without_heals, _with_commit, _with_node_cut_off),
+    last_resorts=(_with_first_leader,),
+)
 _FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER))
 
 
