@@ -197,7 +197,7 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
 
 
 def _with_first_leader(result: RunResult) -> Iterator[Scenario]:
-    """The moves up to a `Commit` at some nodes may only make one of them lead. Then the first leader does as well.
+    """Drop the moves up to a `Commit` at chosen nodes. If they only change the leader, the first one may fail too.
 
     Without those moves, the later elections get other random numbers. So several seeds are tried.
     """
