@@ -59,6 +59,13 @@ def test_all_steps_of_a_folder_are_checked_and_counted(logs: Path, piece: int, c
     assert "logged services" not in absent
 
 
+def test_each_entry_of_a_folder_that_holds_says_so(logs: Path, capsys) -> None:
+    """Scripts ask each `judgement` whether it `holds`, also that of the files `*.steps`, which have no events."""
+    (logs / "n.jsonl").write_text(WITHOUT_STEPS)
+    assert main(["check", "--spec", "logs", "--prefix", "3", "--json"]) == 0
+    assert [each["judgement"]["holds"] for each in json.loads(capsys.readouterr().out)["files"]] == [True, True]
+
+
 @pytest.mark.long
 def test_a_changed_step_of_a_node_fails_its_folder(logs: Path, capsys) -> None:
     """The report names its file and line. That another log ends early is no excuse for a wrong variable."""

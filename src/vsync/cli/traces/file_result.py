@@ -131,11 +131,14 @@ class FileResult(CheckedTrace):
 
     def as_json(self) -> dict[str, Any]:
         """Return this file's entry in the JSON list `files`."""
+        judgement = self.check_result.as_json() if self.check_result else None
+        if judgement and self.is_supplement:  # it has no events, so it holds unless it fails the check of its folder
+            judgement["holds"] = self.is_left_out or not self.exit
         return {
             "file": self.file,
             "verdict": self.exit.verdict,
             "error": self.error or None,
-            "judgement": self.check_result.as_json() if self.check_result else None,
+            "judgement": judgement,
             "spec": self.spec.as_json() if self.spec else None,
             "prefix": self.prefix_lines,
             "disagreement": self.disagreement or None,
