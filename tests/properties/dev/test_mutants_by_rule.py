@@ -27,7 +27,7 @@ for_a_release = [
     pytest.mark.long,
     pytest.mark.skipif(
         "## Unreleased" in (checkout_tests().parent / "docs" / "changelog.md").read_text(encoding="utf-8").splitlines(),
-        reason="the records of the code are renewed for a release, and the changelog has unreleased changes",
+        reason="the records of mutants are renewed for a release, and the changelog has unreleased changes",
     ),
 ]
 
@@ -52,12 +52,13 @@ Read == /\ level > 0
 Spec == Init /\ [][Open \/ Fill \/ Read]_vars /\ WF_vars(Open) /\ WF_vars(Fill)
 LevelInv == level >= 0 /\ level <= 2
 OnlyWhenOpenProp == [][level' # level => open]_vars
+OwnStepsProp == [][Open \/ Fill \/ Read]_vars
 FullProp == <>(level = 2)
 StaysFullProp == <>[](level = 2)
 ====
 """
 MODELS = {
-    "MCTank": ("safety", "INVARIANT LevelInv PROPERTY OnlyWhenOpenProp"),
+    "MCTank": ("safety", "INVARIANT LevelInv PROPERTIES OwnStepsProp OnlyWhenOpenProp"),
     "MCTankLive": ("liveness", "PROPERTY StaysFullProp"),
     "MCTankOnce": ("liveness", "PROPERTY FullProp"),
 }
@@ -296,7 +297,10 @@ def test_a_module_that_does_not_parse_is_refused(tank):
 
 @pytest.mark.java
 def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
-    """A changed state count and an evaluation error are no kills. TLC, run on the mutated text, says the same."""
+    """A changed state count, an evaluation error and a step that the original lacks are no kills.
+
+    TLC, run on the mutated text, says the same.
+    """
     code, report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path)
     assert (code, findings(report["spec"])) == (1, FINDINGS)
     mutants = {mutant.key: mutant for mutant in spec_mutants(tank)}
@@ -481,7 +485,7 @@ def test_each_checked_property_has_a_kind():
     assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
 
 
-@pytest.mark.parametrize("side", ["spec", pytest.param("code", marks=for_a_release)])
+@pytest.mark.parametrize("side", [pytest.param(side, marks=for_a_release) for side in KILLERS])
 def test_exactly_the_survivors_are_explained(side):
     """So is each weakened guard of the views, the multicasts and the node that only a rule kills.
 
@@ -502,7 +506,7 @@ def test_exactly_the_survivors_are_explained(side):
     "words",
     [
         pytest.param(("--code", "--sample", "20"), marks=[needs_fork, *for_a_release], id="code"),
-        pytest.param(("--spec", "--sample", "4"), marks=pytest.mark.java, id="spec"),
+        pytest.param(("--spec", "--sample", "4"), marks=[pytest.mark.java, *for_a_release], id="spec"),
     ],
 )
 @pytest.mark.long

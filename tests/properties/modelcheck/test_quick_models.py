@@ -53,8 +53,9 @@ def edited_copy(folder: Path, module: str, old: str, new: str) -> Path:
 def share_killed(module: str, models: list[Model]) -> float:
     """Of the killed mutants of a module, the share whose recorded killer is among the models."""
     kills: Counter[str] = Counter()
-    for model, counts in recorded_kills().items():
-        kills[model] = sum(count for name, count in counts.items() if name.startswith(f"{module}!"))
+    recorded = recorded_kills()
+    for model in recorded.keys() & {each.name for each in MODELS}:  # until a release, the records may name others
+        kills[model] = sum(count for name, count in recorded[model].items() if name.startswith(f"{module}!"))
     return sum(kills[model.name] for model in models) / kills.total()
 
 

@@ -149,9 +149,11 @@ class Evaluator:
         """The first of these invariants that a state violates. A mutant that is given also applies inside them."""
         return self._first_violated(self._invariants, names, mutant, state)
 
-    def violated_by_step(self, state: State, successor: State, names: Sequence[str]) -> str | None:
-        """The first of these action properties, such as a refinement, that a step violates."""
-        return self._first_violated(self._step_properties, names, None, state, successor)
+    def violated_by_step(
+        self, state: State, successor: State, names: Sequence[str], mutant: int | None = None
+    ) -> str | None:
+        """The first of these action properties that a step violates. A mutant that is given also applies inside."""
+        return self._first_violated(self._step_properties, names, mutant, state, successor)
 
     def violated_by_run(self, states: Sequence[State], names: Sequence[str], mutant: int) -> str | None:
         """The temporal properties, if a fair behaviour that stops or loops within these states violates one."""

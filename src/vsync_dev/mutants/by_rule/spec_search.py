@@ -8,7 +8,8 @@ To check each model in full for each mutant would take weeks. So the search begi
 3. From states where they differ, the mutant takes a few random steps, and from some it continues until none is left.
    TLC evaluates the invariants and action properties on the way, and the temporal properties on the whole run.
 4. If a mutant that weakens a guard violates a rule or progress, the search is repeated with only the stronger kinds of
-   property. A guarantee is evaluated without the mutant, so that a change of its own text kills nothing.
+   property. A guarantee is evaluated without the mutant, so that a change of its own text kills nothing. A rule
+   about steps is evaluated with it: such a rule may name the module's own actions, from which every mutant differs.
 5. With enough effort, the mutant's own state graph is explored as well, in a model without random runs.
 
 A kill is thus a real behaviour of the mutant from an initial state. Survival proves nothing: the search is a sample,
@@ -173,6 +174,7 @@ class _Search:
         self.names = list(kinds)
         self.unmutated = [name for name in kinds if kinds[name] is not Kind.PROGRESS]
         self.mutated = [name for name in kinds if kinds[name] is not Kind.GUARANTEE]
+        self.guarantees = [name for name in kinds if kinds[name] is Kind.GUARANTEE]
         self.walks = WALKS if Kind.RULE in kinds.values() else PROBES
         """A wrong step breaks a rule at once, but a guarantee only later."""
         self.checked: set[int] = set()
@@ -286,13 +288,18 @@ class _Search:
     def _violated_by_step(self, state: State, successor: State) -> str | None:
         """The action property that a step violates."""
         evaluator = self.evaluator
-        if not evaluator.violated_by_step(state, successor, self.names):
+
+        def violated(after: State) -> str | None:
+            guarantee = evaluator.violated_by_step(state, after, self.guarantees)
+            return guarantee or evaluator.violated_by_step(state, after, self.mutated, self.mutant)
+
+        if not violated(successor):
             return None
         # With a symmetry or a view, states share a fingerprint. So this may be a successor of another one, and no step.
         real = (
             each for action in evaluator.actions for each in evaluator.successors(state, action, self.mutant).values()
         )
-        return next(filter(None, (evaluator.violated_by_step(state, each, self.names) for each in real)), None)
+        return next(filter(None, map(violated, real)), None)
 
     def _violated_with_mutant(self, state: State) -> str | None:
         """The invariant that a state violates if ENABLED asks about the actions of the mutant."""
