@@ -3,6 +3,7 @@
 import shutil
 from pathlib import Path
 
+import attrs
 import pytest
 from distributed import LocalCluster
 
@@ -10,6 +11,8 @@ from support.command_line import CommandLine
 from vsync.cli.modelcheck import verify
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.running import run_models
 
 pytestmark = pytest.mark.java
 
@@ -46,6 +49,25 @@ def test_only_ones_own_results_for_the_same_text_are_resumed(
     assert vsync(*BOTH, "--resume", "--spec-directory", spec.name) == 1
     assert "your results for 1 of 2 models" in vsync.err
     assert resumed(1) == [True, True]
+
+
+def test_a_result_is_resumed_after_its_new_counts_were_pinned(vsync: CommandLine, spec: Path) -> None:
+    """And it is then as expected."""
+    words = ("models", "CounterSmall", "--resume", "--spec-directory", spec, "--json")
+    assert vsync(*words, "--pin") == 0
+    edit(spec / "CounterSmall.cfg", "= 2", "= 1")
+    assert vsync(*words, "--pin") == 1
+    assert vsync(*words) == 0
+    assert vsync.json["models"][0]["resumed"]
+
+
+def test_the_recorded_time_is_not_that_of_the_clock(spec: Path) -> None:
+    """A busy host does not make a model look expensive."""
+    (spec / "results.toml").touch()
+    (spec / ranking.FILE).touch()
+    (result,) = run_models(load_models(spec)[:1], cores=1)
+    ranking.record_seconds(spec, attrs.evolve(result, tlc=attrs.evolve(result.tlc, seconds=3600)))
+    assert 0.1 < ranking.read_record(spec / ranking.FILE).seconds[result.model.name] < 3600
 
 
 def test_a_pass_after_an_edit_ends_with_what_has_not_run(

@@ -51,6 +51,7 @@ def test_a_shared_jvm_rereads_refuses_and_stops(tmp_path: Path, monkeypatch: pyt
     with contextlib.closing(SharedJvm()) as jvm:
         results = [run_tlc(*counter(tmp_path, "A", bound=bound), jvm=jvm, brief=True) for bound in (2, 1, 2)]
         assert [result.violated for result in results] == [None, "SmallInv", None]
+        assert all(result.processor_seconds for result in results)
         with pytest.raises(EngineError, match="temporal properties"):
             run_tlc(*counter(tmp_path, "A", more="PROPERTY EndsProp"), jvm=jvm)
         with pytest.raises(EngineTimeout):

@@ -202,6 +202,8 @@ def _check(
             pinned.extend(update_pins([result]))
             record.record(result)
             record_seconds(path, result)
+            if result.model.name in pinned:  # a later --resume looks for a result with the new counts
+                check.save(as_pinned(result))
 
     def keep(result: ModelResult) -> None:
         check.save(result)

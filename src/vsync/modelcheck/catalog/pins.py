@@ -10,7 +10,7 @@ import attrs
 
 from vsync.modelcheck.catalog.models import TWIN
 from vsync.modelcheck.catalog.results import MODELS, is_results, update_results
-from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
@@ -31,13 +31,14 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
 
 
 def as_pinned(result: ModelResult) -> ModelResult:
-    """Returns the result as it stands after `update_pins`, if its model had no counts before."""
-    if result.pinned or not result.model.pinned_in:
+    """Returns the result as it stands after `update_pins`: its counts are then the expected ones."""
+    if result.tlc is None or not result.model.pinned_in or result.model.kind == TWIN:
         return result
     pins = _pins(result)
     model = result.model
     counted = attrs.evolve(model, states=pins.get("states", model.states), depth=pins.get("depth", model.depth))
-    return attrs.evolve(result, model=counted)
+    resolved = set(differences_from(model, result.tlc)) - set(differences_from(counted, result.tlc))
+    return attrs.evolve(result, model=counted, reasons=tuple(each for each in result.reasons if each not in resolved))
 
 
 def _pins(result: ModelResult) -> dict[str, int | None]:

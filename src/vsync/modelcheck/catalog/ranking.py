@@ -3,7 +3,7 @@
     format = "vsync-model-ranking"
     version = 1
 
-    [seconds]     # on one core; written by `vsync models --pin`
+    [seconds]     # of processor time; written by `vsync models --pin`
     MCFlushEarly = 4.1
 
     [kills]       # how many mutants of each definition the model has killed
@@ -106,10 +106,7 @@ def record_seconds(directory: Path, result: ModelResult) -> None:
     if tlc.verdict is not TlcVerdict.HOLDS and differences_from(model, tlc):
         return
     record = read_record(path)
-    seconds = max(0.1, tlc.seconds * tlc.workers)
-    if model.states is not None and model.states == tlc.distinct:  # the same work, so a longer time means a busy host
-        seconds = min(seconds, record.seconds.get(model.name, seconds))
-    record.seconds[model.name] = seconds
+    record.seconds[model.name] = max(0.1, tlc.processor_seconds or tlc.seconds * tlc.workers)
     write_record(path, record)
 
 

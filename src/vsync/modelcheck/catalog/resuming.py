@@ -44,12 +44,12 @@ class OwnResults:
         state = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
         self.directory = Path(state, "vsync", "models")
         self._library = library
-        self._files = self._files_of(models)
+        self._digests = self._digests_of(models)
 
     def earlier(self, model: Model) -> ModelResult | None:
         """Returns the saved result of a model. A file that cannot be read is no result."""
         try:
-            saved = msgspec.json.decode(self._files[model.name].read_bytes(), type=_Saved)
+            saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
         except (OSError, msgspec.MsgspecError):
             return None
         files = tuple(module.path.resolve() for module in modules_of(model, self._library))
@@ -78,7 +78,7 @@ class OwnResults:
             witnessed=result.witnessed,
             never_reached=result.never_reached,
         )
-        path = self._files[result.model.name]
+        path = self._file(result.model)
         try:
             self.directory.mkdir(parents=True, exist_ok=True)
             path.touch()
@@ -89,14 +89,14 @@ class OwnResults:
     def _was_edited(self, model: Model) -> bool:
         """Whether a model has changed while it waited for its turn, so that TLC may have seen another text."""
         try:
-            return self._files_of([model])[model.name] != self._files[model.name]
+            return self._digests_of([model])[model.name] != self._digests[model.name]
         except InputError:
             return True
 
-    def _files_of(self, models: Sequence[Model]) -> dict[str, Path]:
+    def _digests_of(self, models: Sequence[Model]) -> dict[str, tuple[str, str | None]]:
         texts, premises = model_digests(models, self._library), premise_digests(models, self._library)
-        files = {}
-        for model in models:
-            asked = repr((model.name, texts[model.name], premises.get(model.name), model.states, model.depth))
-            files[model.name] = self.directory / f"{hashlib.blake2b(asked.encode(), digest_size=16).hexdigest()}.json"
-        return files
+        return {model.name: (texts[model.name], premises.get(model.name)) for model in models}
+
+    def _file(self, model: Model) -> Path:
+        asked = repr((model.name, *self._digests[model.name], model.states, model.depth))
+        return self.directory / f"{hashlib.blake2b(asked.encode(), digest_size=16).hexdigest()}.json"

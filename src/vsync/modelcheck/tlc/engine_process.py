@@ -33,7 +33,8 @@ class EngineRun:
     """One run of an engine: its name, the module to check, and the time limit.
 
     `program` is the kind of program, such as "a Java runtime". `deadline` is a time of `time.monotonic`, in seconds.
-    Setting `stop` from another thread ends the run.
+    Setting `stop` from another thread ends the run. `on_usage` gets the processor seconds of a run that has ended by
+    itself, if the system reports them.
     """
 
     engine: str
@@ -41,6 +42,7 @@ class EngineRun:
     program: str
     deadline: float | None = None
     stop: threading.Event | None = None
+    on_usage: Callable[[float], None] = lambda _: None
 
     def raise_if_due(self) -> None:
         """Raises EngineStopped or EngineTimeout if the run has to end."""
@@ -145,11 +147,24 @@ def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read
     with stdout.open("rb") as output:
         rest = b""
         while True:
-            exit_code = process.poll()
+            exit_code = _poll(process, run)
             lines, newline, rest = (rest + output.read()).rpartition(b"\n")
             read((lines + newline).decode("utf-8", errors="replace"))
             if exit_code is not None:
                 return exit_code
             run.raise_if_due()
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(POLL_SECONDS)
+            time.sleep(POLL_SECONDS / 2)
+
+
+def _poll(process: "subprocess.Popen[bytes]", run: EngineRun) -> int | None:
+    """Returns the exit code if the process has ended, and reports the processor time, which `Popen.poll` discards."""
+    if not hasattr(os, "wait4"):
+        return process.poll()
+    try:
+        has_ended, status, usage = os.wait4(process.pid, os.WNOHANG)
+    except ChildProcessError:  # SIGCHLD is ignored
+        return process.poll()
+    if has_ended:
+        process.returncode = os.waitstatus_to_exitcode(status)
+        run.on_usage(usage.ru_utime + usage.ru_stime)
+    return process.returncode

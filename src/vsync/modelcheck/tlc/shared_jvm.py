@@ -66,7 +66,8 @@ class SharedJvm:
             if self._process is None:
                 self._temporary = str(self._cleanup.enter_context(scratch_directory("vsync-tlc-")))
                 self._process = _start(*launch, f"-Djava.io.tmpdir={self._temporary}", directory=self._temporary)
-            exit_code = int(self._ask(self._process, request, run))
+            exit_code, processor_seconds = json.loads(self._ask(self._process, request, run))
+            run.on_usage(processor_seconds)
             stdout, stderr = outputs_in(scratch)
             return exit_code, stdout.replace(self._temporary, str(scratch)), stderr
         except (OSError, ValueError) as error:

@@ -2,7 +2,7 @@
 
 Its arguments are the JVM's library, the jar, and the JVM's options. A line is a JSON object with a `scratch` directory,
 the `folders` of the modules, and TLC's `arguments`. TLC's output goes into the files `stdout` and `stderr` of that
-directory, and its exit code is the answer. The process ends as soon as its input does.
+directory. The answer is its exit code and its processor seconds. The process ends as soon as its input does.
 
 It calls TLC through JPype, because the Java runtime that vsync installs has no compiler for a driver in Java.
 """
@@ -12,6 +12,7 @@ import os
 import queue
 import sys
 import threading
+import time
 from pathlib import Path
 
 
@@ -31,7 +32,10 @@ def serve(library: str, jar: str, *options: str) -> None:
 
     threading.Thread(target=listen, daemon=True).start()
     while True:
-        answers.write(f"{_run(**json.loads(requests.get()))}\n")
+        request = json.loads(requests.get())
+        before = time.process_time()
+        exit_code = _run(**request)
+        answers.write(json.dumps([exit_code, time.process_time() - before]) + "\n")
         answers.flush()
 
 

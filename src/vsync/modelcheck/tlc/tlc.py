@@ -349,8 +349,14 @@ def run_class(
 
     `arguments` begin with the class; `properties` are further properties of the JVM.
     """
+    usage: list[float] = []
     engine = EngineRun(
-        engine="TLC", subject=run.module.stem, program="a Java runtime", deadline=run.deadline, stop=run.stop
+        engine="TLC",
+        subject=run.module.stem,
+        program="a Java runtime",
+        deadline=run.deadline,
+        stop=run.stop,
+        on_usage=usage.append,
     )
     java = find_java()
     options, folders = [*without_flight_recorder(java), *_java_options(run)], _folders(run)
@@ -365,7 +371,9 @@ def run_class(
     stdout, stderr = (part.replace(str(scratch), str(run.module.parent)) for part in text)
     parsed = (run.module if path.name == run.module.name else scratch / path for path in parsed_in(text[0]))
     originals = tuple(dict.fromkeys(path for path in parsed if not path.is_relative_to(scratch)))
-    return Done(exit_code=exit_code, stdout=stdout, stderr=stderr, parsed=originals)
+    return Done(
+        exit_code=exit_code, stdout=stdout, stderr=stderr, parsed=originals, processor_seconds=sum(usage) or None
+    )
 
 
 def without_flight_recorder(java: Path) -> tuple[str, ...]:
