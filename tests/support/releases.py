@@ -1,28 +1,38 @@
 """What each release offered, stored so that a clone without history can check it.
 
-`tests/properties/package/released` has one list of names, and for each release its pickles and the Python examples of
-its manual. After raising the version, add the new release with `python -m support.releases`, in the folder `tests`.
-Once it is out, add its commit to `release_commits.txt`, for the tests that run it beside the present code.
+`tests/properties/package/released` has one list of names and one of defaults. For each release, it has pickles, the
+Python examples of the manual, files that the release has written, and facts about the `--json` of its commands.
+After taking `.dev0` off the version, add the new release with `python -m support.releases`, in the folder `tests`.
+Once it is out, add its commit to `release_commits.txt`, for the tests that run it beside the present code. Then raise
+the version to the next `.dev0` at once, since replays are strict with files of the same version.
 """
 
 from __future__ import annotations
 
 import ast
 import base64
+import contextlib
 import json
 import pickle
 import re
+import subprocess
+import sys
+import tarfile
+import tempfile
 from collections.abc import Iterable, Iterator
 from importlib import import_module
 from pathlib import Path
 
 from support.pages import FENCE, Block, Example, manual
 from support.paths import ROOT
+from support.released_defaults import present_defaults
+from support.released_outputs import SAMPLES, facts_of
 from vsync import __version__, compat, public
 from vsync.modelcheck.tla.tla_source import modules_used
 
 FOLDER = ROOT / "tests" / "properties" / "package" / "released"
 NAMES = FOLDER / "names.txt"
+DEFAULTS = FOLDER / "defaults.json"
 PICKLES = FOLDER / "pickles.json"
 
 _ONLY_REPORTS = re.compile(r"vsync (check|conform(?! --init)|demo|explain|import|models|replay|scenario|show)\b")
@@ -48,6 +58,14 @@ def released_pickles() -> Iterator[tuple[str, str, bytes]]:
     for expression, pickles in json.loads(PICKLES.read_bytes()).items():
         for release, text in pickles.items():
             yield release, expression, base64.b64decode(text)
+
+
+def unpack_files(release: str, folder: Path) -> Path:
+    """Put the files that a release has written into a folder, and return it. `released_files` describes them."""
+    with tarfile.open(FOLDER / f"{release}.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(folder)
+    return folder
 
 
 def value_of(expression: str) -> object:
@@ -115,6 +133,29 @@ def record_pickles(release: str) -> None:
     PICKLES.write_text(json.dumps(stored, indent=1) + "\n", encoding="utf-8")
 
 
+def record_defaults() -> None:
+    """Add the defaults that are new. A stored one is never replaced."""
+    defaults = present_defaults() | json.loads(DEFAULTS.read_bytes())
+    DEFAULTS.write_text(json.dumps(defaults, indent=0, sort_keys=True) + "\n", encoding="utf-8")
+
+
+def record_files(release: str) -> None:
+    """Make the runs of `released_files`, and store what they have written."""
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([sys.executable, "-P", Path(__file__).with_name("released_files.py"), folder], check=True)
+        with tarfile.open(FOLDER / f"{release}.tar.xz", "w:xz") as archive:
+            archive.add(folder, ".")
+
+
+def record_outputs(release: str) -> None:
+    """Store what the commands say of the samples."""
+    outputs = {}
+    for name, commands in SAMPLES.items():
+        with tempfile.TemporaryDirectory() as folder, contextlib.chdir(unpack_files(release, Path(folder))):
+            outputs[name] = facts_of(commands)
+    (FOLDER / f"{release}.outputs.json").write_text(json.dumps(outputs, indent=1) + "\n", encoding="utf-8")
+
+
 def pickled_names() -> set[str]:
     """Return the names by which pickles refer to the public classes and functions."""
     values = [getattr(import_module(module), name) for module, names in public.public_names().items() for name in names]
@@ -171,8 +212,13 @@ def main() -> None:
     """Record the present version."""
     if __version__ in released_names():
         raise SystemExit(f"{__version__} is recorded already: raise the version first")
+    if ".dev" in __version__:
+        raise SystemExit(f"{__version__} is no release: take .dev0 off the version first")
     operators = [name for path in (ROOT / "spec" / "service").glob("*.tla") for name in operator_names(path)]
     record_pickles(__version__)
+    record_defaults()
+    record_files(__version__)
+    record_outputs(__version__)
     record_examples(__version__, [example for page in manual() for example in page.examples])
     record_names(__version__, {*module_names(ROOT), *compat.MODULES, *pickled_names(), *operators})
 

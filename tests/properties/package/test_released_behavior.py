@@ -1,0 +1,61 @@
+"""Each release's defaults and `--json` output stay as they were, and the files that it has written still work.
+
+`support.releases` has stored them. If one of these tests fails, change the code, and not what is stored.
+"""
+
+import json
+
+import pytest
+
+from support.released_defaults import present_defaults
+from support.released_outputs import facts, facts_of, lost
+from support.releases import DEFAULTS, FOLDER, unpack_files
+
+OUTPUTS = {path.name.removesuffix(".outputs.json"): path for path in sorted(FOLDER.glob("*.outputs.json"))}
+MARKS = {"specification": [pytest.mark.java], "cluster": [pytest.mark.sockets]}
+SAMPLES = [
+    pytest.param(release, stored, id=f"{release}-{name}", marks=MARKS.get(name, []))
+    for release, path in OUTPUTS.items()
+    for name, stored in json.loads(path.read_bytes()).items()
+]
+
+
+@pytest.mark.main
+def test_no_default_has_changed():
+    """A program that leaves out an argument relies on its value. Offer another behavior as an option."""
+    stored, present = json.loads(DEFAULTS.read_bytes()), present_defaults()
+    assert {name: f"{was} is now {present.get(name)}" for name, was in stored.items() if present.get(name) != was} == {}
+
+
+@pytest.mark.parametrize(("release", "stored"), SAMPLES)
+def test_the_commands_write_the_same_keys_and_verdicts(release, stored, tmp_path, monkeypatch):
+    """They may add keys."""
+    monkeypatch.chdir(unpack_files(release, tmp_path))
+    losses = {command: lost(stored[command], present) for command, present in facts_of(stored).items()}
+    assert {command: gone for command, gone in losses.items() if gone} == {}
+
+
+def test_a_lost_key_another_type_and_another_verdict_are_noticed():
+    stored = list(facts({"error": None, "files": [{"holds": True, "steps": 3}]}))
+    assert lost(stored, list(facts({"error": "a", "files": [{"holds": True, "steps": 4.5, "new": 1}]}))) == []
+    changed = list(facts({"files": [{"holds": False, "steps": "3"}]}))
+    assert lost(stored, changed) == [".error", ".files[0].holds = true", ".files[].steps: number"]
+
+
+@pytest.mark.parametrize("release", OUTPUTS)
+def test_its_recordings_and_its_simulated_run_replay(release, tmp_path, vsync):
+    recordings = sorted(unpack_files(release, tmp_path).glob("*/recordings"))
+    assert recordings
+    for path in (*recordings, tmp_path / "simulated.jsonl"):
+        assert vsync("replay", path) == 0, vsync.out + vsync.err
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("release", OUTPUTS)
+def test_tlc_checks_and_accepts_each_step_of_its_traces(release, tmp_path, vsync):
+    logs = sorted(unpack_files(release, tmp_path).glob("*/logs"))
+    assert vsync("check", "--spec", "--cores", "1", "--json", *logs, tmp_path / "simulated.jsonl") == 0, vsync.out
+    results = [each["spec"] for each in vsync.json["files"]]
+    assert len(results) > len(logs) > 0
+    assert all(each["accepted"] and each["steps"] for each in results)
+    assert sum(each["unjudged"] for each in results) <= 1  # the added node starts before it knows the list of nodes
