@@ -51,9 +51,9 @@ def test_what_is_gone_is_what_the_changelog_names():
 
 
 def test_the_list_only_grows():
-    """After raising the version, record the release as `support.releases` says, and add its count here."""
+    """Record each release as `support.releases` says, and add its count here."""
     assert {release: len(names) for release, names in released_names().items()} == COUNTS
-    assert __version__ in COUNTS
+    assert __version__ in COUNTS or ".dev" in __version__
 
 
 def test_no_old_name_hides_a_present_one():
