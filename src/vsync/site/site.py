@@ -63,6 +63,7 @@ from vsync.site.layers import Layers, as_view
 from vsync.site.queries import SiteQueries
 from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, Kind, NodeList, SiteView
+from vsync.version import WIRE_VERSION
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size
 
 
@@ -81,6 +82,7 @@ class Site(SiteQueries):
         limits: The limits of state transfers.
         call_bytes_max: How many bytes a process may hand in with one call, up to 8 MiB.
         together: Has no effect. Each message is delivered by an effect of its own.
+        wire_version: Behave as the releases with this wire version did, bugs included, to replay their recordings.
 
     Raises:
         InputError: ``call_bytes_max`` is out of range.
@@ -98,11 +100,14 @@ class Site(SiteQueries):
         limits: Limits | None = None,
         call_bytes_max: int = CALL_BYTES_MAX,
         together: bool = False,
+        wire_version: int = WIRE_VERSION,
     ) -> None:
         # `together` is accepted only so that existing callers keep working.
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"call_bytes_max is {call_bytes_max}: give a number from 1 to {CALL_BYTES_LIMIT}")
-        super().__init__(Layers(who, initial_view, recording=recording, pace=pace, limits=limits))
+        super().__init__(
+            Layers(who, initial_view, recording=recording, pace=pace, limits=limits, wire_version=wire_version)
+        )
         self.call_bytes_max = call_bytes_max  # how many bytes a process may hand in with one call
 
     # -- Membership of sites --------------------------------------------------------------------

@@ -48,13 +48,14 @@ from vsync.site import Site
 from vsync.site.linked_site import LinkedSite
 from vsync.traces.calls import steps_of_call
 from vsync.types import Address
+from vsync.version import WIRE_VERSION
 
 
 class _RecordingFile(AppendFile):
     def __init__(self, path: Path, start: Start, log: Log) -> None:
         super().__init__(path, "recording", log, Rotation(), private=True)
         self._start = start
-        self.unwritten += FIRST_LINE, framed(replace(start, marks_end=True))
+        self.unwritten += FIRST_LINE, framed(replace(start, marks_end=True, wire_version=WIRE_VERSION))
 
     def last_entry(self, *, is_continued: bool) -> bytes:
         return framed(end_entry(self._start))

@@ -33,6 +33,7 @@ from vsync.symbol_table import SymbolTable
 from vsync.traces.decoding import decompressed, is_cut, unreadable
 from vsync.traces.format import END_OF_LOG
 from vsync.types import Address, SiteView
+from vsync.version import WIRE_VERSION
 from vsync.wire.codec import decoding_hook
 from vsync.wire.link_format import HEADER_BYTES, fast_crc32
 
@@ -83,7 +84,7 @@ class Start(msgspec.Struct, frozen=True, kw_only=True):
     """What a site is created from. ``first_view`` is that of its system, as far as the node knows.
 
     A witness answers for a site that has ended. Its recording has only its steps. ``marks_end`` promises that the file
-    ends with ``end_entry``.
+    ends with ``end_entry``. ``wire_version`` says how the site behaves; releases up to 0.6.0 did not write it.
     """
 
     release: str
@@ -96,6 +97,7 @@ class Start(msgspec.Struct, frozen=True, kw_only=True):
     clock: int
     is_witness: bool
     marks_end: bool = False
+    wire_version: int = 7
 
 
 class Entry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -117,10 +119,17 @@ class CutOff(InputError):
     """A recording ends inside an entry."""
 
 
-def new_site(who: Address, bootstrap_view: SiteView | None, failure_ms: int, *, with_actions: bool) -> LinkedSite:
+def new_site(
+    who: Address,
+    bootstrap_view: SiteView | None,
+    failure_ms: int,
+    *,
+    with_actions: bool,
+    wire_version: int = WIRE_VERSION,
+) -> LinkedSite:
     """Create a site as a node runs it, and so as its recording must be replayed."""
     pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
-    site = Site(who, bootstrap_view, recording=with_actions, pace=pace)
+    site = Site(who, bootstrap_view, recording=with_actions, pace=pace, wire_version=wire_version)
     return LinkedSite(site, recording=False, wide=True, stream=True)
 
 

@@ -58,7 +58,13 @@ class SiteReplay(SiteTrace):
         super().__init__(is_derived=True)
         self.path = path
         self.start, self._entries = start, _ = read(path)
-        self.linked = new_site(start.site, start.bootstrap_view, start.failure_ms, with_actions=with_actions)
+        self.linked = new_site(
+            start.site,
+            start.bootstrap_view,
+            start.failure_ms,
+            with_actions=with_actions,
+            wire_version=start.wire_version,
+        )
         self._arrivals = Arrivals()
         self._arrivals.watch(self.linked.site)
         self.cut_off = ""
