@@ -10,9 +10,14 @@ import pytest
 from support.paths import ROOT
 
 
-def _commit(release: str) -> str:
+def release_commits() -> dict[str, str]:
+    """Return the commit of each release, the oldest first."""
     _heading, *lines = Path(__file__).with_name("release_commits.txt").read_text(encoding="utf-8").splitlines()
-    commits = dict(line.split() for line in lines)
+    return dict(line.split() for line in lines)
+
+
+def _commit(release: str) -> str:
+    commits = release_commits()
     assert release in commits, f"unknown release {release}: name one of {', '.join(commits)}"
     return commits[release]
 
@@ -27,6 +32,12 @@ def _git(*arguments: str) -> bytes:
 def text_of_previous_release(release: str, *patterns: str) -> str:
     """Return the lines of a release's files whose paths match. Skip without history."""
     return _git("grep", "-h", "", _commit(release), "--", *patterns).decode()
+
+
+def spec_of_previous_release(folder: Path, release: str) -> Path:
+    """Unpack the specification of a release into a folder, and return its directory. Skip without history."""
+    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", _commit(release), "spec"), check=True)
+    return folder / "spec"
 
 
 def command_of_previous_release(folder: Path, script: str, release: str = "0.1.0-2") -> list[str]:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from vsync.cli.layout import command
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.unread import edited_checkout, smallest_reader, unlisted_configurations, unread_edits
+from vsync.modelcheck.catalog.unread import edited_checkout, smallest_readers, unlisted_configurations, unread_edits
 
 
 def ignored_checkout(directory: Path | None) -> str:
@@ -26,8 +26,10 @@ def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
 
 def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path]) -> Iterator[str]:
     """Yield a sentence for each edited module that is not among the files `read`."""
-    for path in unread_edits(directory, read) if directory else ():
-        if model := smallest_reader(path, known):
+    paths = unread_edits(directory, read) if directory else []
+    readers = smallest_readers(paths, known)
+    for path in paths:
+        if model := readers.get(path):
             check = command("vsync", "models", model.name, "--spec-directory", str(directory))
             yield f"{path} is edited, but none of the selected models reads it: run, for example, {check}"
         else:

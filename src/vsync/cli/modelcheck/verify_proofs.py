@@ -12,6 +12,7 @@ from vsync.cli.terminal import Terminal
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
+from vsync.modelcheck.tla.older_copies import how_to_renew, is_released
 
 _EXITS = {ProofVerdict.HOLDS: Exit.HOLDS, ProofVerdict.REFUTED: Exit.VIOLATED, ProofVerdict.UNKNOWN: Exit.NOT_CHECKED}
 
@@ -36,7 +37,10 @@ def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
     for name, system in systems.items():
         for path in files[name]:
             if path.read_text(encoding="utf-8", errors="replace") != write(system):
-                problems.append(f"{path} is not what z3 checks: it is generated from the proof, so restore it")
+                why = "it is generated from the proof, so restore it"
+                if is_released(path):
+                    why = f"the copy is of an older release. {how_to_renew()}"
+                problems.append(f"{path} is not what z3 checks: {why}")
                 exits.append(Exit.NOT_CHECKED)
     with terminal.progress("proofs", len(selected)) as meter:
         for proof in selected:

@@ -15,6 +15,7 @@ from vsync.modelcheck.catalog import ranking, results
 from vsync.modelcheck.catalog.digests import differing_parts, edited_since
 from vsync.modelcheck.catalog.models import Model, models_to_verify, select
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.tla.older_copies import is_released
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module
 
@@ -50,11 +51,11 @@ class Selection:
 
     @cached_property
     def edits(self) -> ranking.Edits:
-        """How a copy differs from the bundled specification."""
+        """How the modules that the author of a copy has edited differ from the bundled ones."""
         edits = {}
         for path in self._copy.rglob("*.tla") if self._copy else ():
             original = bundled_modules().get(path.stem)
-            if original and path.is_file() and path.read_bytes() != original.read_bytes():
+            if original and path.is_file() and path.read_bytes() != original.read_bytes() and not is_released(path):
                 edits[path.stem] = differing_parts(read_module(path), read_module(original))
         return {module: names for module, names in edits.items() if names}
 

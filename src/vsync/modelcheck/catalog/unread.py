@@ -6,20 +6,28 @@ has no table would never be checked.
 
 import os
 from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
+from vsync.modelcheck.tla.older_copies import digest_of, is_released
+from vsync.modelcheck.tla.tla_source import reading_once
 
 
 def edited(files: Iterable[Path]) -> list[Path]:
-    """Returns those of the files that the bundled specification does not have with the same content."""
+    """Returns those of the files that neither the bundled specification nor an earlier one has with the same text."""
     files = list(files)
     names = {path.name for path in files}
-    originals = {path.read_bytes() for path in spec_directory().rglob("*") if path.name in names}
-    return [path for path in files if not path.is_file() or path.read_bytes() not in originals]
+    originals = {digest_of(path.read_bytes()) for path in spec_directory().rglob("*") if path.name in names}
+
+    def is_original(path: Path) -> bool:
+        return path.is_file() and (digest_of(path.read_bytes()) in originals or is_released(path))
+
+    return [path for path in files if not is_original(path)]
 
 
 def edited_checkout(start: Path) -> Path | None:
@@ -53,13 +61,18 @@ def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
     )
 
 
-def smallest_reader(module: Path, models: Sequence[Model]) -> Model | None:
-    """Returns a model that reads a module: if possible one that holds, and of these the smallest."""
-    library, wanted = module_folders(), module.resolve()
+@reading_once()
+def smallest_readers(modules: Collection[Path], models: Sequence[Model]) -> dict[Path, Model]:
+    """Returns a model for each module that any reads: if possible one that holds, and of these the smallest."""
+    library, resolved = module_folders(), cache(Path.resolve)
+    wanted = {resolved(path): path for path in modules}
+    readers: dict[Path, Model] = {}
+    searched = set()
     for model in sorted(models, key=lambda each: (each.verdict != "holds", not each.states, each.states or 0)):
-        try:
-            if any(each.path.resolve() == wanted for each in modules_of(model, library)):
-                return model
-        except InputError:  # it is reported when this model is checked
+        if not wanted or (model.module, model.reaches) in searched:
             continue
-    return None
+        searched.add((model.module, model.reaches))
+        with suppress(InputError):  # it is reported when this model is checked
+            for path in wanted.keys() & {resolved(each.path) for each in modules_of(model, library)}:
+                readers[wanted.pop(path)] = model
+    return readers

@@ -1,0 +1,106 @@
+"""A copy of the specification still works after an upgrade of vsync."""
+
+import re
+import shutil
+
+import pytest
+
+from support.paths import ROOT
+from support.previous_release import release_commits, spec_of_previous_release
+from vsync.cli.modelcheck import verify
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog import unread
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.selection import Selection
+from vsync.modelcheck.tla import older_copies
+from vsync.modelcheck.tla.sources import bundled_modules
+
+VERIFY = ("verify", "--runs", "1", "--sample", "1", "--cores", "1", "--spec-directory")
+
+
+def change(copy, module):
+    path = next(copy.rglob(f"{module}.tla"))
+    path.write_text(path.read_text().replace("\n====", "\nASSUME Undefined\n====", 1))
+
+
+@pytest.fixture
+def copy(spec, monkeypatch):
+    """Today's modules, with the models of a counter."""
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    (spec / "ranking.toml").touch()  # without kills, only the quick model runs
+    (spec / "results.toml").touch()
+    ignored = shutil.ignore_patterns("models.toml", "results.toml", "ranking.toml")
+    return shutil.copytree(spec_directory(), spec, ignore=ignored, dirs_exist_ok=True)
+
+
+@pytest.fixture
+def release(copy, monkeypatch):
+    """Makes the copy that of a release, in which some modules were different."""
+
+    def with_other(*modules):
+        for module in modules:
+            change(copy, module)
+        files = {path.name: older_copies.digest_of(path.read_bytes()) for path in copy.rglob("*.tla")}
+        monkeypatch.setattr(older_copies, "releases", lambda: {"0.0.9": files})
+
+    return with_other
+
+
+def test_each_earlier_release_is_recorded():
+    _, *earlier = re.findall(r"^## (Unreleased|[\d.]+)$", (ROOT / "docs" / "changelog.md").read_text(), re.MULTILINE)
+    missing = {*earlier, *release_commits()} - older_copies.releases().keys()
+    assert not missing, "complete support/release_commits.txt, and run `python -m support.released_modules` in tests"
+
+
+@pytest.mark.parametrize("version", ["0.2.0", "0.5.0"])
+def test_a_real_release_is_recognized(version, tmp_path):
+    """In either layout, and with the line ends of Windows."""
+    for path in spec_of_previous_release(tmp_path, version).rglob("*.tla"):
+        path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+    assert unread.unread_edits(tmp_path, ()) == []
+    assert version in older_copies.why_too_old(module_folders(tmp_path))
+
+
+@pytest.mark.java
+def test_the_models_are_checked_and_one_line_tells_the_rest(vsync, copy, release):
+    """But an edit that the runs should have been compared with does not pass."""
+    (copy / "checks" / "traces" / "Boundary.tla").unlink()
+    release("Groups", "MCFlush")
+    assert vsync(*VERIFY, copy) == 0
+    (line,) = [line for line in vsync.out.splitlines() if "older release, 0.0.9" in line]
+    assert f"copy {spec_directory()} again" in line
+    assert "1 model," in vsync.out.splitlines()[-1]
+    change(copy, "Flush")
+    assert Selection(copy, load_models(copy)).edits.keys() == {"Flush"}
+    assert vsync(*VERIFY, copy, "--json") == 2
+    (problem,) = vsync.json["problems"]
+    assert "Flush.tla" in problem
+    assert "older release" in vsync.json["older_copy"]
+
+
+@pytest.mark.parametrize(
+    ("since", "edited", "is_too_old"),
+    [(["MCFlush"], "Groups", False), (["MCFlush", "Groups"], "Groups", True), (["VSTypes"], "MCFlush", True)],
+)
+def test_a_copy_is_too_old_if_vsync_has_changed_what_traces_need(copy, release, since, edited, is_too_old):
+    """Whatever its author has edited."""
+    release(*since)
+    change(copy, edited)
+    assert bool(older_copies.why_too_old(module_folders(copy))) == is_too_old
+
+
+@pytest.mark.java
+def test_a_copy_of_no_release_gets_the_remedy_if_tlc_cannot_use_it(vsync, copy):
+    """It may have been made between two releases."""
+    change(copy, "TraceService")
+    assert vsync(*VERIFY, copy, "--json") == 2
+    assert older_copies.how_to_renew() in vsync.json["error"]
+
+
+def test_the_models_are_searched_once_for_all_unread_modules(monkeypatch):
+    """Otherwise each edited module that no model reads costs seconds."""
+    searched, modules_of = [], unread.modules_of
+    monkeypatch.setattr(unread, "modules_of", lambda *given: searched.append(given[0].name) or modules_of(*given))
+    paths = [bundled_modules()[name] for name in ("TraceLink", "TraceLease", "Flush")]
+    assert list(unread.smallest_readers(paths, load_models(spec_directory()))) == paths[2:]
+    assert len(searched) == len(set(searched))
