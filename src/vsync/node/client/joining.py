@@ -110,11 +110,13 @@ async def join(
             process, call, state, messages, log, StalledLoads() if stalls is None else stalls
         )
     except asyncio.CancelledError:
-        with contextlib.suppress(Excluded):
-            process.abandon_group(call.group)
+        if not _was_added(process, call.group):
+            with contextlib.suppress(Excluded):
+                process.abandon_group(call.group)
         raise
     except Exception:
-        await _leave(process, process.memberships.get(call.group))
+        if not _was_added(process, call.group):
+            await _leave(process, process.memberships.get(call.group))
         raise
     finally:
         del process.joining[call.group]
@@ -172,6 +174,11 @@ async def _join_until_loaded(
                 )
         await asyncio.sleep(random.uniform(RETRY_SECONDS, min(attempt * RETRY_SECONDS, RETRY_SECONDS_MAX)))
     raise AssertionError("there is no last attempt")
+
+
+def _was_added(process: Process, group: str) -> bool:
+    """Whether a member's ``add`` has overtaken the join. That membership belongs to ``Node.added``, and must stay."""
+    return group in process.memberships and process.memberships[group].was_added
 
 
 async def _can_work(process: Process, group: str) -> bool:
