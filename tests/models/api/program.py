@@ -1,0 +1,398 @@
+"""The application under the model's control. It uses only the public API, and records all that it asks for and reads.
+
+What a program can check by itself, such as the bytes of a body, it asserts on the spot.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter
+from random import Random
+
+import msgspec
+from attrs import frozen
+
+import vsync
+
+from .history import INBOX, NEVER, Call, History, Member, Monitor, Multicast, Period, Process
+
+SECRET = "secret"  # the credentials of every group
+NOISE = Random(0).randbytes(5_000_000)  # unlike zeros, this shows pieces that are out of order
+POLL_SECONDS = 0.01
+
+
+class Body(msgspec.Struct, array_like=True):
+    """The type of all messages. Its error has the number, so that an `Unreadable` can be traced to its multicast."""
+
+    number: int
+    is_readable: bool
+    padding: bytes
+
+    def __post_init__(self):
+        if not self.is_readable:
+            raise ValueError(self.number)
+
+
+def body_of(number, is_readable, size):
+    """Return a body whose encoding has this size, or the least possible."""
+    overhead = len(msgspec.msgpack.encode((number, is_readable, NOISE[:size]))) - size
+    return number, is_readable, NOISE[: max(0, size - overhead)]
+
+
+class Replica:
+    """A state that counts the messages of its group."""
+
+    def __init__(self, origin, size):
+        self.origin, self.size, self.counts = origin, size, Counter()
+
+    def save(self):
+        return msgspec.msgpack.encode((self.origin, dict(self.counts), NOISE[: self.size]))
+
+    def load(self, data):
+        self.origin, counts, padding = msgspec.msgpack.decode(data)
+        self.counts = Counter(counts)
+        assert NOISE.startswith(padding), "load() gets other bytes than save() has returned"
+
+
+class StreamedReplica(Replica):
+    """The same in chunks, and slowly, so that much can happen during a transfer."""
+
+    async def save(self):
+        yield NOISE[: self.size]
+        yield b""
+        await asyncio.sleep(0.02)
+        yield msgspec.msgpack.encode((self.origin, dict(self.counts), b""))
+
+    async def load(self, chunks):
+        await asyncio.sleep(0.02)
+        *padding, last = [chunk async for chunk in chunks]
+        assert padding == [NOISE[: self.size], b""], "load() gets other chunks than save() has yielded"
+        super().load(last)
+
+
+@frozen
+class Design:
+    """How the programs of a run are written."""
+
+    groups: tuple[str, ...]  # those that they join at each start
+    replica: type[Replica]
+    state_bytes: int
+
+
+@frozen
+class Block:
+    """What a program has in hand while it is a member."""
+
+    member: Member
+    group: vsync.Group
+    replica: Replica | None
+    scope: asyncio.Timeout  # ends the block
+
+
+class Program:
+    """A program at a node. It starts again whenever it ends, so a rule can always use it."""
+
+    def __init__(self, history: History, design: Design, node: int, *, one_stream: bool):
+        self.history, self.design, self.node, self.one_stream = history, design, node, one_stream
+        self.life: Life | None = None  # the latest
+
+    @property
+    def process(self):
+        return self.life and self.life.process
+
+    @property
+    def is_running(self):
+        return self.life is not None and self.life.process.ended == NEVER
+
+    def begin(self, work, *arguments, **options):
+        """Begin a method of `Life`, unless the program is down."""
+        if self.is_running:
+            self.life.begin(work, *arguments, **options)
+
+    async def run(self, parent: vsync.Node):
+        while True:
+            async with parent.spawn() as node:
+                await self._run_until_exit(node)
+            self.life.process.has_exited = not self.life.is_aborted
+
+    async def _run_until_exit(self, node):
+        while True:
+            await node.acknowledge_exclusion()
+            process = Process(await node.ready(), self.node, self.one_stream, self.history.now())
+            self.history.processes.append(process)
+            self.life = Life(self.history, self.design, node, process)
+            await self.life.run()
+            if not process.exclusion:
+                return
+            with contextlib.suppress(vsync.Excluded):  # raised if multicasts may be lost
+                await node.flush()
+                process.flushed = process.ended
+
+
+class Life:
+    """The tasks of one process. Each public coroutine is something that a rule can ask it to do."""
+
+    def __init__(self, history: History, design: Design, node: vsync.Node, process: Process):
+        self.history, self.design, self.node, self.process = history, design, node, process
+        self.blocks: dict[str, Block] = {}  # the latest of each name, even if it has ended
+        self.is_aborted = False
+        self.pauses = 0  # of its reading
+        self._reads: list[asyncio.Timeout] = []
+        self._requests = asyncio.Queue()
+        self._blocks_by_group: dict[vsync.Group, Block] = {}
+
+    async def run(self):
+        """Return when the process exits, or has been excluded."""
+        for work in (Life._watch_majority, Life._read_node, Life._await_addition):
+            self.begin(work)
+        for name in self.design.groups:
+            self.begin(Life.join, name)
+        tasks = []
+        try:
+            async with asyncio.TaskGroup() as group:
+                try:
+                    while request := await self._requests.get():
+                        tasks.append(group.create_task(self._do(*request)))
+                finally:
+                    self.process.ended = self.history.now()
+                for task in tasks:
+                    task.cancel()
+        except* vsync.Excluded as errors:
+            self.process.exclusion = "" if self.is_aborted else str(errors.exceptions[0])
+
+    def begin(self, work, *arguments, **options):
+        """Have a method called in a task of its own."""
+        self._requests.put_nowait((work, arguments, options))
+
+    async def _do(self, work, arguments, options):
+        with contextlib.suppress(TimeoutError, vsync.Refused):  # `_call` has recorded it
+            await self._require_same_process()
+            await work(self, *arguments, **options)
+
+    async def _require_same_process(self):
+        """After an exclusion, a `Node` makes its calls as a new process. They must not be recorded as this one's."""
+        if await self.node.ready() != self.process.address:
+            await asyncio.Event().wait()
+
+    @contextlib.asynccontextmanager
+    async def _call(self, method, names=(), timeout=None, *, block=None, **arguments):
+        """Record a call and its outcome, and cancel it after the timeout."""
+        groups = {name: block.group.address if block else self.history.known_groups.get(name) for name in names}
+        call = Call(self.process, method, groups, arguments, self.history.now())
+        self.history.calls.append(call)
+        try:
+            async with asyncio.timeout(timeout):
+                yield call
+        except BaseException as error:
+            call.error = error
+            raise
+        finally:
+            call.ended = self.history.now()
+
+    # -- Multicasts -----------------------------------------------------------------------------
+
+    async def multicast(self, posts, *, timeout=None, then="go on"):
+        """Make multicasts without yielding in between, so that batches form. Each post has arguments for `_send`."""
+        for post in posts:
+            with contextlib.suppress(TimeoutError, vsync.Refused):
+                await self._send(timeout=timeout, **post)
+        if "flush" in then:
+            await self.flush()
+        if "exit" in then or "abort" in then:
+            await self.exit(abort="abort" in then)
+
+    async def _send(self, names, kind, timeout, *, receiver=None, size=0, times=1, is_readable=True):
+        await self._require_same_process()
+        block = self.blocks.get(names[0]) if len(names) == 1 and not receiver else None
+        if block and block.member.leaving < NEVER:
+            block = None
+        method, options = ("abcast", {"uniform": True}) if kind == "uniform" else (kind, {})
+        to = [*names, receiver.address] if receiver else names
+        number = len(self.history.multicasts)
+        async with self._call(kind, names, timeout, block=block, receiver=receiver, size=size) as call:
+            multicast = Multicast(number, call, body_of(number, is_readable, size), times, frozenset(self.process.past))
+            self.history.multicasts.append(multicast)
+            for _ in range(times):
+                if block:
+                    await getattr(block.group, method)(multicast.body, **options)
+                else:
+                    await getattr(self.node, method)(to[0] if len(to) == 1 else to, multicast.body, **options)
+                multicast.sent += 1
+        self.process.past.add(multicast)
+
+    async def flush(self, timeout=None):
+        await self._require_same_process()
+        async with self._call("flush", timeout=timeout) as call:
+            await (self.blocks["b"].group if "b" in self.blocks else self.node).flush()
+        self.process.flushed = max(self.process.flushed, call.began)
+
+    # -- Groups ---------------------------------------------------------------------------------
+
+    async def join(self, name, *, with_state=True, create=True, credentials=SECRET, timeout=None):
+        origin = self.history.now()
+        replica = self.design.replica(origin, self.design.state_bytes) if with_state else None
+        options = {"create": create, "credentials": credentials}
+        async with contextlib.AsyncExitStack() as stack:
+            async with self._call("join", [name], timeout, with_state=with_state, **options) as call:
+                group = await stack.enter_async_context(self.node.join(name, state=replica, messages=Body, **options))
+            if replica:
+                assert group.brought_state == (replica.origin == origin), f"brought_state is wrong after {call}"
+            await self._stay(group, call, replica, stack)
+
+    async def _await_addition(self):
+        async with contextlib.AsyncExitStack() as stack:
+            group = await stack.enter_async_context(self.node.added(Body))
+            self.begin(Life._await_addition)
+            await self._stay(group, None, None, stack)
+
+    async def _stay(self, group, join, replica, stack):
+        """Be a member until `leave`, and then end the block, which is on the stack."""
+        assert group.me == self.process.address
+        member = Member(self.process, group.name, group.address, join, replica and replica.origin, self.history.now())
+        self.history.members.append(member)
+        try:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(None) as scope:
+                    self.blocks[group.name] = block = Block(member, group, replica, scope)
+                    self._blocks_by_group[group] = block
+                    if self.process.reads_one_stream:
+                        await asyncio.Event().wait()
+                    while event := await self._read(lambda: anext(group, None)):
+                        self._note(block, event)
+                    assert member.leaving < NEVER, f"the events of {member} end, though it has not left"
+                    member.has_read_to_the_end = True
+        finally:
+            member.ended = self.history.now()
+        async with self._call("end of block", [group.name], block=block):
+            await stack.aclose()
+
+    async def leave(self, name, *, reads_on, returns, timeout=None):
+        """Leave with `Group.leave`, and read the last events; or else just end the block."""
+        block = self.blocks.get(name)
+        if block is None or block.member not in self.history.present():
+            return
+        block.member.leaving = self.history.now()
+        if reads_on:
+            with contextlib.suppress(TimeoutError):
+                async with self._call("leave", [name], timeout, block=block):
+                    await block.group.leave()
+        if not reads_on or self.process.reads_one_stream:  # in which the end of a group does not show
+            block.scope.reschedule(0)
+        async with self._call("last read", [name], block=block):
+            while block.member.ended == NEVER:
+                await asyncio.sleep(POLL_SECONDS)
+        if returns:
+            self.begin(Life.join, name)
+
+    async def configure(self, name, key, value, timeout):
+        if block := self.blocks.get(name):
+            async with self._call("configure", [name], timeout, block=block, by=block.member, key=key, value=value):
+                await block.group.configure(key, value)
+
+    async def add(self, name, other: Process | None, timeout):
+        if other and (block := self.blocks.get(name)):
+            async with self._call("add", [name], timeout, block=block, by=block.member, other=other):
+                await block.group.add(other.address)
+
+    async def kill(self, name, credentials, timeout):
+        """Kill a group with credentials, or else as its member."""
+        if credentials:
+            async with self._call("kill", [name], timeout, credentials=credentials):
+                await self.node.kill(name, credentials=credentials)
+        elif block := self.blocks.get(name):
+            async with self._call("kill", [name], timeout, block=block, by=block.member):
+                await block.group.kill()
+
+    async def monitor(self, name, closing: asyncio.Event):
+        async def read():
+            async for event in events:
+                monitor.events.append(event)
+            monitor.is_exhausted = True
+
+        async with asyncio.TaskGroup() as tasks, contextlib.AsyncExitStack() as stack:
+            with contextlib.suppress(vsync.Refused):
+                async with self._call("monitor", [name] if name else []) as call:
+                    events = await stack.enter_async_context(self.node.monitor(name))
+                self.history.monitors.append(monitor := Monitor(call))
+                tasks.create_task(read())
+                await closing.wait()
+                monitor.is_closed = True
+
+    async def exit(self, *, abort):
+        self.is_aborted |= abort
+        self._requests.put_nowait(None)
+        if abort:
+            self.node.abort()
+
+    # -- Reading --------------------------------------------------------------------------------
+
+    async def stop_reading(self, seconds):
+        """Cancel the reads that are waiting, and begin no others for a while."""
+        self.pauses += 1
+        for read in self._reads:
+            if not read.expired():
+                read.reschedule(0)
+        await asyncio.sleep(seconds)
+        self.pauses -= 1
+
+    async def _read(self, next_event):
+        while True:
+            while self.pauses:
+                await asyncio.sleep(POLL_SECONDS)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(None) as read:
+                    self._reads.append(read)
+                    try:
+                        return await next_event()
+                    finally:
+                        self._reads.remove(read)
+                        self.history.now()  # the system is not at rest
+
+    async def _read_node(self):
+        events = self.node.events(Body)
+        while True:
+            if self.process.reads_one_stream:
+                group, event = await self._read(lambda: anext(events))
+            else:
+                group, event = None, await self._read(lambda: self.node.receive(Body))
+            if group:
+                self._note(self._blocks_by_group[group], event)
+            else:
+                self._note_message(event, INBOX)
+
+    async def _watch_majority(self):
+        async with self.node.monitor_majority() as events:
+            async for event in events:
+                self.process.majority.append(event.present)
+
+    def _note(self, block, event):
+        member, group, replica = block.member, block.group, block.replica
+        if isinstance(event, vsync.View):
+            member.periods.append(Period(event, replica and replica.counts.copy(), dict(group.configuration)))
+        assert member.periods, f"the first event of {member} is no view"
+        period = member.periods[-1]
+        if isinstance(event, vsync.Configured):
+            period.events.append(event)
+        elif not isinstance(event, vsync.View):
+            period.events.append(multicast := self._note_message(event, member))
+            if replica:
+                replica.counts[multicast.number] += 1
+        changes = {each.key: each.value for each in member.events if isinstance(each, vsync.Configured)}
+        assert group.view == period.view, f"Group.view of {member} is not the last view that it has read"
+        assert group.configuration == member.periods[0].configuration | changes, (
+            f"Group.configuration of {member} is {dict(group.configuration)}, after it has read {changes}"
+        )
+
+    def _note_message(self, event, place):
+        if isinstance(event, vsync.Unreadable):
+            multicast = self.history.multicasts[int(event.reason)]
+        else:
+            multicast = self.history.multicasts[event.body.number]
+            assert msgspec.structs.astuple(event.body) == multicast.body, f"the body of {multicast.call} has changed"
+        assert event.sender == multicast.call.process.address, f"{multicast.call} seems to come from {event.sender}"
+        self.process.read.append((multicast, place))
+        self.process.past |= multicast.causes
+        if self.process.read.count((multicast, place)) == multicast.times:
+            self.process.past.add(multicast)
+        return multicast

@@ -1,0 +1,263 @@
+"""Hypothesis calls `Node` and `Group` on three simulated nodes, and crashes, freezes and partitions those.
+
+A rule only *begins* a call, and then lets a little virtual time pass. So calls overlap with each other and with the
+faults. A run depends on nothing but the arguments of its rules. That lets Hypothesis shrink it, and makes the program
+that it prints a regression test: paste it into a function at the end of this file.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+
+import pytest
+from hypothesis import settings
+from hypothesis import strategies as st
+from hypothesis.stateful import (
+    Bundle,
+    RuleBasedStateMachine,
+    consumes,
+    initialize,
+    invariant,
+    multiple,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
+
+from support import effort
+from vsync.node.client import outbox
+from vsync.node.site import driver, transfers
+from vsync.site import batching
+from vsync.wire.parts import PART_BYTES
+
+from . import oracle
+from .deployment import NODES, Deployment
+from .history import History
+from .program import SECRET, Design, Life, Replica, StreamedReplica
+
+STEPS = 25
+
+#: The sizes of a body at which the code takes another path.
+THRESHOLDS = (
+    batching.LARGE_BYTES_MIN,
+    driver.LIGHT_BYTES_MAX,
+    outbox.UNACKNOWLEDGED_BYTES_MAX,
+    outbox.BATCH_BYTES_MAX // 4,
+    batching.BATCH_BYTES_MAX,
+    outbox.BATCH_BYTES_MAX,
+    PART_BYTES,
+    oracle.BODY_BYTES_MAX,
+)
+
+# Hypothesis shrinks towards the first of each list. The lists are short, so that calls meet and values repeat.
+names = st.sampled_from("ab")
+kinds = st.sampled_from(oracle.KINDS)
+nodes = st.sampled_from(NODES)
+sizes = st.just(0) | st.sampled_from([size + offset for size in THRESHOLDS for offset in (-200, 0, 1)])
+timeouts = st.none() | st.sampled_from([0, 0.005, 0.02, 0.05])
+durations = st.sampled_from([0, 0.05, 0.9, 2.5])  # a lease lasts 0.8 s, and a node is suspected after 1 s
+
+
+class PublicApi(RuleBasedStateMachine):
+    programs = Bundle("programs")
+    monitors = Bundle("monitors")
+
+    def __init__(self):
+        super().__init__()
+        self.history = History()
+        self.system = None
+
+    @initialize(
+        target=programs,
+        daemons=st.booleans(),
+        groups=st.sampled_from(["a", "ab"]),
+        streamed=st.booleans(),
+        state_bytes=st.just(0) | st.sampled_from([transfers.PIECE_BYTES * n for n in (1, transfers.WINDOW + 1)]),
+        unread_bytes_max=st.sampled_from([2**25, 2**19]),
+        pace=st.sampled_from([0.05, 0.01, 0.002, 0]),
+        jitter=st.integers(0, 7),
+    )
+    def start(self, daemons, groups, streamed, state_bytes, unread_bytes_max, pace, jitter):
+        """Each node has a program in the groups, so the first rule finds something to disturb."""
+        design = Design(tuple(groups), StreamedReplica if streamed else Replica, state_bytes)
+        self.system = Deployment(self.history, design, pace, jitter, daemons=daemons, unread_bytes_max=unread_bytes_max)
+        programs = [self.system.spawn(node, one_stream=node == 2) for node in NODES]
+        self.rest()
+        return multiple(*programs)
+
+    # -- Multicasts -----------------------------------------------------------------------------
+
+    @rule(sender=programs, name=names, kind=kinds, sizes=st.lists(sizes, min_size=1, max_size=5), timeout=timeouts)
+    def multicast(self, sender, name, kind, sizes, timeout):
+        posts = [{"names": [name], "kind": kind, "size": size} for size in sizes]
+        self.system.begin(sender, Life.multicast, posts, timeout=timeout)
+
+    @rule(sender=programs, name=names, kind=kinds, times=st.sampled_from([2, 15, 16, 17]))
+    def multicast_the_same(self, sender, name, kind, times):
+        """A batch of sixteen bodies has a longer header."""
+        self.system.begin(sender, Life.multicast, [{"names": [name], "kind": kind, "times": times}])
+
+    @rule(calls=st.lists(st.tuples(names, kinds, st.booleans()), min_size=1, max_size=4))
+    def all_multicast(self, calls):
+        """All programs send at the same moment. Some bodies have the wrong type."""
+        posts = [{"names": [name], "kind": kind, "is_readable": not is_wrong} for name, kind, is_wrong in calls]
+        for program in self.system.programs:
+            program.begin(Life.multicast, posts)
+        self.system.wait(self.system.pace)
+
+    @rule(sender=programs, receiver=programs, groups=st.lists(names, max_size=2), kind=kinds, count=st.integers(1, 3))
+    def multicast_to_a_list(self, sender, receiver, groups, kind, count):
+        post = {"names": groups, "kind": kind, "receiver": receiver.process or sender.process}
+        self.system.begin(sender, Life.multicast, [post] * count)
+
+    @rule(sender=programs, name=names, kind=kinds, size=sizes, then=st.sampled_from(["exit", "abort", "flush, abort"]))
+    def multicast_and_end(self, sender, name, kind, size, then):
+        self.system.begin(sender, Life.multicast, [{"names": [name], "kind": kind, "size": size}] * 3, then=then)
+
+    @rule(program=programs, timeout=timeouts)
+    def flush(self, program, timeout):
+        self.system.begin(program, Life.flush, timeout)
+
+    @rule(program=programs, seconds=durations)
+    def stop_reading(self, program, seconds):
+        self.system.begin(program, Life.stop_reading, seconds)
+
+    # -- Groups ---------------------------------------------------------------------------------
+
+    @precondition(lambda self: len(self.system.programs) < 5)
+    @rule(target=programs, node=nodes, one_stream=st.booleans())
+    def spawn(self, node, one_stream):
+        return self.system.spawn(node, one_stream=one_stream)
+
+    @rule(program=programs, name=names, with_state=st.booleans(), create=st.booleans(), timeout=timeouts)
+    def join(self, program, name, with_state, create, timeout):
+        self.system.begin(program, Life.join, name, with_state=with_state, create=create, timeout=timeout)
+
+    @rule(program=programs, name=names)
+    def join_with_wrong_credentials(self, program, name):
+        self.system.begin(program, Life.join, name, create=False, credentials="wrong")
+
+    @rule(program=programs, name=names, reads_on=st.booleans(), returns=st.booleans(), timeout=timeouts)
+    def leave(self, program, name, reads_on, returns, timeout):
+        self.system.begin(program, Life.leave, name, reads_on=reads_on, returns=returns, timeout=timeout)
+
+    @rule(program=programs, name=names, other=programs, timeout=timeouts)
+    def add(self, program, name, other, timeout):
+        self.system.begin(program, Life.add, name, other.process, timeout)
+
+    @rule(program=programs, name=names, joiner=programs, lag=st.sampled_from([0, 0.003]), timeout=timeouts)
+    def add_a_joiner(self, program, name, joiner, lag, timeout):
+        """A process is added just when it joins by itself."""
+        self.leave(joiner, name, reads_on=False, returns=False, timeout=None)
+        self.system.wait(0.1)
+        program.begin(Life.add, name, joiner.process, None)
+        self.system.wait(lag)
+        self.join(joiner, name, with_state=True, create=True, timeout=timeout)
+
+    @rule(
+        program=programs,
+        name=names,
+        key=st.sampled_from("xy"),
+        values=st.lists(st.sampled_from(["on", ""]), min_size=1, max_size=3),
+        timeout=timeouts,
+    )
+    def configure(self, program, name, key, values, timeout):
+        for value in values:
+            self.system.begin(program, Life.configure, name, key, value, timeout)
+
+    @rule(program=programs, name=names, credentials=st.sampled_from([None, SECRET, "wrong"]), timeout=timeouts)
+    def kill(self, program, name, credentials, timeout):
+        self.system.begin(program, Life.kill, name, credentials, timeout)
+
+    @rule(target=monitors, program=programs, name=names | st.none())
+    def monitor(self, program, name):
+        closing = asyncio.Event()
+        self.system.begin(program, Life.monitor, name, closing)
+        return closing
+
+    @rule(monitor=consumes(monitors))
+    def close_monitor(self, monitor):
+        monitor.set()
+
+    # -- Faults: one at a time, so that a majority is left and progress is promised ---------------
+
+    @precondition(lambda self: self.system.is_whole)
+    @rule(sender=programs, name=names, kind=kinds, unlucky=nodes)
+    def crash_halfway(self, sender, name, kind, unlucky):
+        """A node crashes when its multicast has reached only some of the others."""
+        self.system.cut_link(sender.node, unlucky)
+        self.multicast(sender, name, kind, sizes=[0], timeout=None)
+        self.crash(sender.node, how="power", seconds=0)
+
+    @precondition(lambda self: self.system.is_whole)
+    @rule(node=nodes, how=st.sampled_from(["kill", "stop", "power", "daemon", "application"]), seconds=durations)
+    def crash(self, node, how, seconds):
+        self.system.crash(node, how, seconds)
+
+    @precondition(lambda self: self.system.is_whole)
+    @rule(node=nodes, how=st.sampled_from(["partition", "freeze"]), seconds=durations)
+    def isolate(self, node, how, seconds):
+        self.system.isolate(node, how, seconds)
+
+    # -- What must hold -------------------------------------------------------------------------
+
+    @invariant()
+    def nothing_is_invented(self):
+        oracle.check_integrity(self.history)
+
+    @invariant()
+    def causes_come_first(self):
+        oracle.check_causal_order(self.history)
+
+    @invariant()
+    def members_agree(self):
+        oracle.check_views(self.history)
+        oracle.check_virtual_synchrony(self.history)
+
+    @rule()
+    def rest(self):
+        """Let the faults end and all catch up. Nothing that was promised may then be missing."""
+        self.system.settle()
+        self.nothing_is_invented()
+        self.causes_come_first()
+        self.members_agree()
+        oracle.check_at_rest(self.history)
+        self.system.check_queries()
+        self.history.note_rest()
+
+    def teardown(self):
+        if self.system:
+            with self.system:
+                if sys.exception() is None:  # else the run has failed, or Hypothesis has abandoned it
+                    self.rest()
+
+
+@pytest.mark.main
+def test_the_public_api():
+    """Every promise of `Node` and `Group` holds in every run."""
+    run_state_machine_as_test(
+        PublicApi,
+        settings=settings(max_examples=effort.runs(40, 400), stateful_step_count=STEPS, report_multiple_bugs=False),
+    )
+
+
+def test_one_stream_has_a_batch_for_a_group_and_the_process_in_order():
+    """`Node.events` has both copies of a message before the next message."""
+    state = PublicApi()
+    p, q, _ = state.start(
+        daemons=False, groups="a", streamed=False, state_bytes=0, unread_bytes_max=2**25, pace=0, jitter=0
+    )
+    state.multicast_to_a_list(sender=p, receiver=q, groups=["a"], kind="cbcast", count=2)
+    state.teardown()
+
+
+@pytest.mark.parametrize("lag", [0, 0.003])
+def test_an_addition_overtakes_a_join(lag):
+    """Either the join is refused, and the process stays a member; or it succeeds, and has the group's state."""
+    state = PublicApi()
+    p, q, _ = state.start(
+        daemons=False, groups="a", streamed=False, state_bytes=0, unread_bytes_max=2**25, pace=0, jitter=0
+    )
+    state.add_a_joiner(program=p, name="a", joiner=q, lag=lag, timeout=None)
+    state.teardown()

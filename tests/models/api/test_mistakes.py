@@ -1,0 +1,95 @@
+"""The model of the public API finds planted mistakes, and Hypothesis prints a short program that shows each."""
+
+from __future__ import annotations
+
+import inspect
+import textwrap
+
+import pytest
+from hypothesis import Phase, settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from support import effort
+from vsync.node.client.group import Group
+from vsync.node.client.membership import Membership
+from vsync.node.client.monitor import Monitor
+from vsync.node.client.outbox import Outbox
+from vsync.node.client.process import Process
+from vsync.node.node import Node
+from vsync.node.server.memberships import Memberships
+from vsync.node.server.process_proxy import ProcessProxy
+from vsync.node.values import bodies
+
+from .test_api import STEPS, PublicApi
+
+OVERTAKE = """
+    if route == self._route and self._bytes_max < len(data) <= BODY_BYTES_MAX:
+        self._unacknowledged.append(0)
+        self._line.submit(calls.Multicast(*route, batch_of([data]), id=BATCH_ID))
+        return True
+    return False
+"""
+
+#: Each has a function, a piece of its source, and what replaces that.
+MISTAKES = {
+    "a large body overtakes the open batch": (Outbox.try_append, "return False", OVERTAKE),
+    "an unchanged setting is no event": (
+        Membership.notify,
+        "key, value):",
+        "key, value) if self.configuration.get(key) != value:",
+    ),
+    "equal bodies are merged": (Outbox.send, "batch_of(self._bodies)", "batch_of([*dict.fromkeys(self._bodies)])"),
+    "a long batch loses its last body": (bodies.batch_of, "count = len(bodies)", "count = len(bodies := bodies[:16])"),
+    "the largest body is refused": (Process.multicast, "> BODY_BYTES_MAX", ">= BODY_BYTES_MAX"),
+    "a GBCAST is a CBCAST": (Group.gbcast, '["gbcast"]', '["cbcast"]'),
+    "an exit does not wait": (Node.__aexit__, "if error is None:", "if error:"),
+    "a joiner gets no configuration": (Memberships._has_joined, "group, configuration,", "group, {},"),
+    "a monitor misses leaves": (
+        ProcessProxy._handle_other,
+        "if ticket in self._monitors",
+        "if ticket in self._monitors and not isinstance(event, effects.ProcessLeft)",
+    ),
+    "a monitor outlives its group": (Monitor.__anext__, "else -1", "else 0"),
+}
+
+
+def plant(name, monkeypatch):
+    function, old, new = MISTAKES[name]
+    source, changed = textwrap.dedent(inspect.getsource(function)), {}
+    assert source.count(old) == 1, f"{function.__qualname__} has changed: adapt this mistake"
+    exec(source.replace(old, new), function.__globals__, changed)
+    monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
+
+
+def failure(*phases):
+    options = settings(
+        max_examples=400, stateful_step_count=STEPS, phases=phases, derandomize=True, report_multiple_bugs=False
+    )
+    with pytest.raises(AssertionError) as raised:
+        run_state_machine_as_test(PublicApi, settings=options)
+    return raised.value
+
+
+def printed_program(error):
+    text = "\n".join(error.__notes__)
+    return text[text.index("state = ") : text.index("state.teardown()")]
+
+
+@pytest.mark.parametrize("name", effort.sample(MISTAKES, *[*MISTAKES][:2]))
+def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
+    """The program fails in the same way, and passes once the mistake is gone."""
+    plant(name, monkeypatch)
+    found, variables = failure(Phase.generate), {"PublicApi": PublicApi}
+    program = f"try:\n{textwrap.indent(printed_program(found), '  ')}finally:\n  state.teardown()"
+    with pytest.raises(AssertionError) as again:
+        exec(program, variables)
+    assert str(again.value) == str(found)
+    monkeypatch.undo()
+    exec(program, variables)
+
+
+@pytest.mark.long
+def test_a_failure_shrinks_to_the_rule_that_matters(monkeypatch):
+    plant("a large body overtakes the open batch", monkeypatch)
+    program = printed_program(failure(Phase.generate, Phase.shrink))
+    assert len([line for line in program.splitlines() if not line.endswith("()")]) <= 3, program
