@@ -18,12 +18,11 @@ from attrs import frozen
 import vsync
 from vsync import tools
 from vsync.node.operations.admin import ChangeUnconfirmed
-from vsync.node.operations.operator_commands import reason_to_keep
+from vsync.node.operations.kept_directories import reason_to_keep
 from vsync.testing import Cluster, SteppedCluster
 from vsync.testing.hosts import address_of
 from vsync.testing.virtual_network import Plug
 
-KEYS = {"a", "b", "c"}
 PATIENCE_SECONDS = 20
 
 
@@ -64,6 +63,7 @@ class Operator:
     def __init__(self, plan: Plan, folder: Path) -> None:
         self.plan, self.folder = plan, folder
         self.events: list[str] = []
+        self.keys = {"a", "b", "c"}
         self.warnings: list[str] = []
         self._holders = set(range(1, plan.holders + 1))
         self._named = [*map(address_of, self._holders)] if plan.holders < plan.nodes else []
@@ -103,7 +103,7 @@ class Operator:
         await asyncio.sleep(0.3)
         for number in self.plan.down:
             cluster.crash(number, only="application")
-        for key in sorted(KEYS):
+        for key in sorted(self.keys):
             await cluster.run_at(1, self._tables[1].put(key, 1))
 
     async def _take_out(self, cluster: Cluster) -> None:
@@ -191,7 +191,7 @@ class Operator:
             await asyncio.sleep(0.1)
             if self._tables:
                 number = min(self._tables)
-                assert set(await cluster.run_at(number, self._tables[number].scan())) == KEYS, "updates are lost"
+                assert set(await cluster.run_at(number, self._tables[number].scan())) == self.keys, "updates are lost"
                 return True
         return False
 

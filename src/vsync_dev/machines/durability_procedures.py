@@ -25,7 +25,8 @@ from hypothesis.stateful import initialize, rule
 from msgspec.structs import replace
 
 from vsync.node.operations.initialization import initialize as member_init
-from vsync.node.operations.operator_commands import force_restart, reason_to_keep, waiting_to_restart
+from vsync.node.operations.kept_directories import reason_to_keep
+from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
 from vsync.node.server.embedded import Embedded
 from vsync.node.values.events import LOBBY
 from vsync.node.values.settings import Settings

@@ -21,7 +21,7 @@ from vsync.node.creation import create_cluster
 from vsync.node.net.network import Network
 from vsync.node.operations.admin import KEEP_UNTIL, Admin, ChangeUnconfirmed, NodeInfo, described
 from vsync.node.operations.initialization import initialize
-from vsync.node.operations.operator_commands import reason_to_keep
+from vsync.node.operations.kept_directories import has_only_grown, reason_to_keep
 from vsync.node.values.settings import normalized, split
 
 DESCRIPTION = (
@@ -61,7 +61,7 @@ class _Admin(Admin):
         """List the nodes, and find out whether they can do without those that were removed earlier."""
         answer = await self._first_answer()
         nodes, asked, is_ready = described(answer), self._contacts[0], bool(answer.running)
-        if is_ready and not answer.nodes.changes:  # no node was ever removed
+        if is_ready and has_only_grown(answer.nodes):
             return nodes
         if reason := await reason_to_keep([asked] if is_ready else [], self._network, seconds=0):
             remedy = KEEP_UNTIL.format(address=asked)

@@ -3,7 +3,7 @@
 Suppose that the nodes a, b, c and d hold a log, and that c and d have been down while a and b acknowledged updates. If
 a were removed now, c and d would be a majority without those updates. So the removal waits until half of the remaining
 nodes have the latest log. Half of two is a single disk, though, so the operator is also told to keep the directory of a
-until a majority has that log: see ``vsync.node.operations.operator_commands``.
+until a majority has that log: see ``vsync.node.operations.kept_directories``.
 
 Spec: Durability (Remove, Promote), DurabilityDecisions (RemovalRisk).
 """

@@ -10,8 +10,8 @@ receives them. The commands in ``vsync.cli.cluster`` add the arguments and the o
 - ``force_quorum``: finds the survivors of a lost majority, and tells each to continue without the rest
   (``vsync force-quorum``). They do so in ``vsync.node.site.quorum_recovery``.
 - ``operator_commands``: excludes a process (``vsync evict``), and lets the waiting members of a logged service restart
-  it from a log that may be outdated (``vsync force-recovery``). It also tells whether the data directory of a removed
-  node must be kept.
+  it from a log that may be outdated (``vsync force-recovery``).
+- ``kept_directories``: tells whether the data directories of removed nodes must be kept.
 
 Backup and restore are in ``vsync.tools.durability``.
 

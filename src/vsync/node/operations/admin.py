@@ -19,15 +19,16 @@ from vsync.node.host.log import Log
 from vsync.node.lifecycle.roster import node_at
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
-from vsync.node.operations.operator_commands import reason_to_keep
+from vsync.node.operations.kept_directories import note_whether_holder, reason_to_keep
 from vsync.node.values.frames import NAME_MAX, Nodes, NodesAnswer
 from vsync.node.values.settings import normalized, split_list
 from vsync.types import ListedNode, Role
 
 POLL_SECONDS: Final = 0.05
 KEEP_UNTIL: Final = (
-    "Start the members that are missing. The directory may go once `vsync member list {address}` no longer says to "
-    "keep it, or names only services that you have retired. If the data is lost before that, see "
+    "Also keep each directory that an application there was given, or passes to Recovery, since the log may be in "
+    "that. Start the members that are missing. The directories may go once `vsync member list {address}` no longer "
+    "says to keep them, or names only services that you have retired. If the data is lost before that, see "
     "docs/operations/change-nodes.md"
 )
 
@@ -120,7 +121,7 @@ class Admin:
         """Remove a node. If it is running, it stops.
 
         Unless a majority of each logged service's remaining nodes has its latest log, this warns through the logger
-        ``vsync``. Then keep the node's data directory for as long as ``vsync member list`` says so.
+        ``vsync``. Then keep the directories of the node and its applications while ``vsync member list`` says so.
 
         Args:
             node: Its address or its number.
@@ -207,6 +208,7 @@ class Admin:
             ) from None
 
     async def _remove(self, request: Nodes) -> list[NodeInfo]:
+        await note_whether_holder(request.address, self._contacts[0], self._network)
         try:
             return await self.request(request)
         except ChangeUnconfirmed:  # it may still take effect

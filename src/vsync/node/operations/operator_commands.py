@@ -1,31 +1,22 @@
-"""Commands that an operator sends to a running cluster.
-
-They evict a process, force a logged service to restart, and tell whether the directory of a removed node may go.
-"""
+"""Commands that an operator sends to a running cluster: to evict a process, and to force a service to restart."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
-from collections.abc import Collection, Sequence
-from itertools import cycle
 from typing import Any, Final
 
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.node.durability.holders import is_majority
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.values.events import LOBBY
 from vsync.node.values.frames import Evict, Nodes, RaiseWatermark
-from vsync.node.values.watermark_names import STARTS, forced_start, logged_services
+from vsync.node.values.watermark_names import STARTS, forced_start
 from vsync.types import Address, Kind
 
 RESTART_SECONDS: Final = 10
 POLL_SECONDS: Final = 0.1
-SETTLE_SECONDS: Final = 3
-"""How long healthy members get to log the view that follows a removal."""
 
 NodesByService = dict[str, tuple[str, ...]]
 
@@ -39,7 +30,7 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
     """
     if process.kind is not Kind.PROCESS:
         raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
-    status = await _status(address, network)
+    status = await status_with_watermarks(address, network)
     if (host := status["sites"].get(str(process.at))) is None:
         raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
     if host in status["spared"]:  # the whole node hangs, and cannot be asked
@@ -48,7 +39,7 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
         for other in sorted(set(status["sites"].values()).difference(status["suspected"])):
             await answer_of(other, network, Evict(process))
         return str(host), True
-    await _status(host, network)
+    await status_with_watermarks(host, network)
     if refusal := (await answer_of(host, network, Evict(process))).refusal:
         raise InputError(f"{host} evicted nothing, because {refusal}: see `vsync status {host}`")
     return str(host), False
@@ -72,7 +63,7 @@ class Lobby:
 
 async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
     """Return who is waiting to restart a service. Raise ``InputError`` if it is running, or nobody waits."""
-    status = await _status(address, network)
+    status = await status_with_watermarks(address, network)
     if service in status["groups"]:
         raise InputError(f"{service!r} is running, so there is nothing to restart")
     if (lobby := status["groups"].get(LOBBY + service)) is None:
@@ -111,69 +102,14 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
     return False
 
 
-async def reason_to_keep(running: Sequence[str], network: Network, seconds: float = SETTLE_SECONDS) -> str:
-    """Return why the data directories of removed nodes must be kept, or "" if they may go.  Spec: Recovery!MustKeep.
-
-    This asks the ``running`` nodes in turn, until one confirms all services, or so many ``seconds`` have passed.
-    """
-    reason = "no node has confirmed that the remaining nodes have the latest logs"
-    loop = asyncio.get_running_loop()
-    ends = loop.time() + seconds
-    for address in cycle(running):
-        with contextlib.suppress(InputError):
-            names = " or ".join(map(repr, await unconfirmed_services(address, network)))
-            if not names:
-                return ""
-            reason = f"no majority of the remaining nodes is known to have the latest log of {names}"
-        if loop.time() >= ends:
-            break
-        await asyncio.sleep(POLL_SECONDS)
-    return reason
-
-
-async def unconfirmed_services(address: str, network: Network) -> list[str]:
-    """Return the logged services that are not known to run with their latest logs at a majority of their nodes.
-
-    These may depend on the disk of a node that was removed. Raises ``InputError`` if a node does not answer.
-    """
-    status = await _status(address, network)
-    latest, _ = await _logs(address, status, network)
-    statuses, unconfirmed = {status["address"]: status}, []
-    for name in logged_services(status["watermarks"]):
-        # A node without a member remembers how far its log went, even if that file has been lost since.
-        members = status["groups"][name]["members"] if name in status["groups"] else ()
-        with_members = {status["sites"].get(str(Address.parse(member).at)) for member in members}
-        up_to_date = [node for node in latest.get(name, ()) if node in with_members]
-        if up_to_date and up_to_date[0] not in statuses:
-            statuses[up_to_date[0]] = await _status(up_to_date[0], network)
-        if not up_to_date or not has_enough_copies(up_to_date, service_nodes(name, statuses[up_to_date[0]])):
-            unconfirmed.append(name)
-    return unconfirmed
-
-
-def service_nodes(service: str, status: dict[str, Any]) -> list[str]:
-    """Return the listed nodes of a service, given the status of a node with a member.  Spec: Recovery!ServiceNodes.
-
-    Only a member can tell a founder without a log from a node at which the service is not meant to run. One of an older
-    release does not report that, so then all voters count.
-    """
-    if holders := status.get("holders", {}).get(service):
-        return [node for node in holders if node in status["cluster"]]
-    return [node["address"] for node in status["nodes"] if node["role"] == "voter"]
-
-
-def has_enough_copies(latest: Collection[str], nodes: Collection[str]) -> bool:
-    """Whether a service can do without removed nodes. Half may be one disk.  Spec: Recovery!HasEnoughCopies."""
-    return is_majority(latest, nodes)
-
-
 async def _logs(address: str, status: dict[str, Any], network: Network) -> tuple[NodesByService, NodesByService]:
     """Return the running nodes that have the latest log, and those that have none. An older release names none."""
     answer = (await answer_of(address, network, Nodes())).answer if "nodes" in status else None
     return (answer and answer.latest_logs) or {}, (answer and answer.no_logs) or {}
 
 
-async def _status(address: str, network: Network) -> dict[str, Any]:
+async def status_with_watermarks(address: str, network: Network) -> dict[str, Any]:
+    """Return the status of a node. Raise ``InputError`` if it does not answer, or is too old to have watermarks."""
     status = await status_of(address, network)
     if "watermarks" not in status:
         raise InputError(f"{address} runs an older release, which does not support this command: upgrade it")

@@ -61,7 +61,7 @@ class SiteServices:
         self.holders = Holders(driver, system, owner.peers, owner.settings, owner.start)
         self.flow = FlowControl(driver, system, owner.peers, owner.review)
         self.uploads: dict[Key, Upload] = {}
-        self.log_holders: dict[str, tuple[str, ...]] = {}  # by service, as its member here has last reported them
+        self.view_raises: dict[str, calls.Advance] = {}  # by service: the last of its member here, with its nodes
         self._owner = owner
         self._site = driver.site
         self._raising: dict[tuple[str, int], list[tuple[int, Notices]]] = {}  # the calls, by watermark and value
@@ -149,7 +149,7 @@ class SiteServices:
             raise LocalProtocolError(refusal)
         is_of_view = call.name.startswith(VIEW)
         if is_of_view and call.value:
-            self.log_holders[call.name.removeprefix(VIEW)] = call.holders
+            self.view_raises[call.name.removeprefix(VIEW)] = call
         if is_of_view and not self.may_stream():
             self._owner.raise_watermark(MIXED + call.name, call.value)
         self._raising.setdefault((call.name, call.value), []).append((call.id, notices))

@@ -15,7 +15,7 @@ Spec: SiteViewsNodes (Relist), Lifecycle (MayRelist), NodeRemoval, Durability (R
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from itertools import count
 from typing import Final
 
@@ -33,12 +33,10 @@ from vsync.node.supervision.data_guard import DataGuard
 from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.values.settings import is_loopback, normalized, split
 from vsync.node.values.sick_members import HUNG_SECONDS
-from vsync.node.values.watermark_names import REMOVED_NODE
+from vsync.node.values.watermark_names import REMOVED_MAX, REMOVED_NODE, removals_in
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
-REMOVED_MAX: Final = 256
-"""How many removed addresses are remembered. Watermarks are never deleted, and are a part of each ``Hello``."""
 PASS_ON_SECONDS: Final = 3
 """How long a node waits for another one to answer a request. The operator waits longer."""
 REPEAT_MS: Final = 10_000
@@ -259,12 +257,12 @@ class NodeChanges:
         return wanted
 
     @property
-    def _watermarks(self) -> Collection[str]:
+    def _watermarks(self) -> Mapping[str, int]:
         return self._peers.hello.watermarks
 
     def _remember_removal(self, address: str) -> None:
         """The other nodes hear this before the new list. It has no effect as long as the node is listed."""
-        if sum(name.startswith(REMOVED_NODE) for name in self._watermarks) < REMOVED_MAX:
+        if len(removals_in(self._watermarks)) < REMOVED_MAX:
             self._raise_watermark(REMOVED_NODE + normalized(address), 1)
 
     def _await_answers(self, voters: frozenset[int], answering: set[int], running: Collection[int]) -> None:

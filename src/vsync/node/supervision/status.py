@@ -84,7 +84,7 @@ class StatusReporter:
         groups = site.all_groups() if site else ()
         clients = supervisor.clients()
         waits_for = self.waits_for()
-        holders = supervisor.services.log_holders if supervisor.services else {}
+        raises = supervisor.services.view_raises if supervisor.services else {}
         return {
             "address": supervisor.settings.address,
             "cluster": list(roster.addresses.values()),
@@ -123,7 +123,8 @@ class StatusReporter:
                 if group.name.startswith(NO_SPACE_FOR)
             },
             "watermarks": dict(supervisor.watermarks.values),
-            "holders": {name: list(nodes) for name, nodes in holders.items()},
+            "holders": {name: list(call.holders) for name, call in raises.items()},
+            "named_nodes": {name: list(call.named_nodes) for name, call in raises.items() if call.named_nodes},
             "counts": {name: counts[name] for name in COUNTERS},
             "rates": dict(self._rates),
         }

@@ -163,13 +163,14 @@ class Loaded(_Call, frozen=True):
 class Advance(_Call, frozen=True):
     """Raise a watermark to at least this value. The answer is ``Watermark``, once all sites have it.
 
-    With the watermark of a view, a member of a logged service reports the service's nodes, its ``holders``. Only a node
-    whose status has that key takes them.
+    With the watermark of a view, a member of a logged service reports the service's nodes, its ``holders``, and the
+    ``named_nodes`` to which it is confined, if any. A node takes each only if its status has that key.
     """
 
     name: str
     value: int
     holders: tuple[str, ...] = ()
+    named_nodes: tuple[str, ...] = ()
 
 
 class Renew(_Call, frozen=True):

@@ -36,6 +36,13 @@ ERA: Final = "era of "
 REMOVED_NODE: Final = "removed node "
 """The prefix of a watermark that says that the node at an address was to be removed, and must not add itself again."""
 
+#: The node that agrees to a removal raises that watermark to 1. The operator's command raises it further: if the node
+#: is a holder of no logged service; and if such a node has come back, and is now removed as a holder.
+HAS_HELD_NOTHING, HAS_HELD_AGAIN = 2, 3
+
+REMOVED_MAX: Final = 256
+"""How many removed addresses are remembered. Watermarks are never deleted, and are a part of each ``Hello``."""
+
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
 VALUE_MAX: Final = 1 << 62
@@ -54,6 +61,11 @@ def has_logs(watermarks: Iterable[str]) -> bool:
 def starts_in(watermarks: Mapping[str, int]) -> dict[str, int]:
     """Return the number of the last start of each logged service."""
     return {name.removeprefix(STARTS): value for name, value in watermarks.items() if name.startswith(STARTS)}
+
+
+def removals_in(watermarks: Mapping[str, int]) -> list[int]:
+    """Return the value of the watermark of each removed address."""
+    return [value for name, value in watermarks.items() if name.startswith(REMOVED_NODE)]
 
 
 def doubts_about(watermarks: Mapping[str, int]) -> dict[str, int]:

@@ -71,7 +71,8 @@ class MachineDriver:
         for effect in effects:
             match effect:
                 case RaiseView(position):
-                    await process.raise_watermark(VIEW + self._name, position, tuple(sorted(holders)))
+                    named = tuple(sorted(self._named))
+                    await process.raise_watermark(VIEW + self._name, position, tuple(sorted(holders)), named)
                 case RaiseStarts(number):
                     await process.raise_watermark(STARTS + self._name, number)
                 case ActionTaken():

@@ -1,0 +1,145 @@
+"""Whether the data directories of removed nodes may go: once a majority of each service's nodes has its latest log.
+
+The *holders* of a service are the voters that have had a member. If two of three hosts are replaced before the
+application runs on the new ones, one holder is left, and would be a majority by itself. The operator still counts three
+nodes. So here a new voter counts in the place of a removed holder, although the service does not wait for it.
+
+The cluster has a watermark for each removed address. Such a node is taken for a holder, unless the command that removed
+it has found it to be none. So an interrupted command, or one of an older release, errs towards a warning.
+
+Spec: Replacement, Recovery (MustKeep).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Collection, Mapping, Sequence
+from itertools import cycle
+from typing import Final
+
+from attrs import frozen
+
+from vsync.errors import InputError
+from vsync.node.net.network import Network
+from vsync.node.net.requests import answer_of
+from vsync.node.operations.operator_commands import POLL_SECONDS, status_with_watermarks
+from vsync.node.values.frames import Nodes, RaiseWatermark
+from vsync.node.values.watermark_names import (
+    HAS_HELD_AGAIN,
+    HAS_HELD_NOTHING,
+    REMOVED_MAX,
+    REMOVED_NODE,
+    logged_services,
+    removals_in,
+)
+from vsync.types import Address, NodeList
+
+SETTLE_SECONDS: Final = 3
+"""How long healthy members get to log the view that follows a removal."""
+
+
+@frozen(kw_only=True)
+class ServiceNodes:
+    """The listed nodes of one logged service, by their addresses."""
+
+    holders: frozenset[str]  # those that count in its quorums
+    latest: frozenset[str]  # those whose members run, and have its latest log
+    new: frozenset[str]  # those that were added, and would become holders if they got a member
+
+
+def has_only_grown(listed: NodeList) -> bool:
+    """Whether the additions and promotions of the listed nodes account for all changes of the list."""
+    added = [node for node in listed.nodes if node.added]
+    changes = len(added) + sum(node.role == "voter" for node in added)
+    return not listed.changes or listed.version == changes
+
+
+def successors(new: Collection[str], watermarks: Mapping[str, int]) -> int:
+    """Return how many of the new nodes count in the place of a removed holder.  Spec: Replacement!Successors."""
+    removals = removals_in(watermarks)
+    if len(removals) >= REMOVED_MAX:  # further removals have left no trace
+        return len(new)
+    return min(len(new), sum(value != HAS_HELD_NOTHING for value in removals))
+
+
+def has_enough_copies(copies: int, nodes: int) -> bool:
+    """Whether a service can do without removed nodes. Half may be one disk.  Spec: Recovery!HasEnoughCopies."""
+    return 2 * copies > nodes
+
+
+async def reason_to_keep(running: Sequence[str], network: Network, seconds: float = SETTLE_SECONDS) -> str:
+    """Return why the data directories of removed nodes must be kept, or "" if they may go.  Spec: Replacement!MustKeep.
+
+    This asks the ``running`` nodes in turn, until one confirms all services, or so many ``seconds`` have passed.
+    """
+    reason = "no node has confirmed that the remaining nodes have the latest logs"
+    loop = asyncio.get_running_loop()
+    ends = loop.time() + seconds
+    for address in cycle(running):
+        with contextlib.suppress(InputError):
+            reason = _shortage(*await _survey(address, network))
+        if not reason or loop.time() >= ends:
+            break
+        await asyncio.sleep(POLL_SECONDS)
+    return reason
+
+
+async def note_whether_holder(node: str, contact: str, network: Network) -> None:
+    """Before a node is removed, tell the cluster if it is no holder, so that no new voter will count in its place."""
+    with contextlib.suppress(InputError, TimeoutError):
+        async with asyncio.timeout(SETTLE_SECONDS):
+            services, watermarks = await _survey(contact, network)
+            # Only a running member can say that a node is no holder.
+            is_holder = any(node in each.holders or not each.latest for each in services.values())
+            earlier = watermarks.get(REMOVED_NODE + node)
+            if is_holder and earlier == HAS_HELD_NOTHING:
+                await answer_of(contact, network, RaiseWatermark(REMOVED_NODE + node, HAS_HELD_AGAIN))
+            elif not is_holder and earlier is None and len(removals_in(watermarks)) < REMOVED_MAX:
+                await answer_of(contact, network, RaiseWatermark(REMOVED_NODE + node, HAS_HELD_NOTHING))
+
+
+def _shortage(services: Mapping[str, ServiceNodes], watermarks: Mapping[str, int]) -> str:
+    """Name the services that may depend on the disk of a removed node, each with the nodes that lack its log."""
+    short = []
+    for name, nodes in services.items():
+        places = successors(nodes.new, watermarks)
+        if not has_enough_copies(len(nodes.latest & nodes.holders), len(nodes.holders) + places):
+            lacking = sorted((nodes.holders | nodes.new if places else nodes.holders) - nodes.latest)
+            short.append(f"{name!r} (no member has it at {', '.join(lacking)})" if lacking else repr(name))
+    names = " or ".join(short)
+    return names and f"no majority of the remaining nodes is known to have the latest log of {names}"
+
+
+async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNodes], dict[str, int]]:
+    """Return the nodes of each logged service, and the watermarks. Raises ``InputError`` if a node does not answer."""
+    status = await status_with_watermarks(address, network)
+    answer = (await answer_of(address, network, Nodes())).answer
+    assert answer is not None
+    statuses, services = {status["address"]: status}, {}
+    for name in logged_services(status["watermarks"]):
+        # A node without a member remembers how far its log went, even if that file has been lost since.
+        members = status["groups"][name]["members"] if name in status["groups"] else ()
+        with_members = {status["sites"].get(str(Address.parse(member).at)) for member in members}
+        latest = [node for node in (answer.latest_logs or {}).get(name, ()) if node in with_members]
+        if latest and latest[0] not in statuses:
+            statuses[latest[0]] = await status_with_watermarks(latest[0], network)
+        reported = statuses[latest[0]] if latest else {}
+        holders, named = reported.get("holders", {}).get(name, ()), reported.get("named_nodes", {}).get(name, ())
+        services[name] = _service_nodes(answer.nodes, latest, holders, named)
+    return services, status["watermarks"]
+
+
+def _service_nodes(
+    listed: NodeList, latest: Collection[str], reported: Collection[str], named: Collection[str]
+) -> ServiceNodes:
+    """Combine the list with the holders and the ``nodes=`` that a member has reported.  Spec: Recovery!ServiceNodes.
+
+    Only a member can tell a founder without a log from a node at which the service is not meant to run. One of an older
+    release does not report that, so then all voters count.
+    """
+    voters = [node.address for node in listed.nodes if node.role == "voter"]
+    holders = frozenset(reported or voters).intersection(node.address for node in listed.nodes)
+    eligible = named or [node.address for node in listed.nodes if node.role != "non-voter"]
+    added = frozenset(node.address for node in listed.nodes if node.added)
+    return ServiceNodes(holders=holders, latest=frozenset(latest), new=added.intersection(eligible) - holders)
