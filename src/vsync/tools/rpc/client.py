@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
+from vsync.node.client.inputs import sampled
 from vsync.node.values.events import T
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
@@ -139,6 +140,12 @@ class Client:
         """
         await self.ask(SIGNAL + name)
 
+    def _expects_members(self) -> bool:
+        """Whether a call in a session waits for members: it was told to, or this node has seen the service run."""
+        # As a sample, this is false in the replay of a journal whose release did not wait.
+        has_run = sampled("service has run", lambda: self.name in self.node._reached_services, False)
+        return self._waits_for_members or has_run
+
     def _until_lost(self) -> contextlib.AbstractAsyncContextManager[None]:
         return until_next_loss(self.node)
 
@@ -163,6 +170,7 @@ class Client:
                 if entry not in watch.entries:
                     (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
                     watch.entries |= reply.body
+                    self.node._reached_services.add(self.name)
                 break
             except Unanswered:
                 if not self._waits_for_members:
