@@ -10,18 +10,27 @@ crashes. At A:
 A site may also run without a detector, as in simulations that choose the suspicions themselves. Its driver then reports
 them.
 
+A site without a vote can be the coordinator, too. If it acted on its own suspicion, its broken link to a voter would
+cost the cluster that voter. So it waits for a second opinion (``unconfirmed``). If the voter has crashed, the others
+report that at about the same time. If not, they learn of the broken link, and exclude the site without a vote.
+
 Spec: SystemSites.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from vsync.effects import FailureDetectorEffect, SiteViewsEffect, Suspect, Trust
 from vsync.messages import Report, SiteMessage
 from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.protocols.site_views import SiteViewsMachine
+from vsync.protocols.site_views.definitions import whom
 from vsync.types import Address, SiteView, View
+
+PATIENCE: Final = 6
+"""For how many timeouts a site without a vote waits for a second opinion. A broken link is reported within four."""
 
 
 class Membership:
@@ -30,6 +39,7 @@ class Membership:
     def __init__(self, views: SiteViewsMachine, detector: FailureDetectorMachine | None) -> None:
         self.views = views  # agrees with the other sites on views
         self.detector = detector  # suspects silent sites; None if the driver reports suspicions itself
+        self._reported_ms: dict[Address, int] = {}  # by site: when a voter has last reported that it suspects that one
 
     def detected(self, effects: Iterable[FailureDetectorEffect]) -> list[SiteViewsEffect]:
         """Give the detector's suspicions to the agreement, and return the other effects of both."""
@@ -52,6 +62,7 @@ class Membership:
         """Let the detector watch the sites of a view that has just been agreed."""
         if not self.detector:
             return []
+        self._reported_ms = {site: ms for site, ms in self._reported_ms.items() if site in view.sites}
         non_voters = set(view.sites).difference(view.voters)  # the sites that do not count towards a majority
         return self.detected(self.detector.watch(view.sites, now_ms, non_voters=non_voters))
 
@@ -73,6 +84,8 @@ class Membership:
     def message_received(self, source: Address, message: SiteMessage) -> list[SiteViewsEffect]:
         """Give the agreement a message. A ``Report`` in it lists the changes that its sender wants."""
         effects = self.views.message_received(source, message)
+        if self.detector and isinstance(message, Report) and source in message.views[-1].voters:
+            self._reported_ms |= dict.fromkeys(whom(message.wanted, "fail"), self.detector.now_ms)
         # A site with a detector decides for itself whom it suspects. Otherwise one site with a bad link could have
         # healthy sites excluded. A report about another view is out of date.
         if self.detector or not isinstance(message, Report) or message.views[-1] != self.views.view:
@@ -81,6 +94,24 @@ class Membership:
         who = self.views.who
         suspected = [change.who for change in message.wanted if change.change == "fail" and change.who != who]
         return effects + self.views.update_suspicions(suspected)
+
+    def unconfirmed(self) -> set[Address]:
+        """If this site has no vote, return the voters that it suspects, and should not propose to exclude yet."""
+        detector = self.detector
+        if not detector or self.views.who not in detector.non_voters:
+            return set()
+        unconfirmed = set()
+        blamed_by_others = detector.blamed - detector.unresponsive()
+        for voter in detector.suspected - detector.non_voters - blamed_by_others:
+            timeout_ms = detector.records[voter].timeout
+            trouble_ms = max(detector.silence(voter), detector.muted_ms(voter))
+            # A report is never withdrawn, so one from well before the present trouble says nothing about it.
+            earliest_ms = detector.now_ms - trouble_ms - timeout_ms
+            is_confirmed = voter in self._reported_ms and self._reported_ms[voter] >= earliest_ms
+            # The wait has an end, because sites that miss half of the view report no broken links.
+            if not is_confirmed and trouble_ms < PATIENCE * timeout_ms:
+                unconfirmed.add(voter)
+        return unconfirmed
 
     def current_and_joining(self, view: View) -> frozenset[Address]:
         """Return the sites of this installed view, and those of the latest agreed one, whose flush may be running."""

@@ -113,6 +113,10 @@ class SiteQueries:
         """Return the sites that are suspected on account of other sites' reports."""
         return set(self.detector.blamed) if self.detector else set()
 
+    def unconfirmed_suspects(self) -> set[Address]:
+        """If this site has no vote, return the voters that only it suspects. Its driver should spare them."""
+        return self._layers.membership.unconfirmed()
+
     def unwanted(self) -> set[Address]:
         """Return the sites that this site suspects or is waiting to vote out."""
         return self.views.unwanted()

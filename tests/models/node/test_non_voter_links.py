@@ -1,5 +1,7 @@
 """A broken link of a non-voter gets that node excluded, and never costs the voters their majority."""
 
+from itertools import product
+
 import pytest
 
 import vsync
@@ -38,3 +40,44 @@ def test_a_non_voter_gives_way_to_a_voter_that_comes_back() -> None:
         view = stepped.cluster.sites[1].status()["view"]
         stepped.wait(20)
         assert (working_nodes(stepped.cluster), stepped.cluster.sites[1].status()["view"]) == ([1, 2, 3], view)
+
+
+def add_non_voter_at(stepped: SteppedCluster, rank: int) -> None:
+    """Add node 4 to three voters, and restart those that are to be younger."""
+    stepped.step(lambda cluster: cluster.add(voting=False))
+    for number in range(rank + 1, 4):
+        stepped.step(Cluster.ready)
+        stepped.step(lambda cluster, number=number: cluster.stop(number))
+        stepped.step(lambda cluster, number=number: cluster.start(number))
+    stepped.step(Cluster.ready)
+    assert [*stepped.cluster.sites[4].status()["sites"]][rank].startswith("4.")
+
+
+CUTS = [*product(range(4), (1, 2, 3), ("both", "to the voter", "from the voter", "rejected"))]
+
+
+@pytest.mark.parametrize(
+    ("rank", "voter", "how"),
+    [pytest.param(*each, marks=[pytest.mark.long] * (each[:2] not in ((0, 3), (1, 1)))) for each in CUTS],
+)
+def test_no_voter_is_excluded_whichever_is_older(rank: int, voter: int, how: str) -> None:
+    with SteppedCluster(idle, directories=True, trust_refusals=False) as stepped:
+        add_non_voter_at(stepped, rank)
+        voters = [site for site in stepped.cluster.sites[1].status()["sites"] if not site.startswith("4.")]
+        ends = (voter, 4) if how == "from the voter" else (4, voter)
+        stepped.step(lambda cluster: cluster.cut_link(*ends, one_way="voter" in how, reject=how == "rejected"))
+        stepped.wait(1.5)
+        assert stepped.cluster.sites[4].status()["spared"] == []  # that would tell of a state transfer
+        stepped.wait(8)
+        assert (working_nodes(stepped.cluster), [*stepped.cluster.sites[1].status()["sites"]]) == ([1, 2, 3], voters)
+
+
+@pytest.mark.parametrize(("is_clean", "seconds"), [(True, 0.1), (False, 1.3)])
+def test_a_non_voter_excludes_a_voter_that_is_gone_as_quickly_as_any_coordinator(
+    is_clean: bool, seconds: float
+) -> None:
+    with SteppedCluster(idle, directories=True, trust_refusals=False) as stepped:
+        add_non_voter_at(stepped, 0)
+        stepped.step(lambda cluster: cluster.stop(3) if is_clean else cluster.crash(3, power=False))
+        stepped.wait(seconds)
+        assert working_nodes(stepped.cluster) == [1, 2, 4]

@@ -209,3 +209,32 @@ def test_logged_services_become_ready_at_the_first_start_and_after_a_restart_of_
 
     simulate(main, faults=restart, daemons=True, directories=True, services=["shop"], seconds=8)
     assert states == [3, 3]
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+def test_a_node_is_ready_only_once_its_member_could_serve_alone(daemons: bool) -> None:
+    """A rolling restart goes on as soon as it is. Slow disks leave time between the state and the admission."""
+
+    async def main(node):
+        tables[node.number] = tools.Map(service := tools.Service(node, "shop"), "stock", int)
+        tools.Recovery(service)
+        await service.serve()
+
+    async def rolling_restart(cluster):
+        await cluster.ready()
+        await cluster.run_at(1, tables[1].put("pears", 1))
+        await cluster.stop(2)
+        cluster.slow_disk(1, 0.2)
+        cluster.start(2)
+        await asyncio.sleep(0.05)
+        while not (status := cluster.sites[2].status())["ready"]:
+            seen.add((*status["lacks_admission"], status["waits_for"].partition(":")[0]))
+            await asyncio.sleep(0.01)
+        await cluster.stop(1)
+        await cluster.run_at(2, tables[2].put("plums", 2))
+        assert await cluster.run_at(2, tables[2].scan()) == {"pears": 1, "plums": 2}
+        cluster.crash(2)
+
+    tables, seen = {}, set()
+    simulate(main, nodes=2, faults=rolling_restart, directories=True, daemons=daemons, services="shop", seconds=20)
+    assert ("shop", "the admission of its member of 'shop'") in seen

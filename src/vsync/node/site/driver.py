@@ -88,6 +88,8 @@ class Client(Protocol):
 
     def held_states(self) -> Collection[str]: ...
 
+    def unadmitted(self) -> Collection[str]: ...
+
     def is_serving(self, name: str) -> bool: ...
 
     def fail(self, reason: str) -> None: ...
@@ -140,6 +142,7 @@ class Driver:
         self.voters_min = 0  # half of the listed voters, if the site needs those besides a majority of its view
         self.is_forced = False  # whether an operator has ordered a list of nodes without them
         self.is_active = self.was_active = False  # as last reported to the clients; at any time so far
+        self.spared_for_state: set[Address] = set()  # the silent sites that stay because of a state transfer
         self.needs_review = False  # whether the host must review the site after this step
         self.waiters = Waiters()
         self.ended = ""

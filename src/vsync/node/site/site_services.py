@@ -94,10 +94,11 @@ class SiteServices:
         """Act on the site's current votes and suspicions, and on what the other nodes have announced."""
         if self.driver.ended or (view := self._site.agreed_view()) is None:
             return
-        for site in sorted((spared := self.holders.spared()) - self._site.spared()):
+        for site in sorted((spared := self.holders.spared()) - self.driver.spared_for_state):
             event = "not excluding a silent node during a state transfer; to exclude it, see `vsync evict`"
             self.driver.host.log.warning(event, peer=self._owner.peers.roster.address_of(site.site))
-        self.leases.review(spared)
+        self.driver.spared_for_state = spared
+        self.leases.review(spared | self._site.unconfirmed_suspects())
         self.flow.update()
         for name, value in [each for each in self._raising if self._is_complete(*each, view)]:
             reached = self._owner.watermarks.values.get(name, 0)

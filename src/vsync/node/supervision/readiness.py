@@ -44,7 +44,7 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
         if driver.has_majority:
             cause = slow_disks or "if round trips are that slow, raise lease_seconds"
             return f"a lease from more than half of its view: {cause}"
-        if spared := [peers.roster.address_of(site.site) for site in driver.site.spared()]:
+        if spared := [peers.roster.address_of(site.site) for site in driver.spared_for_state]:
             return f"more than half of its view: {_blocked_by_transfer(spared)}"
         view = driver.site.agreed_view()
         sites = view.voters if view else ()

@@ -61,6 +61,8 @@ class StatusReporter:
         if lacking and supervisor.driver:
             members = {group.name: group.view.members for group in supervisor.driver.site.all_groups()}
             causes += _awaited_states(lacking, members, supervisor.roster)
+        for name in self._lacking_admission():
+            causes.append(f"the admission of its member of {name!r}: if this lasts, check the disks of all members")
         # A sick member that stays is needed, so its node has to go on getting requests.
         sick = [each for each in shown_sick(supervisor.driver, SICK) if each.node == address]
         causes += map(_recovery_of, sick)
@@ -84,6 +86,7 @@ class StatusReporter:
         groups = site.all_groups() if site else ()
         clients = supervisor.clients()
         waits_for = self.waits_for()
+        spared = supervisor.driver.spared_for_state if supervisor.driver else ()
         raises = supervisor.services.view_raises if supervisor.services else {}
         return {
             "address": supervisor.settings.address,
@@ -97,6 +100,7 @@ class StatusReporter:
             "waits_for": waits_for,
             "has_majority": bool(supervisor.driver and supervisor.driver.is_active),
             "lacks_states": self._lacking_states(),
+            "lacks_admission": self._lacking_admission(),
             "lacks_services": self._missing_services(),
             "sick_members": [each._asdict() for each in self._sick_members()],
             "prefer_availability": supervisor.settings.prefer_availability,
@@ -107,7 +111,7 @@ class StatusReporter:
             "view": view.id if view else 0,
             "sites": {str(each): roster.address_of(each.site) for each in view.sites} if view else {},
             "suspected": [roster.address_of(each.site) for each in site.suspects()] if site else [],
-            "spared": sorted(roster.address_of(each.site) for each in site.spared()) if site else [],
+            "spared": sorted(roster.address_of(each.site) for each in spared),
             "unconnected": {roster.address_of(n): reason for n, reason in sorted(supervisor.peers.errors.items())},
             "groups": {group.name: group.view.as_json() for group in groups},
             "queues": {
@@ -155,6 +159,9 @@ class StatusReporter:
 
     def _lacking_states(self) -> list[str]:
         return sorted({name for client in self.supervisor.clients() for name in client.awaited()})
+
+    def _lacking_admission(self) -> list[str]:
+        return sorted({name for client in self.supervisor.clients() for name in client.unadmitted()})
 
     def _missing_services(self) -> list[str]:
         names, clients = self.supervisor.settings.services, self.supervisor.clients

@@ -173,6 +173,16 @@ class Advance(_Call, frozen=True):
     named_nodes: tuple[str, ...] = ()
 
 
+class Admission(_Call, frozen=True):
+    """While this is ``pending``, the process's membership of a group does not make its node ready.
+
+    Only a node whose status has the key ``lacks_admission`` takes it.
+    """
+
+    group: str
+    pending: bool
+
+
 class Renew(_Call, frozen=True):
     """Ask for ``Lease``."""
 
@@ -200,7 +210,7 @@ class Status(_Call, frozen=True):
 
 Call = (
     Open | Join | Leave | Multicast | Flush | Configure | Add | Kill | Lookup | Monitor | Unmonitor | State | Reading
-    | Status | Give | Loaded | Advance | Renew | Stalled
+    | Status | Give | Loaded | Advance | Renew | Stalled | Admission
 )  # fmt: skip
 
 

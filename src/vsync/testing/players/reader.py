@@ -20,7 +20,7 @@ from vsync.tools.request_text import envelope_in
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask
 from vsync.types import Address
 
-UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled
+UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled | calls.Admission
 """The calls on which no notice of the journal depends."""
 
 REQUESTS_MAX: Final = 20_000
