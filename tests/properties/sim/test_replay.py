@@ -1,5 +1,6 @@
 """A run of this version is repeated line by line. A run of another version is repeated as far as its moves apply."""
 
+import contextlib
 import gzip
 import io
 import json
@@ -240,3 +241,13 @@ def test_a_violated_guarantee_is_a_fault_and_not_a_departure(older: Lines, monke
     run, _ = replayed(older)
     assert run.result() is ReplayResult.FAILED
     assert "NoDuplication" in [violation.guarantee for violation in run.check_result().violations]
+
+
+def test_no_good_sample_differs_from_its_replay() -> None:
+    """Each is repeated exactly, or has no moves and can only be stepped through."""
+    results = {}
+    for path in sorted((traces_directory() / "good").rglob("*.jsonl")):
+        with contextlib.suppress(NoMoves), open_trace(path) as reader:
+            list(replayed := Replay(reader))
+            results[path.name] = replayed.result()
+    assert set(results.values()) == {ReplayResult.EXACT}, results

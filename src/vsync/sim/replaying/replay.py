@@ -270,8 +270,10 @@ def describe_error(error: Exception) -> str:
 def _split_by_move(reader: TraceReader) -> Iterator[tuple[list[NumberedLine], bool]]:
     """Yield each move with the lines up to the next move, and whether it is the last one."""
     recorded: list[NumberedLine] = []
+    # The samples that bare state machines have made note only how their system began, and so does a real node.
+    has_moves = not (reader.header.source or "").startswith("vsync_dev.recorded.one_group")
     for line, fields in reader.objects():
-        if "move" in fields and "clock" not in fields:  # a real node notes only how its system began
+        if "move" in fields and "clock" not in fields and has_moves:
             if recorded:
                 yield recorded, False
             recorded = [(line, fields)]
