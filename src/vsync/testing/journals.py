@@ -110,16 +110,15 @@ class JournalReplay(Generic[T]):
             return "The journal was written by vsync 0.3.0 or earlier: try with that release."
         if (opened.release, opened.python) == (__version__, platform.python_version()):
             return None
-        return f"The journal was written by vsync {opened.release} on Python {opened.python}: try with those."
+        versions = f"vsync {opened.release} on Python {opened.python}"
+        return f"The journal was written by {versions}: if your code is the same, try with those."
 
     def advice_on_no_result(self) -> str | None:
         """Say why ``main`` may not have returned, if the journal is too old to show a call that differs."""
         if self.has_returned or self.is_stopped or self.reader.opened is not None:
             return None
-        return (
-            "If main returned in the recorded run, it now waits for an answer that the journal lacks: the tools have "
-            f"made other requests since 0.4.0, above all in a Session. {self.advice_on_versions()}"
-        )
+        cause = "If main returned in the recorded run, it now waits for an answer that the journal lacks"
+        return f"{cause}. {self.advice_on_versions()}"
 
     def stop(self) -> None:
         """End the replay after the application's current step."""

@@ -133,13 +133,19 @@ def body_text(body: bytes, *, with_bodies: bool = True, characters_max: int | No
     return value_text(Encoded(body), characters_max) if with_bodies else "a message"
 
 
-def describe_request(ask: Ask) -> Call:
-    """Return the call that has made a request."""
+def without_session(ask: Ask) -> Ask:
+    """Return the request that a numbered write of a session carries; any other as it is."""
     if ask.entry == results.WRITE:
         with contextlib.suppress(*UNREADABLE):
             write = decoder_of(results.Write)(ask.body)
             if write.entry != results.NO_ENTRY:
-                ask = replace(ask, entry=write.entry, body=write.body)
+                return replace(ask, entry=write.entry, body=write.body)
+    return ask
+
+
+def describe_request(ask: Ask) -> Call:
+    """Return the call that has made a request."""
+    ask = without_session(ask)
     body = bytes(ask.body)
     try:
         call = _call_of_a_tool(ask.entry, body)

@@ -197,9 +197,19 @@ def test_a_journal_of_version_2_replays_with_a_copy_of_its_log(tmp_path) -> None
     assert replay(partial(till.sell, directory=tmp_path), files / "till.journal.gz") == 2
 
 
-def test_a_journal_of_0_3_0_with_a_session_says_why_it_gives_no_result(caplog) -> None:
-    assert replay(registry.main, Path(registry.__file__).with_name("registry.journal.gz")) is None
-    assert "in a Session. The journal was written by vsync 0.3.0 or earlier: try with that release" in caplog.text
+def test_a_journal_of_0_3_0_with_a_session_gives_its_result(caplog) -> None:
+    """Today's tools first ask to open the session, which that release did not."""
+    assert replay(registry.main, Path(registry.__file__).with_name("registry.journal.gz")) == "10.0.0.1"
+    assert not caplog.records
+
+
+def test_a_journal_of_0_3_0_says_why_it_gives_no_result(caplog) -> None:
+    async def main(node):
+        await registry.main(node)
+        await tools.Client(node, "another").call("anything")
+
+    assert replay(main, Path(registry.__file__).with_name("registry.journal.gz")) is None
+    assert "that the journal lacks. The journal was written by vsync 0.3.0 or earlier" in caplog.text
 
 
 @pytest.mark.sockets

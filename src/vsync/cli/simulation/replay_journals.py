@@ -358,7 +358,8 @@ class _Run(Observer):
         if difference := replay.reader.difference:
             expected, actual = difference.texts()
             if expected.startswith(OWN):
-                expected += ", which vsync sent for the recorded code"
+                what = "a request that vsync itself made for the recorded code"
+                expected = f"{expected}, {what}" if self._arguments.internal else what
             place = difference.actual and difference.actual.place
             show(Text(f"The first call that differs is at {contents.time_of(difference.seconds)}:", "bold red"))
             show(Text(f"  in the journal: {expected}"), Text(f"  in the replay:  {actual}"))
@@ -370,7 +371,7 @@ class _Run(Observer):
             how = ", after the same calls as in the recorded run" if is_as_recorded else ""
             show(Text(f"The application raises an exception{how}:", "bold red"), Text(_traceback_of(failure)))
         if difference or replay.player.departure is not None or not contents.opened:
-            show(*self._causes())
+            show(*self._causes(has_differed=bool(difference or failure)))
         if failure and not isinstance(failure, Diverged):
             return "failed"
         if difference or failure:
@@ -397,7 +398,7 @@ class _Run(Observer):
             return None
         return player.departure, "the application's tasks and timers do not run as recorded", None
 
-    def _causes(self) -> Iterator[Text]:
+    def _causes(self, *, has_differed: bool) -> Iterator[Text]:
         """Say why the replay is not exact."""
         opened, player = self._replay.reader.opened, self._replay.player
         if opened is None:
@@ -406,7 +407,9 @@ class _Run(Observer):
         if player.disturbance is not None:
             time = self._contents.time_of(player.disturbance)
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
-        if advice := self._replay.advice_on_versions():
+        if self._replay.reader.renumbering and not has_differed:
+            yield Text(f"The journal is of vsync {opened.release}, whose tools may have taken other steps.")
+        elif advice := self._replay.advice_on_versions():
             yield Text(advice)
         elif player.disturbance is None:
             yield Text("The code has changed, or it depends on what journals lack, such as random numbers or files.")

@@ -10,5 +10,6 @@ versions 1 and 2 do not have the steps, so ``tolerant`` plays them from the star
 - ``tolerant``: delivers the notices to an application that makes other calls.
 - ``reader``: reads the journal once for both, and finds the first call that differs.
 - ``requests``: finds the recorded replies that would reach another call of changed code.
+- ``other_release``: fits the requests and replies of an older journal to those that the tools make today.
 - ``made_calls``: a call of the application in words, with the line that made it.
 """

@@ -181,7 +181,7 @@ class ExactPlayer:
         """Let the event loop run the application from now on."""
         if not self.is_exact:
             return
-        self.is_exact = False
+        self.is_exact = self.reader.is_exact = False
         self._set_time(max(self._samples[CLOCK], self._began + self.reader.seconds))
         for handle in self._ready:
             self._hooks.plain_call_soon(_run, handle, context=Context())
@@ -377,6 +377,8 @@ class ExactPlayer:
             self._take_call_or_notice()
             if spawn in self.reader.pairs and self.reader.pairs[spawn].mismatched:
                 self.depart()
+                if not spawn:
+                    self.tolerant.answer_if_new(call)
             self.call_site()
             return True
         if self.is_exact and self.reader.head is None:  # the process was killed before it made the call

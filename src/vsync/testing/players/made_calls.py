@@ -26,6 +26,7 @@ from vsync.tools.request_text import (
     is_internal,
     reply_text,
     value_text,
+    without_session,
 )
 from vsync.tools.rpc.envelopes import Answer, Ask
 from vsync.tools.rpc.request import Request
@@ -88,6 +89,28 @@ class MadeCall:
             case calls.Join(group) | calls.Leave(group) | calls.Configure(group) | calls.Add(group) | calls.Kill(group):
                 return group_title(group) is None
         return True
+
+    @property
+    def is_of_application(self) -> bool:
+        """Whether the application has asked for it, or it is the reply to a request of an application."""
+        if self.answer:
+            return self.request is not None and not describe_request(self.request).is_internal
+        return not self.is_internal
+
+    def meaning(self, *, with_encoding: bool) -> object:
+        """Return what is compared across releases: the call, without the envelope in which a tool sends it.
+
+        The encoded request of a tool has arguments that its ``text`` lacks, but also tickets and readings of the clock.
+        So that can be compared only while the replay takes the recorded steps.
+        """
+        envelope = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
+        words = self.spawn, self.to, self.text(characters_max=None)
+        if isinstance(envelope, Ask):
+            body = without_session(envelope).body
+            return words, (envelope.kind, envelope.wants_replies, bytes(body)) if with_encoding else None
+        if isinstance(envelope, Answer):
+            return words, envelope if with_encoding else None
+        return self
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
         """Return the call as source code, such as ``stock.put("sold", 3)`` or ``join("shop")``."""

@@ -1,4 +1,8 @@
-"""Reads a journal for its players, and compares its calls with those that the application makes."""
+"""Reads a journal for its players, and compares its calls with those that the application makes.
+
+With a journal of the same release, every call has to be the same. Another release has other traffic of its own, such as
+the list of a member's entries, so only the application's calls and the replies to those are compared.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
+import attrs
 from msgspec import Raw
 from msgspec.structs import replace
 
@@ -15,10 +20,12 @@ from vsync.node.client.journal_format import READ, Closed, Entry, Opened, Sample
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in, encoded
 from vsync.testing.players.made_calls import Difference, MadeCall, Place
+from vsync.testing.players.other_release import Renumbering, names_used
 from vsync.testing.players.requests import RequestPairs
 from vsync.tools.request_text import envelope_in
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask
 from vsync.types import Address
+from vsync.version import __version__
 
 UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled | calls.Admission
 """The calls on which no notice of the journal depends."""
@@ -51,12 +58,15 @@ class Reader:
 
     Attributes:
         opened: The first entry of a journal of version 3; None for an older one.
+        release: The release that has written it; None up to 0.3.0.
         about: The description of the node when it was opened.
         closed: The last entry, once it has been read. The journal of a killed process has none.
         error: Why the journal could not be read to its end, once the reader has got there.
         names: The names of the groups that the process knows so far.
         difference: The first call that differs, once that is known.
         pairs: The requests of the node's own process and of each spawned one, once it has started.
+        renumbering: For the node's own process, once it has started, if it has used the tools of another release.
+        is_exact: Whether the replay still takes the recorded steps.
     """
 
     def __init__(self, journal: Path | Iterable[Entry], *, compares: bool = True) -> None:
@@ -75,6 +85,12 @@ class Reader:
             case _:
                 raise InputError("the journal is truncated: it does not begin with a description of its node")
         self._compares = compares and self.opened is not None  # older journals lack the bodies
+        self.release = self.opened.release if self.opened else None
+        self._other_names: set[str] = set()  # empty unless the tools of another release have run
+        if compares and isinstance(journal, Path) and self.release != __version__:
+            self._other_names = names_used(entries_of(journal))
+        self.renumbering: Renumbering | None = None
+        self.is_exact = True
         self.error: InputError | None = None
         self.head = self._next()
         self.seconds, self.step = 0.0, 0  # of the last entry that was taken
@@ -103,6 +119,8 @@ class Reader:
                 self.closed = what
             case calls.Ready(process):
                 self.pairs[entry.spawn] = RequestPairs(process)
+                if self._other_names and not entry.spawn:
+                    self.renumbering = Renumbering(process, self.release, self._other_names)
             case calls.Joined(group=name, address=address):
                 self.names[address] = name
             case calls.Lookup(name) | calls.Monitor(str() as name):
@@ -146,20 +164,22 @@ class Reader:
                 answers = [answer]
             case _:
                 return [MadeCall(call, spawn, seconds, to, place)]
-        made = []
-        for answer in answers:
-            request = self._requests.get((answer.caller, answer.number))
-            made.append(MadeCall(replace(call, bodies=encoded(answer)), spawn, seconds, to, place, request=request))
-        return made
+        return [self._reply(MadeCall(call, spawn, seconds, to, place), answer) for answer in answers]
 
     def compare(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> None:
         """Compare a call of the application with the journal's next one, as soon as that has been read."""
+        if self.renumbering and not spawn and isinstance(call, calls.Multicast):
+            self.renumbering.note_call(call)
         self._compare(self._actual, call, spawn, seconds, places)
+
+    def misses_a_call(self) -> bool:
+        """Whether the journal has had a call that the application has not made."""
+        return bool(self.difference or self._expected)
 
     def compare_the_rest(self) -> None:
         """Note a call that only one of the two has, now that the application has made its last."""
         self.observer = Observer()
-        while self.head and (self._actual.keys() - {None} or not (self.difference or self._expected)):
+        while self.head and (self._actual.keys() - {None} or not self.misses_a_call()):
             self.take()
         found = [self.difference] if self.difference else []
         found += [Difference(waiting[0], None) for waiting in self._expected.values()]
@@ -168,6 +188,15 @@ class Reader:
             if is_complete or (subject and waiting[0].seconds < self.seconds - REPLY_SECONDS):
                 found.append(Difference(None, waiting[0]))
         self.difference = min(found, key=lambda each: each.seconds, default=None)
+
+    def _reply(self, multicast: MadeCall, answer: Answer) -> MadeCall:
+        request = self._requests.get((answer.caller, answer.number))
+        return attrs.evolve(multicast, call=replace(multicast.call, bodies=encoded(answer)), request=request)
+
+    def _are_same(self, expected: MadeCall, actual: MadeCall) -> bool:
+        if expected == actual or not self._other_names:
+            return expected == actual
+        return expected.meaning(with_encoding=self.is_exact) == actual.meaning(with_encoding=self.is_exact)
 
     def _note_requests(self, messages: calls.Messages) -> None:
         for body in bodies_in(messages.bodies):
@@ -201,6 +230,10 @@ class Reader:
         for made in self.made_calls(call, spawn, seconds, places):
             if spawn in self.pairs:
                 self.pairs[spawn].add(made, is_recorded=waiting is self._expected)
+            if self.renumbering and waiting is self._actual and made.answer:
+                made = self._reply(made, self.renumbering.as_recorded(made.answer))
+            if self._other_names and not made.is_of_application:
+                continue
             answer = made.answer
             subject = (spawn, answer.caller, answer.number) if answer else None
             if self.difference and not answer:
@@ -208,7 +241,7 @@ class Reader:
             waiting.setdefault(subject, deque()).append(made)
             if subject in self._expected and subject in self._actual:
                 expected, actual = _take_first(self._expected, subject), _take_first(self._actual, subject)
-                if expected != actual and not self.difference:
+                if not self.difference and not self._are_same(expected, actual):
                     self.difference = Difference(expected, actual)
                     self._expected.pop(None, None)
                     self._actual.pop(None, None)

@@ -44,7 +44,7 @@ class RequestPairs:
             self._unpaired[ask.number, is_recorded] = ask, made
             return
         other_ask, other = self._unpaired.pop((ask.number, not is_recorded))
-        if other != made and _kind_of(other_ask) != _kind_of(ask):
+        if other != made and kind_of(other_ask) != kind_of(ask):
             self.mismatched[ask.number] = other if is_recorded else made
 
     def misled_by(self, messages: calls.Messages) -> MadeCall | None:
@@ -60,7 +60,7 @@ class RequestPairs:
         return None
 
 
-def _kind_of(ask: Ask) -> str:
+def kind_of(ask: Ask) -> str:
     """Return a name that two requests share if each can read the other's reply."""
     call = describe_request(ask)
     if call.name == ask.entry and not call.is_internal:

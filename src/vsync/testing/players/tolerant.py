@@ -11,6 +11,7 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Container
+from functools import partial
 from typing import Any, Final, cast
 
 from msgspec.structs import replace
@@ -55,14 +56,16 @@ class TolerantPlayer:
         self._ids: dict[int, int] = {0: 0}  # the id of each call in the journal, and in this run
         self._owed: Counter[str] = Counter()  # how many more bodies the journal has sent than the application, by kind
         self._unacknowledged = 0  # batches that the application had sent when this player took over
-        self._looking: dict[int, str] = {}
-        self._found: dict[str | None, calls.Done] = {}
+        self._looking: dict[int, calls.Call] = {}
+        self._found: dict[calls.Call | None, calls.Done | calls.Watermark] = {}
         self._ended: Counter[str] = Counter()  # the number of the last work that the journal has ended, by its name
         self._waiters = Waiters()
         self._loop = cast(VirtualLoop, asyncio.get_running_loop())
 
     def follow(self, entry: Entry, listener: calls.NoticeListener) -> None:
         """Note a call or a notice that the exact player has played, so that this one can take over at any point."""
+        if self._reader.renumbering and isinstance(entry.what, calls.Notice):
+            self._reader.renumbering.fitted(entry.what)
         match what := entry.what:
             case calls.Ready():
                 self._listener = self._starting = listener
@@ -73,8 +76,8 @@ class TolerantPlayer:
                 self._unacknowledged -= 1
             case calls.Done(id) if id in self._looking:
                 self._found[self._looking.pop(id)] = what
-            case calls.Lookup(group):
-                self._looking[what.id], self._ids[what.id] = group, what.id
+            case calls.Lookup():
+                self._looking[what.id], self._ids[what.id] = replace(what, id=0), what.id
             case _ if isinstance(what, calls.Call):
                 self._ids[what.id] = what.id
 
@@ -90,11 +93,21 @@ class TolerantPlayer:
             self._owed.subtract(self._kinds_in(call))
             ahead_seconds = 0 if self._owed.total() >= 0 else 0.1  # so time passes while an application floods
             self._loop.call_later(ahead_seconds, self._listener.notify, calls.Done(BATCH_ID))
-        elif not isinstance(call, UNANSWERED):
+            self.answer_if_new(call)
+        elif not isinstance(call, UNANSWERED) and not self.answer_if_new(call):
             self._made.append(redacted(call))
-            if isinstance(call, calls.Lookup | calls.Flush):
+            if isinstance(call, calls.Flush) or self._read_by(call):
                 self._loop.call_later(OPTIONAL_CALL_SECONDS, self._answer_extra, call)
         self._waiters.wake()
+
+    def answer_if_new(self, call: calls.Call) -> bool:
+        """Answer a call that the tools did not yet make in the release of the journal. Return whether it is one."""
+        if not (self._reader.renumbering and self._listener):
+            return False
+        notices = list(self._reader.renumbering.answers_to_new(call))
+        for notice in notices:
+            self._loop.call_soon(self._listener.notify, notice)
+        return bool(notices)
 
     async def reached(self, resumed: Resumed) -> None:
         """Wait until the journal ends this work; not for long, since changed code may do more of it.
@@ -132,6 +145,9 @@ class TolerantPlayer:
             elif isinstance(what, calls.Call) and not isinstance(what, UNANSWERED):
                 await self._await(what, entry.seconds)
         await asyncio.sleep(1e-6)  # virtual time passes only when the application has done all that it can
+        unanswered = self._reader.renumbering and self._reader.renumbering.unanswered()
+        if unanswered and self._reader.misses_a_call():
+            raise Diverged(NO_REPLY.format(call=unanswered))
         self._reader.observer.journal_ended()
         await asyncio.sleep(REQUIRED_CALL_SECONDS)
 
@@ -167,11 +183,13 @@ class TolerantPlayer:
         """Wait for a call of the journal. A leave or a flush may have been caused by the bug that was fixed."""
 
         def made() -> list[calls.Call]:
-            return [each for each in self._made if replace(each, id=call.id) == call]
+            return [each for each in self._made if self._stands_for(each, call)]
 
-        if isinstance(call, calls.Lookup):
-            self._looking[call.id] = call.group
-        is_needed = not isinstance(call, calls.Leave | calls.Flush | calls.Lookup)
+        if read := self._read_by(call):
+            self._looking[call.id] = read
+        is_needed = not (read or isinstance(call, calls.Leave | calls.Flush))
+        if self._reader.renumbering and isinstance(call, calls.Join):
+            is_needed = not self._reader.renumbering.may_differ(call.group)
         if await self._wait_until(made, REQUIRED_CALL_SECONDS if is_needed else OPTIONAL_CALL_SECONDS):
             self._ids[call.id] = made()[0].id
             self._made.remove(made()[0])
@@ -179,18 +197,34 @@ class TolerantPlayer:
             instead = ", ".join(map(str, self._made)) or "no call"
             raise Diverged(f"the journal has the call {call} after {seconds:.3f} s, but the application made {instead}")
 
-    def _answer_extra(self, call: calls.Lookup | calls.Flush) -> None:
+    def _stands_for(self, made: calls.Call, recorded: calls.Call) -> bool:
+        """Whether a call is the recorded one. Only 0.4.0 gave each session a timeout at its daemon."""
+        if isinstance(made, calls.Join) and isinstance(recorded, calls.Join) and self._reader.release == "0.4.0":
+            made = replace(made, timeout=recorded.timeout, stand_in=recorded.stand_in)
+        return replace(made, id=recorded.id) == recorded
+
+    def _read_by(self, call: calls.Call) -> calls.Call | None:
+        """Return a call without its id if it only reads. Up to 0.3.0, the tools read watermarks at other times."""
+        reads_watermark = isinstance(call, calls.Advance) and not call.value and self._reader.release is None
+        return replace(call, id=0) if reads_watermark or isinstance(call, calls.Lookup) else None
+
+    def _answer_extra(self, call: calls.Call) -> None:
         """Answer a call that the journal does not have; a lookup as the last one was."""
         if call in self._made and self._listener:
             self._made.remove(call)
-            self._listener.notify(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
+            nothing = calls.Watermark(0, 0, 0) if isinstance(call, calls.Advance) else calls.Done(0)
+            self._listener.notify(replace(self._found.get(self._read_by(call), nothing), id=call.id))
 
     async def _notify(self, notice: Any) -> None:
-        if isinstance(notice, calls.Messages) and 0 in self._reader.pairs:
+        if renumbering := self._reader.renumbering:
+            if isinstance(notice, calls.Messages):
+                await self._wait_until(partial(renumbering.is_expected, notice), OPTIONAL_CALL_SECONDS)
+            notice = renumbering.fitted(notice)
+        elif isinstance(notice, calls.Messages) and 0 in self._reader.pairs:
             misled = self._reader.pairs[0].misled_by(notice)
             if misled:
                 raise Diverged(NO_REPLY.format(call=misled.text()))
-        if isinstance(notice, calls.Done) and notice.id in self._looking:
+        if isinstance(notice, calls.Done | calls.Watermark) and notice.id in self._looking:
             self._found[self._looking.pop(notice.id)] = notice
         field = "monitor" if isinstance(notice, calls.Happened) else "id"
         if hasattr(notice, field):

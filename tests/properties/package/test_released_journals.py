@@ -1,0 +1,88 @@
+"""The journals of earlier releases replay, whatever the tools now send for themselves. Changed code is noticed."""
+
+import json
+import runpy
+from pathlib import Path
+
+import pytest
+
+from models.node.v0_2_0 import mail
+from support.releases import FOLDER, unpack_files
+from vsync.testing import Diverged, replay, simulate
+from vsync.testing.players.other_release import INTRODUCED
+from vsync.tools.members.upgrades import Upgrade, UpgradedMembers
+from vsync.tools.rpc.entries import Entry
+
+RELEASES = sorted(path.name.removesuffix(".tar.xz") for path in FOLDER.glob("*.tar.xz"))
+CHANGES = {
+    "a value": ("PRICE = 3", "PRICE = 4"),
+    "an argument": ("mail.put(takings)", "mail.put(takings, attempts=2)"),
+    "a call is gone": ('await stock.put("takings", takings)', "pass"),
+    "one more call": ("await mail.put(takings)", 'await mail.put(takings); await stock.delete("takings")'),
+    "the session": ("Session(node)", "Session(node, timeout=5)"),
+}
+
+
+@pytest.fixture(params=RELEASES)
+def files(request, tmp_path, monkeypatch):
+    monkeypatch.chdir(unpack_files(request.param, tmp_path))
+
+
+@pytest.fixture
+def another_entry(monkeypatch):
+    """Call this to give each member one more internal entry, as a new release may."""
+    plain = UpgradedMembers.__init__
+
+    def with_entry(self, member):
+        plain(self, member)
+        member.add_entry("vsync.something new", Entry(handler=lambda request: None, body=int), "abcast")
+
+    return lambda: monkeypatch.setattr(UpgradedMembers, "__init__", with_entry)
+
+
+def change_program(old, new):
+    text = Path("program.py").read_text()
+    assert old in text
+    Path("program.py").write_text(text.replace(old, new))
+
+
+def test_each_journal_gives_its_recorded_result(files, another_entry, vsync):
+    another_entry()
+    programs, runs = runpy.run_path("program.py"), sorted(Path().glob("*/results.json"))
+    assert len(runs) >= 2
+    for path in runs:
+        name, journals = path.parent.name.partition("-")[0], path.with_name("journals")
+        results = json.loads(path.read_text())
+        assert {journal: replay(programs[name], journals / journal) for journal in results} == results != {}
+        assert vsync("replay", journals, "--main", f"program.py:{name}") == 0, vsync.out
+        assert "try with" not in vsync.out
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_a_changed_application_is_noticed_at_a_member_and_at_a_client(files, change, vsync):
+    change_program(*CHANGES[change])
+    for journal in ("n.journal", "n.3.journal"):
+        assert vsync("replay", f"shop/journals/{journal}", "--main", "program.py:shop") == 1, vsync.out
+
+
+def test_a_request_that_nothing_answers_ends_the_replay(files):
+    change_program('return [*seen, await stock.get("takings")]', "return await mail.put(1)")
+    with pytest.raises(Diverged, match=r"another request in place of mail.put\(1\)"):
+        replay(runpy.run_path("program.py")["shop"], "shop/journals/n.3.journal")
+
+
+def test_within_one_release_the_traffic_of_the_tools_is_compared_too(tmp_path, another_entry, caplog):
+    shop = runpy.run_path(str(unpack_files(RELEASES[-1], tmp_path) / "program.py"))["shop"]
+    simulate(shop, directories=True, journal=tmp_path / "n.journal", seconds=1.5)
+    another_entry()
+    replay(shop, tmp_path / "n.journal")
+    assert "vsync.something new" in caplog.records[-1].fields["first"]
+
+
+def test_a_journal_from_before_sessions_gives_its_result():
+    assert replay(mail.main, Path(mail.__file__).with_name("mail.journal.gz")) == "hello"
+
+
+def test_the_player_knows_each_request_that_confirms_an_upgrade():
+    """Nothing in an older journal would answer a new one."""
+    assert {each.value for each in Upgrade} <= INTRODUCED.keys()
