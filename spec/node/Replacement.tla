@@ -30,7 +30,7 @@ VARIABLES
 
 vars == <<voters, removed, served, copies, counted, vacant>>
 
-TypeOK ==
+ReplacementTypeOK ==
     /\ voters \subseteq Node /\ removed \subseteq Node \ voters /\ served \subseteq voters \cup removed
     /\ copies \subseteq served \cap voters /\ counted \subseteq voters /\ vacant \in 0..Cardinality(removed)
 
@@ -96,5 +96,5 @@ ReplacementNext == \E n \in Node : Add(n) \/ Remove(n) \/ StartMember(n) \/ Stop
 
 ReplacementSpec == ReplacementInit /\ [][ReplacementNext]_vars
 
-THEOREM ReplacementSpec => [](TypeOK /\ NoSilentWeakeningInv /\ NoNeedlessWarningInv)
+THEOREM ReplacementSpec => [](ReplacementTypeOK /\ NoSilentWeakeningInv /\ NoNeedlessWarningInv)
 =============================================================================
