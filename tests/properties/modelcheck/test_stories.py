@@ -366,3 +366,28 @@ def test_what_happens_to_a_packet_depends_on_who_takes_the_step(action: str, pac
     before, after = (read_state(f"net = (p :> (q :> <<{', '.join([flush] * count)}>>))") for count in (1, packets))
     teller = StepTeller({}, ValueWords(Names({"p-1": "m1"})))
     assert teller.step(Taken(label=action), before, after, ()) == [told]
+
+
+@pytest.mark.java
+def test_a_script_with_numbered_processes_is_told_by_its_packets_and_events(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLC prints a function of 1..n as a sequence."""
+    stop = 'Stop == script = "ProposesTwice" => played < 3'
+    (tmp_path / "Early.tla").write_text(f"---- MODULE Early ----\nEXTENDS MCGbcastScripted\n{stop}\n====\n")
+    config = next(spec_directory().rglob("MCGbcastScripted.cfg")).read_text()
+    (tmp_path / "Early.cfg").write_text(f"{config}\nINVARIANT Stop\n")
+    assert vsync("models", tmp_path / "Early.cfg", "--cores", "1", "--json") == 1
+    assert [step["told"] for step in vsync.json["found"][1:]] == [
+        "Process 1 multicasts the ABCAST m1 to 2 and 3. It sends Data (with m1) to 2 and 3.",
+        "Process 2 receives Data (with m1) from 1.",
+        "Process 2 proposes the number 2 for m1. It sends Proposal (2 for m1) to 1.",
+    ]
+
+
+def test_a_step_of_only_the_script_is_told_as_such() -> None:
+    teller, before = StepTeller({}, ValueWords(Names({}))), {"script": "A", "played": 1, "x": 0}
+    told = [teller.step(Taken(label="Play"), before, before | {"played": 2, "x": x}, ()) for x in (0, 1)]
+    assert told == [["The script moves on to its next step."], []]
+
+
+def test_ordinals_are_english() -> None:
+    assert [filled("n-th", {"n": n}) for n in ("1", "2", "4", "12", "23")] == ["1st", "2nd", "4th", "12th", "23rd"]

@@ -33,8 +33,11 @@ InFlight = Counter[tuple[str, str, Function]]
 
 IN_FLIGHT_MAX: Final = 4
 """More packets that are in flight at the end of a run are only counted."""
+_PLACE_IN_SCRIPT: Final = {"played", "taken"}
+"""The variables with which a model follows a script."""
 _RECEIVES: Final = "Receive"
 _FAULT: Final = "Fault"
+_NOUNS: Final = {"p": "Process ", "s": "Site "}
 
 
 @attrs.frozen
@@ -59,6 +62,10 @@ class StepTeller:
 
     def step(self, taken: Taken, before: State, after: State, events: Sequence[Event]) -> list[str]:
         """Returns the sentences for a step; none if only its variables can tell it."""
+        if {"script", "played"} <= before.keys() and all(
+            before[name] == after[name] for name in before.keys() - _PLACE_IN_SCRIPT
+        ):
+            return ["The script moves on to its next step."]
         action, _, arguments = taken.label.partition("(")
         actor = "".join(re.findall(r"^(?:<<.*?>>|[^,)]*)", arguments))
         own = (actor, *re.findall(r"^<<(\w+)", actor))  # the incarnation <<s1, 2>> has the channels of s1
@@ -74,7 +81,15 @@ class StepTeller:
         is_told = is_event or (action.startswith(_RECEIVES) and arrivals) or (action == _FAULT and (losses or doubled))
         comment = [] if is_told else [*self._comment(taken, before, after), *self._asides(taken, before, after)]
         sent = self._sent(later - earlier - copies)
-        return _with_pronouns([*arrivals, *comment, *self.events(events), *losses, *doubled, *sent], actor)
+        sentences = _with_pronouns([*arrivals, *comment, *self.events(events), *losses, *doubled, *sent], actor)
+        # Where processes are numbers, "2 joins" would run into the number of the step.
+        subject = self._subject(taken) if actor.isdecimal() else ""
+        return [subject + each if re.match(rf"{re.escape(actor)}\b(?! and )", each) else each for each in sentences]
+
+    def _subject(self, taken: Taken) -> str:
+        """Returns the noun for the one who acts, which follows from the name of the action's first parameter."""
+        parameters = (self.modules[call.module].definitions[call.name].parameters for call in taken.calls)
+        return next((_NOUNS[each[0]] for each in parameters if each and each[0] in _NOUNS), "")
 
     def in_flight(self, state: State) -> str:
         """Returns a sentence on the packets that have not arrived in a state; empty if there are none."""
@@ -93,9 +108,7 @@ class StepTeller:
             comment = sentence_for_case(action, module, call.arguments) or sentence_for_step(action, module)
             # A replacement of the action need not make the same choices, so their names would stay in the sentence.
             if comment and choices_in(comment, action) <= call.names.keys():
-                sentence = self._filled(comment, call.names, before, after)
-                # Where processes are numbers, "2 joins" would run into the number of the step.
-                return [f"Process {sentence}" if sentence[0].isdecimal() and comment.startswith("p ") else sentence]
+                return [self._filled(comment, call.names, before, after)]
         return []
 
     def _asides(self, taken: Taken, before: State, after: State) -> Iterator[str]:
@@ -148,6 +161,7 @@ def _in_flight(state: State) -> InFlight:
         (named(sender), named(receiver), packet)
         for name, network in state.items()
         for sender, channels in _pairs(network)
+        if isinstance(channels, Function) or name == "net"  # other nested sequences are no channels
         for receiver, channel in _pairs(channels)
         if isinstance(channel, tuple)
         for packet in channel
@@ -160,4 +174,6 @@ def _has_type(packet: Function) -> bool:
 
 
 def _pairs(value: Any) -> list[tuple[Any, Any]]:
+    if isinstance(value, tuple):  # a function of the processes 1..n
+        return list(enumerate(value, 1))
     return list(value.items()) if isinstance(value, Function) else []

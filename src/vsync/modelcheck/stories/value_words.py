@@ -152,4 +152,6 @@ class ValueWords:
 
 
 def _is_identifier(value: Any) -> bool:
-    return isinstance(value, tuple) and len(value) == 2 and isinstance(value[0], str) and isinstance(value[1], int)
+    return (
+        isinstance(value, tuple) and len(value) == 2 and isinstance(value[0], str | int) and isinstance(value[1], int)
+    )

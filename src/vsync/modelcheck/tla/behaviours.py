@@ -168,10 +168,18 @@ def named(value: Any) -> str:
 def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
     """Returns the events of each process so far, if the state has them."""
     for variable in ("log", "history"):
-        if isinstance(state.get(variable), Function):
-            seen: Mapping[Any, Any] = state[variable]
+        seen = state.get(variable)
+        if isinstance(seen, Function):
             return seen
+        # If the processes are 1..n, TLC prints the function as a sequence.
+        if isinstance(seen, tuple) and any(map(_is_history, seen)):
+            return dict(enumerate(seen, 1))
     return None
+
+
+def _is_history(value: Any) -> bool:
+    first = value[0] if isinstance(value, tuple) and value else None
+    return isinstance(first, Function) and {"event", "view", "message"} <= first.keys()
 
 
 def _destinations(behaviour: Behaviour) -> dict[Any, frozenset[Any]]:

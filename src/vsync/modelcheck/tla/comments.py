@@ -154,7 +154,13 @@ def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
     sentence = _PLURAL.sub(in_number, sentence)
     sentence = _OF_PLURAL.sub(lambda found: f"{'No' if found[1] == 'T' else 'no'} {found[2]}", sentence)
     sentence = re.sub(r"\b(first|next|last) 1 (\w+)s\b", r"\1 \2", _NAME.sub(value, sentence))
+    sentence = re.sub(r"\b(\d+)-th\b", lambda found: _ordinal(int(found[1])), sentence)
     return re.sub(r"\b([Vv]iew) view\b", r"\1", sentence)  # the words for a view begin with that noun
+
+
+def _ordinal(number: int) -> str:
+    suffix = "th" if number % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
+    return f"{number}{suffix}"
 
 
 def _names_in(sentence: str) -> set[str]:
