@@ -1,8 +1,8 @@
 """Independent tasks on the workers of a Dask cluster.
 
 The workers must have exactly the same files of vsync as this process, as another version may give another run for the
-same seed. This is checked first. If a worker dies, Dask gives its task to another one. An error is raised if several
-workers die of the same task, or if no worker is left.
+same seed. Workers may join at any time, and each is checked before a result of it is used. If a worker dies, Dask gives
+its task to another one. An error is raised if several workers die of the same task, or if no worker is left.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Result = TypeVar("Result")
 TIMEOUT_SECONDS = 10.0
 """The time limit for the scheduler to answer, and to find a worker."""
 POLL_SECONDS = 2.0
-"""How often to check that workers are left while no result arrives."""
+"""How often to look for new and lost workers while no result arrives."""
 WORKERS = "dask worker {} --nworkers=-1 --nthreads=1"
 """The command that starts workers: one process per core, as threads do not speed up Python code."""
 
@@ -49,19 +49,17 @@ def results_of(
     worker is left, or if a task kills all workers that try it.
     """
     with _client(scheduler) as client:
-        _check_versions(client, scheduler)
+        workers = _Workers(client, scheduler)
         waiting = until(stop, arguments)
-        capacity = BACKLOG * sum(client.nthreads().values())
-        if not capacity:
-            raise _no_workers(scheduler)
-        running = {client.submit(work, argument, pure=False) for argument in islice(waiting, capacity)}
+        running = {client.submit(work, argument, pure=False) for argument in islice(waiting, workers.capacity())}
         while running:
-            done = _next_done(client, scheduler, running)
+            done = _next_done(scheduler, running)
             running -= done
             if stop is not None and stop.is_set():
                 client.cancel(running)
                 running = set()
-            running |= {client.submit(work, argument, pure=False) for argument in islice(waiting, len(done))}
+            room = max(0, workers.capacity() - len(running))
+            running |= {client.submit(work, argument, pure=False) for argument in islice(waiting, room)}
             yield from (_result(each, scheduler) for each in done)
 
 
@@ -103,42 +101,63 @@ def _client(scheduler: str) -> Client:
         ) from problem
 
 
-def _check_versions(client: Client, scheduler: str) -> None:
-    """Raise EngineError unless there are workers, all with the same vsync as this process."""
-    try:
-        client.wait_for_workers(1, timeout=TIMEOUT_SECONDS)
-    except TimeoutError as none:
-        raise _no_workers(scheduler) from none
-    fingerprints: dict[str, Any] = client.run(fingerprint, on_error="return")
-    for worker, answer in sorted(fingerprints.items()):
-        if answer != fingerprint():
-            reason = str(answer) if isinstance(answer, Exception) else "another version, or other files"
-            raise EngineError(
-                f"the worker {worker} does not run the same vsync as this process ({reason}): "
-                "install the same version on all hosts, and restart the workers"
-            )
+class _Workers:
+    """The workers of a scheduler, as they come and go. Raises WorkersLost if there is none to begin with."""
+
+    def __init__(self, client: Client, scheduler: str) -> None:
+        try:
+            client.wait_for_workers(1, timeout=TIMEOUT_SECONDS)
+        except TimeoutError as none:
+            raise _no_workers(scheduler) from none
+        if not client.nthreads():
+            raise _no_workers(scheduler)
+        self._client = client
+        self._scheduler = scheduler
+        self._fingerprint = fingerprint()
+        self._checked: set[str] = set()
+        self._empty_since: float | None = None
+
+    def capacity(self) -> int:
+        """Returns how many tasks should be submitted at a time, after checking the workers that have joined.
+
+        Raises EngineError if one has another vsync, and WorkersLost if there has been none for some time.
+        """
+        try:
+            threads: dict[str, int] = self._client.nthreads()
+            if new := sorted(threads.keys() - self._checked):
+                self._check_versions(new)
+        except OSError as lost:
+            raise _scheduler_lost(self._scheduler, lost) from lost
+        self._checked = set(threads)
+        now = time.monotonic()
+        self._empty_since = None if threads else self._empty_since or now
+        if self._empty_since and now - self._empty_since > TIMEOUT_SECONDS:
+            raise _no_workers(self._scheduler)
+        return BACKLOG * max(1, sum(threads.values()))
+
+    def _check_versions(self, workers: list[str]) -> None:
+        fingerprints: dict[str, Any] = self._client.run(fingerprint, workers=workers, on_error="return")
+        for worker, answer in sorted(fingerprints.items()):
+            has_died = isinstance(answer, OSError) and worker not in self._client.nthreads()
+            if answer != self._fingerprint and not has_died:
+                reason = str(answer) if isinstance(answer, Exception) else "another version, or other files"
+                raise EngineError(
+                    f"the worker {worker} does not run the same vsync as this process ({reason}): "
+                    "install the same version on all hosts, and restart the workers"
+                )
 
 
-def _next_done(client: Client, scheduler: str, running: set[Any]) -> set[Any]:
-    """Wait for the next results. Raise WorkersLost if no worker is left."""
+def _next_done(scheduler: str, running: set[Any]) -> set[Any]:
+    """Returns the tasks that are done; none if there is none after `POLL_SECONDS`."""
     from distributed import CancelledError, wait
     from distributed.comm import CommClosedError
 
-    empty_since: float | None = None
-    while True:
-        try:
-            done: set[Any] = wait(running, timeout=POLL_SECONDS, return_when="FIRST_COMPLETED").done
-            return done
-        except TimeoutError:
-            if client.nthreads():
-                empty_since = None
-                continue
-        except (CommClosedError, CancelledError) as lost:
-            raise _scheduler_lost(scheduler, lost) from lost
-        now = time.monotonic()
-        empty_since = empty_since or now
-        if now - empty_since > TIMEOUT_SECONDS:
-            raise _no_workers(scheduler)
+    try:
+        return set(wait(running, timeout=POLL_SECONDS, return_when="FIRST_COMPLETED").done)
+    except TimeoutError:
+        return set()
+    except (CommClosedError, CancelledError) as lost:
+        raise _scheduler_lost(scheduler, lost) from lost
 
 
 def _result(done: Any, scheduler: str) -> Any:

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from itertools import repeat
+from itertools import islice, repeat
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +21,7 @@ from distributed import Client, LocalCluster
 from vsync.check.checker import check_file
 from vsync.errors import EngineError, InputError
 from vsync.jobs import cluster
+from vsync.jobs.workers import BACKLOG
 from vsync.sim.campaign import Report, run_campaign
 from vsync.sim.world import World
 
@@ -157,3 +158,27 @@ def test_a_scheduler_that_dies_is_reported(tmp_path: Path) -> None:
             finally:
                 scheduler.kill()
                 worker.kill()
+
+
+def test_a_worker_that_joins_late_gets_work_and_is_checked() -> None:
+    """Each thread has its backlog of tasks, whenever it came."""
+    with (
+        LocalCluster(n_workers=1, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as local,
+        Client(local) as client,
+    ):
+        submitted: list[int] = []
+        arguments = (submitted.append(number) or number for number in range(100))
+        first, second = (
+            cluster.results_of(abs, each, scheduler=local.scheduler_address) for each in (arguments, range(100))
+        )
+        next(first), next(second)
+        early = set(client.nthreads())
+        local.new_spec["options"]["nthreads"] = 10
+        local.scale(2)
+        client.wait_for_workers(2)
+        list(islice(first, BACKLOG))
+        assert len(submitted) > 11 * BACKLOG
+        first.close()
+        client.run(_other_fingerprint, workers=list(client.nthreads().keys() - early))
+        with pytest.raises(EngineError, match="does not run the same vsync"):
+            list(second)
