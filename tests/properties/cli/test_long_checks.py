@@ -2,6 +2,7 @@
 
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import attrs
 import pytest
@@ -9,6 +10,7 @@ from distributed import LocalCluster
 
 from support.command_line import CommandLine
 from vsync.cli.modelcheck import verify
+from vsync.cli.simulation import campaigns
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
 from vsync.modelcheck.catalog.models import load_models
@@ -134,3 +136,35 @@ def test_the_step_of_a_planted_bug_is_marked(vsync: CommandLine, spec: Path) -> 
     assert vsync("models", "CounterLarge", "--spec-directory", spec, "--json") == 0
     assert [step["forbidden"] for step in vsync.json["found"]] == [False, False, True, False]
     assert "the correct module forbids this step" in vsync.json["found"][2]["told"]
+
+
+def test_a_configuration_of_any_name_and_encoding_is_checked_with_its_module(vsync: CommandLine, spec: Path) -> None:
+    """The counter stops at its limit, which plain TLC would report."""
+    config = spec / "CounterSmall.cfg"
+    config.write_text(config.read_text(), encoding="utf-16")
+    assert vsync("models", config) == 2
+    assert "Name its module too" in vsync.err
+    assert vsync("models", spec / "Counter.tla", config, "--cores", "1") == 0
+    assert "Deadlocks were not checked" in vsync.out
+    assert vsync("models", spec / "Counter.tla", spec / "CounterLarge.cfg", "--cores", "1") == 1
+    assert f"vsync models {spec / 'Counter.tla'} {spec / 'CounterLarge.cfg'} --variables" in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("limit", "rejection", "words"),
+    [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "only counts")],
+)
+def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limit, rejection, words) -> None:
+    run_and_check = campaigns.run_and_check
+
+    def with_rejection(*arguments, **options):
+        rejected = [(SimpleNamespace(seed=0, trace="run.jsonl"), rejection)] if rejection else []
+        return attrs.evolve(run_and_check(*arguments, **options), disagreements=rejected)
+
+    monkeypatch.setattr(campaigns, "run_and_check", with_rejection)
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    (spec / "results.toml").touch()
+    edit(spec / "models.toml", '"up to 2"', '"up to 2"\nstates = 3\nlength = "brief"')
+    edit(spec / "CounterSmall.cfg", "= 2", f"= {limit}")
+    assert vsync("verify", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec) == 1
+    assert words in vsync.out.splitlines()[-1]

@@ -12,4 +12,5 @@ have a module each:
 
 `verify` checks a selection of everything: models, scenarios and simulated runs. `verify_uses` is its part for
 conformance tests, lessons and traces, and `verify_proofs` the part of `vsync verify --full` that needs z3.
+`edit_verdict` says what its problems mean for an edit.
 """

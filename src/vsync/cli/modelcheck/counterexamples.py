@@ -42,7 +42,11 @@ def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> 
     """Return the command that checks only the model of this result."""
     model = result.model
     where = ("--spec-directory", arguments.spec_directory) if arguments.spec_directory else ()
-    return command("vsync", "models", model.name if model.listed_in else model.config, *where, *options)
+    if model.listed_in:
+        return command("vsync", "models", model.name, *where, *options)
+    names_its_module = f"{model.config.with_suffix('')}_".startswith(f"{model.module.with_suffix('')}_")
+    files = [model.config] if names_its_module else [model.module, model.config]
+    return command("vsync", "models", *files, *where, *options)
 
 
 def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal) -> dict[str, Any]:

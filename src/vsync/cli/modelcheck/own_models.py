@@ -1,8 +1,9 @@
 """`vsync models my/SenderCrashes.cfg`: runs TLC on a user's own model, in any directory.
 
 The module is the one with the same name next to the configuration; for `SenderCrashes_Crash.cfg`, it may also be the
-one named by the part before the underscore. It can extend the modules of the specification, their bounded models, and
-the modules next to it. There is no expected result: the model holds or is violated according to its own properties.
+one named by the part before the underscore. For any other name, give the module too: `Ring.tla Small.cfg`. It can
+extend the modules of the specification, their bounded models, and the modules next to it. There is no expected result:
+the model holds or is violated according to its own properties.
 A deadlock is an error only with `CHECK_DEADLOCK TRUE`.
 `vsync.modelcheck.tla.sources` says which file of a module is read.
 
@@ -12,7 +13,7 @@ JSON: `models`, as for `vsync models`.
 import argparse
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from rich.text import Text
@@ -54,34 +55,59 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     others = [name for name in arguments.name if not is_file(name)]
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
-    models = [_model(Path(name), arguments.spec_directory) for name in arguments.name]
+    models = [_model(*files, arguments.spec_directory) for files in _paired([*map(Path, arguments.name)])]
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
     results = [_check(model, arguments.cores, terminal) for model in models]
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
+    if unchecked := [each.model.config.name for each in results if _ignores_deadlocks(each)]:
+        advice = f"set CHECK_DEADLOCK TRUE in {', '.join(unchecked)}"
+        terminal.show(Text(f"Deadlocks were not checked. To check them, {advice}.", style="dim"))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
 
 
-def _model(given: Path, directory: Path | None) -> Model:
-    """Return the model of a configuration, or of a module that has a configuration of the same name."""
-    if directory and not directory.is_dir():
-        raise InputError(f"--spec-directory {directory} is not a directory. Correct the name.")
+def _paired(paths: Sequence[Path]) -> list[tuple[Path, Path]]:
+    """Return the module and the configuration of each model that these files name."""
+    modules = [path for path in paths if path.suffix == ".tla"]
+    configs = [path for path in paths if path.suffix == ".cfg"]
+    is_one_module = len(modules) == 1 and configs and len(configs) == len(paths) - 1
+    # If each of the files stands for a whole model, as in `Ring.tla Star.cfg`, they are several models.
+    if not is_one_module or (modules[0].with_suffix(".cfg").is_file() and all(map(_module_of, configs))):
+        return list(map(_files_of, paths))
+    for path in paths:
+        if not path.is_file():
+            raise InputError(f"{path} does not exist. Correct the name.")
+    return [(modules[0], config) for config in configs]
+
+
+def _module_of(config: Path) -> Path | None:
+    names = [config.stem, *_before_underscores(config.stem)]
+    return next((path for name in names if (path := config.with_name(f"{name}.tla")).is_file()), None)
+
+
+def _files_of(given: Path) -> tuple[Path, Path]:
+    """Return the module and the configuration of a model that is named by one of them."""
     config = given.with_suffix(".cfg")
     if not config.is_file():
         raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
-    names = [config.stem, *_before_underscores(config.stem)]
-    module = next((path for name in names if (path := config.with_name(f"{name}.tla")).is_file()), None)
+    module = _module_of(config)
     if module is None:
         raise InputError(
-            f"there is no module {config.stem}.tla next to {config}. Write one that EXTENDS the module of the "
-            "specification that you want to check."
+            f"there is no module {config.stem}.tla next to {config}. Name its module too, as in "
+            f"`vsync models MODULE.tla {config}`, or write one that EXTENDS the module that you want to check."
         )
     if given.suffix and given not in (config, module):
         raise InputError(f"{given} would not be read: the model consists of {config} and {module}. Name one of these.")
+    return module, config
+
+
+def _model(module: Path, config: Path, directory: Path | None) -> Model:
+    if directory and not directory.is_dir():
+        raise InputError(f"--spec-directory {directory} is not a directory. Correct the name.")
     refuse_ignored(config)
     return Model(
         name=config.stem,
@@ -174,6 +200,11 @@ def _parse_error(tlc: TlcResult) -> str:
 
 def _describe(result: ModelResult) -> Text:
     return Text(f"{result.model.name} {verdict_of(result)}.", style=model_report.style_of(result))
+
+
+def _ignores_deadlocks(result: ModelResult) -> bool:
+    """Whether a model holds without the check for deadlocks, which plain TLC makes by default."""
+    return _exit(result) is Exit.HOLDS and not result.model.deadlock
 
 
 def _exit(result: ModelResult) -> Exit:

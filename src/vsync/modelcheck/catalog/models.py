@@ -165,6 +165,11 @@ class Model:
         return {each.name: each.guarantees for each in self.premises if each.name in self.unreached}
 
     @property
+    def ties_a_proof(self) -> bool:
+        """Whether it compares a module with the system of a proof. A harmless edit may violate such a model."""
+        return self.checks.startswith("PR")
+
+    @property
     def in_ci(self) -> bool:
         """Whether the tests run it."""
         return self.verify or self.ci

@@ -158,7 +158,7 @@ class Ranking:
         return sorted(models, key=rank)
 
     def _worth(self, model: Model, edits: Edits) -> int:
-        if model.checks.startswith("PR"):  # a tie to a proof fails after a harmless edit, too
+        if model.ties_a_proof:
             return 0
         worth = 0
         for name, count in self._kills[model.name].items():

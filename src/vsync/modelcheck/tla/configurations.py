@@ -12,6 +12,7 @@ The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 
 import re
 import textwrap
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final, Self
@@ -148,7 +149,8 @@ def refuse_ignored_in(text: str, config: Path | str) -> None:
 def text_of(config: Path) -> str:
     """Returns the text of a configuration. Raises InputError if the file is missing."""
     try:
-        return config.read_text(encoding="utf-8-sig", errors="replace")
+        is_utf_16 = config.read_bytes().startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as Windows PowerShell writes it
+        return config.read_text(encoding="utf-16" if is_utf_16 else "utf-8-sig", errors="replace")
     except OSError as error:
         raise InputError(f"cannot read the TLC configuration {config} ({error.strerror}): correct the name") from error
 

@@ -1,0 +1,33 @@
+"""What the problems that `vsync verify` has found mean for an edit of the specification.
+
+A correct edit causes problems too: it changes the number of states, and the code has yet to follow it.
+"""
+
+from collections.abc import Sequence
+
+from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.catalog.verdicts import verdict_of
+
+
+def refutation(results: Sequence[ModelResult]) -> str:
+    """Return a clause on the first model that should hold and is violated; nothing if there is none."""
+    violated = [result for result in results if result.refutes]
+    if not violated:
+        return ""
+    first = min(violated, key=lambda result: result.model.ties_a_proof)
+    meaning = "a proof no longer matches the edit" if first.model.ties_a_proof else "the edit is refuted"
+    return f"{first.model.name} {verdict_of(first)}, so {meaning}"
+
+
+def sentence(results: Sequence[ModelResult], *, problems: int, compared: int, rejected: int) -> str:
+    """Return the verdict on an edit. TLC has `compared` some runs of the code with it, and `rejected` some of these."""
+    if refuted := refutation(results):
+        return f"{refuted}."
+    if not all(result.has_verdict for result in results):
+        return ""
+    if rejected:
+        return "No model has refuted the edit, but the code no longer matches the specification."
+    if problems > len([result for result in results if not result.as_expected]):
+        return "No model has refuted the edit."
+    unknown = "" if compared else " The code was not compared with it."
+    return f"No model has refuted the edit: only counts or coverage have changed.{unknown}"
