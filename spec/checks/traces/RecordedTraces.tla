@@ -10,14 +10,21 @@
 (****************************************************************************)
 EXTENDS Naturals, Sequences
 
-(* The processes, or sites, of all the traces, as numbers.                  *)
+(* Names are numbers. The first site of a trace has the one after           *)
+(* BeforeSites, and the first group the one after BeforeGroups.             *)
+BeforeSites  == 900000
+BeforeGroups == 2000000000
+
+(* The processes, or sites, of all the traces; the processes at those       *)
+(* sites; and the groups, in order. For a piece of a long trace, these      *)
+(* three have only the names that are alive in it                           *)
+(* (src/vsync/modelcheck/validation/scope.py).                              *)
 RecordedProcesses == 1..3
+RecordedLocals    == {}
+RecordedGroups    == <<>>
 
-(* The site at which each process runs, where the traces say.               *)
+(* The site of each process, also of one that has ended.                    *)
 SiteOfRecorded == [p \in {} |-> 0]
-
-(* How many groups a trace has at most.                                     *)
-GroupsRecorded == 0
 
 (* How many incarnations a site has at most.                                *)
 IncarnationsRecorded == 0

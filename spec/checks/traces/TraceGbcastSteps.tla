@@ -22,10 +22,12 @@ Ids(messages) == {m.id : m \in messages}
 Counts(recorded) ==
     [q \in Process |-> IF q \in DOMAIN recorded THEN recorded[q] ELSE 0]
 
-(* They are the same for all sites that are there, or will be.              *)
+(* q is in the view of p, or in a later one.                                *)
+IsThere(p, q) == \E k \in current'[p]..Len(views) : k > 0 /\ q \in Members(views[k])
+
+(* The counts are the same for all such sites.                              *)
 SameCounts(p, these, those) ==
-    \A x \in {these}, y \in {those} : \A q \in Process : x[q] # y[q] =>
-        ~ \E k \in DOMAIN views : k >= current'[p] /\ q \in Members(views[k])
+    \A x \in {these}, y \in {those} : \A q \in Process : x[q] # y[q] => ~ IsThere(p, q)
 
 (* What has arrived.                                                        *)
 Came(e) == net[e.q][e.p][1]
@@ -121,13 +123,13 @@ ShownAs(e) ==
     IF "received" \in DOMAIN e.now THEN Shown(received'[e.p]) = e.now.received
     ELSE received'[e.p] = received[e.p] \/ Shown(received'[e.p]) = Shown(received[e.p])
 
-(* The rows of `heard` that are recorded; the empty ones are as they were.  *)
+(* The rows of `heard` that are recorded; the others are as they were.      *)
 HeardAs(e) ==
     IF "heard" \notin DOMAIN e.now /\ heard'[e.p] = heard[e.p] THEN TRUE
     ELSE \A q \in Process :
-            \/ ~ \E k \in DOMAIN views : k >= current'[e.p] /\ q \in Members(views[k])
+            \/ ~ IsThere(e.p, q)
             \/ SameCounts(e.p, heard'[e.p][q],
-                          IF "heard" \in DOMAIN e.now /\ q \in DOMAIN e.now.heard /\ e.now.heard[q] # <<>>
+                          IF "heard" \in DOMAIN e.now /\ q \in DOMAIN e.now.heard
                           THEN Counts(e.now.heard[q]) ELSE heard[e.p][q])
 
 (* What is known of numbers, of the messages that are held.                 *)

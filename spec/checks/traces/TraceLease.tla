@@ -25,9 +25,15 @@ VARIABLES
     place,         \* three times the number of accepted lines, and the steps of the next
     line           \* the line that is being checked
 
-Me     == 1
+Me     == BeforeSites + 1
 Nobody == {}
 Never  == FALSE
+
+(* A line leaves out the times that are 0.                                  *)
+TimeOf(recorded, s) == IF s \in DOMAIN recorded THEN recorded[s] ELSE 0
+
+(* The sites that the next piece of a long trace can do without.            *)
+Ended == {s \in Site \ (Latest \cup {Me}) : promises[Me][s] = 0 /\ grants[Me][s] = 0}
 
 (* In place of the definitions of Lease. A promise allows for a drift of 5  *)
 (* percent, and for clocks that are read in whole milliseconds. Floating    *)
@@ -36,8 +42,8 @@ RecordedLease(a)     == line.length
 RecordedVoters(k)    == line.voters
 RecordedVotersMin(a) == line.votersMin
 RecordedPromise(a) ==
-    LET least == ((105 * line.lengths[a] + 99) \div 100) + 1
-    IN  IF status[a] # "running" THEN 0 ELSE IF line.promises[a] = least + 1 THEN least + 1 ELSE least
+    LET least == ((105 * TimeOf(line.lengths, a) + 99) \div 100) + 1
+    IN  IF status[a] # "running" THEN 0 ELSE IF TimeOf(line.promises, a) = least + 1 THEN least + 1 ELSE least
 
 Passes ==
     /\ line' = Traces[trace].lines[(place \div 3) + 1]
@@ -72,7 +78,7 @@ Takes ==
       [] line.action = "vote"          -> Votes
 
 Differing ==
-    LET Same(f, recorded) == \A s \in DOMAIN recorded : f[s] = recorded[s]
+    LET Same(f, recorded) == \A s \in Site : f[s] = TimeOf(recorded, s)
     IN  IF line.action = "vote" THEN {}
         ELSE {x[1] : x \in {y \in {<<"promises", Same(promises'[Me], line.promises)>>,
                                    <<"grants",   Same(grants'[Me], line.grants)>>,

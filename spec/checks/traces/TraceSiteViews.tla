@@ -20,10 +20,10 @@ VARIABLES
 NoFounders == <<>>
 
 (* Each trace also tells which site is an earlier incarnation of which.     *)
-EarlierHere(t) == {u \in Site : <<u, t>> \in Traces[trace].earlier}
+EarlierHere(t) == {u \in Site : IsEarlier(Traces[trace], u - BeforeSites, t - BeforeSites)}
 
 (* And the node of each site.                                               *)
-NodeOfHere(s) == Traces[trace].nodeOf[s]
+NodeOfHere(s) == Traces[trace].nodeOf[s - BeforeSites]
 
 (* And which sites have left a witness, or were evicted.                    *)
 RemembersHere(s) == s \in Traces[trace].witnesses

@@ -19,6 +19,12 @@ RecordedMayRelist(view, c) == FollowsList(WithList(view), c)
 RecordedWithNodes(next, view, changes) ==
     {IF v.nodes.version = 0 THEN next ELSE v : v \in WithNextList(next, WithList(view), changes)}
 
+(* The i-th site of a trace is an earlier incarnation of the j-th.          *)
+IsEarlier(recorded, i, j) ==
+    /\ i \in DOMAIN recorded.nodeOf /\ j \in DOMAIN recorded.nodeOf
+    /\ recorded.nodeOf[i] = recorded.nodeOf[j]
+    /\ recorded.incarnations[i] < recorded.incarnations[j]
+
 (* A witness has answered the recorded question, of those in flight.        *)
 AnswersAsRecorded(e) ==
     \E i \in DOMAIN net[e.q][e.s] : \E packet \in {net[e.q][e.s][i]} :

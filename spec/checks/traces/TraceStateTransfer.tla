@@ -18,10 +18,10 @@
 (* of each. That they are the same updates is checked by the guarantee      *)
 (* VirtualSynchrony, on service events. Updates that only crashed members   *)
 (* heard come at the end of their view and are lost. As in System, each     *)
-(* process runs StateTransfer on the events that it is told of. Its updates *)
-(* are put among them one at a time (Offer), so that a step of a long run   *)
-(* costs no more than one of a short run. No definition of StateTransfer is *)
-(* replaced.                                                                *)
+(* process runs StateTransfer on the events that it is told of. It is given *)
+(* them one at a time (Offer), and keeps only those that it still needs, so *)
+(* that a step of a long run costs no more than one of a short run. No      *)
+(* definition of StateTransfer is replaced.                                 *)
 (*                                                                          *)
 (* The network is the specification's own, also between processes of one    *)
 (* site.  Two things are otherwise in a run.  Blocks in a bulk channel do   *)
@@ -53,8 +53,7 @@ CONSTANT
 VARIABLES
     trace,         \* the number of the trace that is checked
     line,          \* how many of its steps have been checked
-    events,        \* for each process, the views of the group, and its latest updates
-    totals         \* triples <<p, k, n>>: p splits its state at view k into n blocks
+    events         \* for each process, the views at its join, and its latest events
 
 (* The other variables of StateTransfer.                                    *)
 VARIABLES
@@ -70,12 +69,9 @@ NoProcess == 0
 (* A sequence without its i-th element.                                     *)
 Removed(list, i) == SubSeq(list, 1, i - 1) \o SubSeq(list, i + 1, Len(list))
 
-ViewsAmong(list) == SelectSeq(list, LAMBDA x : x.update = 0)
-
-(* Into how many blocks p splits its state at view k.                       *)
-Total(recorded, p, k) ==
-    LET its == {x \in recorded : x[1] = p /\ x[2] = k}
-    IN  IF its = {} THEN 1 ELSE (CHOOSE x \in its : TRUE)[3]
+(* Into how many blocks the process of a line splits its state at view k.   *)
+(* The line has the first recorded number for each of its snapshots.        *)
+Total(totals, k) == IF k \in DOMAIN totals THEN totals[k] ELSE 1
 
 (* A state in n blocks, with all that is left over in the last.             *)
 Split(whole, n) ==
@@ -87,18 +83,16 @@ Split(whole, n) ==
 (* (TraceInit), and each step that sends a block gives its window.          *)
 Transfer(p, recorded) == INSTANCE StateTransfer WITH
     Founders <- <<>>, Initial <- <<>>, Window <- 1000000, Guarantee <- "fifo",
-    Cut <- LAMBDA q, s : Split(s.state, Total(recorded, q, s.view)),
+    Cut <- LAMBDA q, s : Split(s.state, Total(recorded, s.view)),
     events <- events[p], failed <- Process \ {p}
 
 TraceInit ==
     /\ trace \in DOMAIN Traces
     /\ line = 0
-    /\ \E recorded \in {Traces[trace]} :
-        /\ events = [p \in Process |-> recorded.events]
-        /\ totals = recorded.totals
+    /\ events    = [p \in Process |-> <<>>]
     /\ crashed   = {}
     /\ heard     = [p \in Process |-> 0]
-    /\ complete  = [p \in Process |-> events[p][1].view.id = 1 /\ p \in Members(events[p][1].view)]
+    /\ complete  = [p \in Process |-> p \in Traces[trace].founders]
     /\ state     = [p \in Process |-> <<>>]
     /\ origin    = [p \in Process |-> 0]
     /\ buffered  = [p \in Process |-> <<>>]
@@ -169,7 +163,7 @@ Step(e, p, T) ==
 (****************************************************************************)
 (* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
-Counts(e) == \A x \in e.cuts : x[2] = Total(totals, e.p, x[1])
+Counts(e) == \A x \in e.cuts : x[2] = Total(e.totals, x[1])
 
 Differing(e) ==
     IF ~ e.shown THEN {}
@@ -187,9 +181,9 @@ Differing(e) ==
 
 CheckLine ==
     /\ line < Len(Traces[trace].lines)
-    /\ UNCHANGED <<trace, events, totals>>
+    /\ UNCHANGED <<trace, events>>
     /\ \E e \in {Traces[trace].lines[line + 1]} :
-        /\ \E p \in {e.p}, T \in {totals} : Step(e, p, T)
+        /\ \E p \in {e.p}, T \in {e.totals} : Step(e, p, T)
         /\ \E wrong \in {Differing(e)} :
             \/ /\ wrong = {}
                /\ line' = line + 1
@@ -199,38 +193,50 @@ CheckLine ==
                /\ PrintT(<<"differs", trace, line + 1, {x[1] : x \in wrong}>>)
                /\ FALSE
 
-(* The process of the next line has to be given an update first: it is      *)
-(* about to hear one, or it wants to hear a view, but the others have heard *)
-(* more updates before that.                                                *)
-LacksUpdate ==
-    /\ line < Lengths[trace]
-    /\ \E e \in {Traces[trace].lines[line + 1]} : \E own \in {events[e.p]}, i \in {heard[e.p]} :
-        /\ i > 0
-        /\ i < Len(own) => own[i + 1].update = 0
-        /\ \/ e.action = "StateTransfer!HearUpdate"
-           \/ /\ e.action \in {"StateTransfer!HearView", "StateTransfer!HearEnd"} /\ ~ e.stopped
-              /\ own[i].update < Traces[trace].updates[Len(ViewsAmong(SubSeq(own, 1, i)))]
+(* What the process of line e has to be given before it can take that step. *)
+(* A line that hears a view has the next `views` of the group, and how many *)
+(* `updates` the others have heard before them. The updates of a view are   *)
+(* numbered from 1.                                                         *)
+Lacking(e) ==
+    LET i      == heard[e.p]
+        count  == events[e.p][i].update
+        update == <<[view |-> NoView, update |-> count + 1]>>
+    IN  CASE i < Len(events[e.p]) -> <<>>
+          [] i = Len(events[e.p]) /\ "views" \in DOMAIN e ->
+                IF i > 0 /\ ~ e.stopped /\ count < e.updates THEN update ELSE e.views
+          [] i = Len(events[e.p]) /\ i > 0 /\ e.action = "StateTransfer!HearUpdate" -> update
+          [] OTHER -> <<>>
 
-(* The updates of a view are numbered from 1. Those that p has applied are  *)
-(* dropped, also from its state, since no step depends on them.             *)
-Offer ==
-    \E p \in {Traces[trace].lines[line + 1].p} : \E past \in {SubSeq(events[p], 1, heard[p])} :
-    \E kept \in {IF buffered[p] = <<>> THEN ViewsAmong(past) ELSE past} :
-        /\ events' = [events EXCEPT ![p] =
-                Append(kept, [view |-> NoView, update |-> past[heard[p]].update + 1])
-                    \o SubSeq(@, heard[p] + 1, Len(@))]
-        /\ heard' = [heard EXCEPT ![p] = Len(kept)]
-        /\ state' = [state EXCEPT ![p] = <<>>]
-        /\ UNCHANGED <<trace, line, totals, crashed, net, complete, origin, buffered, blocks, total>>
-        /\ UNCHANGED <<donor, sources, snapshots, pending, asked, foundings>>
+(* The events that p still needs: the view before its join, that of its     *)
+(* join, and its current one. While it waits for its state, it needs all.   *)
+Needed(p) ==
+    LET views == SelectSeq(events[p], LAMBDA x : x.update = 0)
+    IN  IF buffered[p] # <<>> THEN events[p]
+        ELSE IF Len(views) > 3 THEN <<views[1], views[2], views[Len(views)]>> ELSE views
+
+(* p is given these events. The updates that it has applied are also        *)
+(* dropped from its state, since no step depends on them.                   *)
+Offer(p, new) ==
+    /\ events' = [events EXCEPT ![p] = Needed(p) \o new]
+    /\ heard'  = [heard EXCEPT ![p] = Len(Needed(p))]
+    /\ state'  = [state EXCEPT ![p] = <<>>]
+    /\ UNCHANGED <<trace, line, crashed, net, complete, origin, buffered, blocks, total>>
+    /\ UNCHANGED <<donor, sources, snapshots, pending, asked, foundings>>
+
+(* The processes that the next piece of a long trace can do without, unless *)
+(* it mentions them. Only a block is received without naming its sender.    *)
+Ended == {q \in Process : \A p \in Process : \A packet \in Range(net[q][p]) : packet.type # "block"}
 
 Accept ==
     /\ line = Len(Traces[trace].lines)
     /\ PrintT(<<"accepted", trace>>)
     /\ line' = line + 1
-    /\ UNCHANGED <<trace, events, totals, crashed, net, unsent>>
+    /\ UNCHANGED <<trace, events, crashed, net, unsent>>
 
-TraceNext == IF LacksUpdate THEN Offer ELSE CheckLine \/ Accept
+TraceNext ==
+    IF line >= Lengths[trace] THEN Accept ELSE
+    \E e \in {Traces[trace].lines[line + 1]} : \E new \in {Lacking(e)} :
+        IF new = <<>> THEN CheckLine ELSE Offer(e.p, new)
 
-TraceSpec == TraceInit /\ [][TraceNext]_<<trace, line, events, totals, crashed, net, unsent>>
+TraceSpec == TraceInit /\ [][TraceNext]_<<trace, line, events, crashed, net, unsent>>
 =============================================================================

@@ -55,25 +55,21 @@ OfCasts == INSTANCE TraceGbcastSteps WITH
 (* Each trace has its own initial sites: TraceInit.                         *)
 NoSites == <<>>
 
-(* Sites are 1, 2, 3, ...; process 4 of site 3 is 3004; groups come after   *)
-(* those. (TLC evaluates the replacement of a constant again at each use,   *)
-(* so it is only the name of another definition.) The credentials with      *)
-(* which a group was created are written as "right".                        *)
-FirstGroup     == 1000000
-RecordedLocals == DOMAIN SiteOfRecorded
-RecordedGroups == [i \in 1..GroupsRecorded |-> FirstGroup + i]
+(* TLC evaluates the replacement of a constant again at each use, so it is  *)
+(* only the name of another definition. The credentials with which a group  *)
+(* was created are written as "right".                                      *)
 RightOnes      == [g \in Range(RecordedGroups) |-> {"right"}]
 ProcessHere    == RecordedLocals
 GroupListHere  == RecordedGroups
 SiteOfHere     == SiteOfRecorded
 AdmitsHere     == RightOnes
 
-EarlierHere(t)   == {u \in Site : <<u, t>> \in facts.earlier}
+EarlierHere(t)   == {u \in Site : OfViews!IsEarlier(facts, u - BeforeSites, t - BeforeSites)}
 RemembersHere(s) == s \in facts.witnesses
 WrittenOffHere   == facts.writtenOff
-NodeOfHere(s)    == facts.nodeOf[s]
+NodeOfHere(s)    == facts.nodeOf[s - BeforeSites]
 FirstViewHere    == facts.first
-NamedHere(g)     == IF g - FirstGroup \in DOMAIN facts.names THEN facts.names[g - FirstGroup] ELSE g
+NamedHere(g)     == IF g - BeforeGroups \in DOMAIN facts.names THEN facts.names[g - BeforeGroups] ELSE g
 
 VotersHere(view)                   == OfViews!RecordedVoters(view)
 MayRelistHere(view, c)             == OfViews!RecordedMayRelist(view, c)
@@ -85,6 +81,10 @@ InTurnByPlace(p) == OfCasts!InTurnByPlace(p)
 (* What distinguishes the states: only Overtake leaves a choice that        *)
 (* matters.                                                                 *)
 Position == <<trace, line, effects, viewNet>>
+
+(* The names that the next piece of a long trace can do without, unless it  *)
+(* mentions them.                                                           *)
+Ended == EndedSites \cup EndedGroups \cup {p \in EndedProcesses : Overdue(p) = <<>>}
 
 From(founders) == INSTANCE SystemGroups WITH FirstSites <- founders
 
@@ -234,7 +234,8 @@ Differing(x) ==
 Broken(x) ==
     IF WrittenOffHere # {} \/ x.layer = "boundary" THEN {} ELSE
         Failing(IF x.step.action = "SiteViews!Install"
-                THEN {<<"ViewsAgreeInv", ViewsAgreeInv'>>, <<"ViewsSucceedInv", ViewsSucceedInv'>>}
+                THEN {<<"ViewsAgreeInv", ViewsAgreeInv'>>,
+                      <<"ViewsSucceedInv", Len(agreedViews') > Len(agreedViews) => ViewsSucceedInv'>>}
                 ELSE IF x.step.action \in {"Groups!ApplyChanges", "Groups!ApplySites"}
                 THEN {<<"AgreedInv", AgreedInv'>>, <<"CompleteInv", CompleteInv'>>}
                 ELSE IF effects' # <<>>

@@ -29,8 +29,7 @@ def test_an_edit_of_the_specification_is_explained_at_its_line(vsync: Any, tmp_p
     with modules_from([tmp_path, *module_folders()]):
         assert vsync("check", "--spec", traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl") == 1
     said, line = " ".join(vsync.out.split()), len(before.splitlines()) + 1
-    assert f"Groups!Verify (Groups.tla, line {line}): applied[s] > 99 applied[s] is 2 s is 1" in said
-    assert "1.1 is 1" in said
+    assert f"Groups!Verify (Groups.tla, line {line}): applied[s] > 99 applied[s] is 2 s is 1.1 " in said
     assert "Python: vsync.protocols.groups.actions.GroupsActions.verify" in said
 
 

@@ -8,7 +8,7 @@ A trace has two kinds of events, and each has its own check. Both write the trac
 - *Protocol events* are the steps of the state machines, with their variables. `protocol` has TLC take the same steps in
   the specification, and finds the first one that is not allowed. The subpackage `recorded` translates the steps of each
   protocol, and `node_steps` first merges the logs of real nodes into one run. `pieces` gives TLC a few thousand steps
-  at a time, in the modules that `piece_modules` writes.
+  at a time, in the modules that `piece_modules` writes, and `scope` says which names are alive in each.
   `by_value` spares TLC from evaluating expensive arguments again and again. `rejection` explains why a line is not
   allowed.
 

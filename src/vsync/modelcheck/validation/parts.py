@@ -2,7 +2,8 @@
 
 TLC's time grows with the fourth power of the number of messages. So a long trace is cut into parts, each with all
 installs, leaves and crashes, and with a few consecutive messages. The messages of the violations that the Python
-checker reports are one more part. If that is still too much, the parts next to view changes have priority.
+checker reports are one more part. If that is still too much, the parts next to view changes have priority. Of a
+run with many groups or processes, a part has only those that its messages concern, and a few more groups.
 
 Spec: TraceService.
 """
@@ -19,12 +20,15 @@ import attrs
 from vsync.check.checker import check_without
 from vsync.check.file_check import FileCheck
 from vsync.check.results import CheckResult, Ending, TlcCheckResult
-from vsync.traces.format import ServiceEvent
+from vsync.traces.format import Crashed, Installed, Left, Multicasted, ServiceEvent, Stated
+from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 
 WHOLE_MESSAGES_MAX: Final = 100
 PART_MESSAGES: Final = 20
 MEMBERSHIP_EVENTS_MAX: Final = 1500
+WHOLE_GROUPS_MAX: Final = 60
+PART_GROUPS: Final = 20
 EVENTS_MAX: Final = 12_000
 """The most events in all parts together."""
 
@@ -86,7 +90,9 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
     if beginning is not None:
         membership = [event for event in membership if event.line in beginning]
         present = {m for line, m in normalized.compact.mentions() if line in beginning}
-    if len(present) <= WHOLE_MESSAGES_MAX and len(membership) <= MEMBERSHIP_EVENTS_MAX:
+    groups = named_groups(membership)
+    has_few_groups = len(groups) <= WHOLE_GROUPS_MAX
+    if len(present) <= WHOLE_MESSAGES_MAX and len(membership) <= MEMBERSHIP_EVENTS_MAX and has_few_groups:
         return whole_of(checked, lines)
     found = (*checked.check_result.violations, *checked.check_result.conflicts)
     named = {line for each in found for line in each.lines}
@@ -106,9 +112,23 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
         if beginning is None or event.line in beginning:
             about[m].append(event)
     sequences = []
-    for some in sets:
+    violated = {each.group for each in found}
+    for place, some in enumerate(sets):
         own = [event for m in some for event in about[m]]
-        merged = merge(sorted([*membership, *own], key=lambda event: event.line))
+        further = groups if has_few_groups else (*violated, *groups[place :: len(sets)][:PART_GROUPS])
+        merged = merge(sorted([*_concerned(membership, own, further), *own], key=lambda event: event.line))
         sequences.append([*islice(merged, MEMBERSHIP_EVENTS_MAX + len(own))])
     ending = _ending(checked, is_cut=beginning is not None or len(membership) > MEMBERSHIP_EVENTS_MAX)
     return Parts(sequences, normalized.excluded, is_whole=False, ending=ending)
+
+
+def _concerned(
+    membership: Iterable[ServiceEvent], of_messages: Collection[ServiceEvent], further: Iterable[str]
+) -> list[ServiceEvent]:
+    """Returns the membership events of the groups and processes that some messages concern, and of `further` groups."""
+    names = {*further, *named_groups(of_messages)}
+    names.update(name for event in of_messages if isinstance(event, Multicasted) for name in event.to or ())
+    kept = [event for event in membership if not isinstance(event, Installed | Left | Stated) or event.group in names]
+    names.update(event.process for event in (*kept, *of_messages) if not isinstance(event, Crashed))
+    names.update(member for event in kept if isinstance(event, Installed) for member in event.view.members)
+    return [event for event in kept if event.process in names]

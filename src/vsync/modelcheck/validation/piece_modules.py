@@ -1,8 +1,8 @@
 """Writes what one run of TLC needs to replay some pieces of traces: two modules and a configuration.
 
 `RecordedTraces` has the lines. `Replay` extends the Trace module, and adds what connects the pieces of a long trace:
-it prints all variables of each state in which a piece ends, and starts the next piece in exactly those states. So a
-state only ever comes from TLC, and a new variable of a Trace module is carried along without a change here.
+it prints all variables of each state in which a piece ends, and starts the next piece in those states. So all
+values come from TLC, and a new variable of a Trace module is carried along without a change here.
 
 Spec: RecordedTraces.
 """
@@ -14,6 +14,7 @@ import re
 from array import array
 from collections import Counter
 from collections.abc import Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Final
 
@@ -21,12 +22,16 @@ from attrs import frozen
 
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.modelcheck.tla.values import read_value
 from vsync.modelcheck.validation.by_value import OPERATORS, with_arguments_bound
-from vsync.modelcheck.validation.recorded.writing import Steps, Writer, record
+from vsync.modelcheck.validation.recorded.numbering import PER_SITE, Kind, of_kind
+from vsync.modelcheck.validation.recorded.writing import Steps, Writer, counts, record
+from vsync.modelcheck.validation.scope import Lifetimes, Scope
 
 ROOT: Final = "Replay"
 _STATE: Final = re.compile(r'<<\s*"state",(.*)>>\s*', re.DOTALL)
-_BRACKETS: Final = re.compile(r"(<<|>>|[][{}])")
+_ENDED: Final = re.compile(r'<<\s*"ended",(.*)>>\s*', re.DOTALL)
+_BRACKETS: Final = re.compile(r"(<<|>>|[][{}()])")
 _NEEDLESS_SPACES: Final = re.compile(r"(?<=[,<>\[{]) +| +(?=[]>}|])")
 _REFERENCE: Final = re.compile(r"Value_(\d+)")
 
@@ -43,6 +48,11 @@ class Recorded:
         self.rejected: tuple[int, str] | None = None
         self.rejected_piece: Piece | None = None  # the piece that has that line
 
+    @cached_property
+    def lifetimes(self) -> Lifetimes | None:
+        """When its names come and go; None if its module keeps them all."""
+        return Lifetimes(self.steps) if self.writer.ended else None
+
     @property
     def text(self) -> str:
         """All of it, as a TLA+ record."""
@@ -54,12 +64,14 @@ class Piece:
     """The steps from index `start` up to `end`. Unless they are the first, TLC begins in `states`.
 
     Each of those is a TLA+ record with a field for each variable. There are several if the trace has left a choice.
+    `scope` has the names that are in TLC's constants; None stands for all of the trace.
     """
 
     recorded: Recorded
     start: int
     end: int
     states: tuple[str, ...] = ()
+    scope: Scope | None = None
 
     @property
     def is_last(self) -> bool:
@@ -96,6 +108,11 @@ def states_in(printed: Sequence[str]) -> tuple[str, ...]:
     return tuple(" ".join(found[1].split()) for found in map(_STATE.fullmatch, printed) if found)
 
 
+def unended_in(printed: Sequence[str], scope: Scope) -> Scope:
+    """Returns the names of a scope that have not ended in all states that TLC has printed."""
+    return scope - scope.intersection(*(read_value(found[1]) for found in map(_ENDED.fullmatch, printed) if found))
+
+
 def _replay(piece: Piece) -> str:
     """The text of the root module."""
     writer = piece.recorded.writer
@@ -111,6 +128,8 @@ def _replay(piece: Piece) -> str:
         state = record({name: writer.shortened.get(name, name) for name in carried})
         end = (piece.end - piece.start) * writer.counts_per_line
         report = f'{writer.counter} = {end} => PrintT(<<"state", {state}>>)'
+        if writer.ended:
+            report += f' /\\ PrintT(<<"ended", {writer.ended}>>)'
     return (
         f"---- MODULE {ROOT} ----\nEXTENDS {writer.module}, Integers\n{definitions}"
         f"ReplayInit == {start}\nReplayReport == trace = 1 => ({report})\n====\n"
@@ -129,18 +148,30 @@ def _variables(module: str) -> list[str]:
 def _recorded_traces(pieces: Sequence[Piece]) -> str:
     """The text of the module RecordedTraces."""
     batch = [piece.recorded.steps for piece in pieces]
-    clients = sorted(set().union(*(steps.clients for steps in batch)))
+    names = {number for steps in batch for number in steps.names.values()}
+    scope = names if pieces[0].scope is None else pieces[0].scope
+    numbered = range(1, max(steps.processes for steps in batch) + 1)
+    processes = _set(of_kind(names | scope, Kind.PROCESS))
     definitions, traces = _with_shared_values("<<" + ",\n  ".join(piece.text for piece in pieces) + ">>", "R")
     return (
-        "---- MODULE RecordedTraces ----\nEXTENDS Naturals, Sequences\n"
+        "---- MODULE RecordedTraces ----\nEXTENDS Naturals, Sequences, TLC\n"
         'FirstInFirstOut == "fifo"\n'
-        f"RecordedProcesses == 1..{max(steps.processes for steps in batch)}\n"
-        f"GroupsRecorded == {max(steps.groups for steps in batch)}\n"
+        f"BeforeSites == {Kind.SITE.value}\nBeforeGroups == {Kind.GROUP.value}\n"
+        f"RecordedProcesses == {_set(numbered or of_kind(scope, Kind.SITE))}\n"
+        f"RecordedLocals == {_set(of_kind(scope, Kind.PROCESS))}\n"
+        f"RecordedGroups == {counts(of_kind(scope, Kind.GROUP))}\n"
         f"IncarnationsRecorded == {max(steps.incarnations for steps in batch)}\n"
-        f"SiteOfRecorded == [p \\in {{{', '.join(map(str, clients))}}} |-> p \\div 1000]\n"
+        f"SiteOfRecorded == [p \\in {processes} |-> BeforeSites + (p \\div {PER_SITE})]\n"
         f"Lengths == <<{', '.join(str(piece.end - piece.start) for piece in pieces)}>>\n"
         f"{definitions}Traces ==\n  {traces}\n====\n"
     )
+
+
+def _set(numbers: Sequence[int]) -> str:
+    """A set of ascending numbers. TLC is faster with functions over an interval."""
+    if numbers and numbers[-1] - numbers[0] + 1 == len(numbers):
+        return f"{numbers[0]}..{numbers[-1]}"
+    return f"{{{','.join(map(str, numbers))}}}"
 
 
 def _with_shared_values(text: str, prefix: str) -> tuple[str, str]:
@@ -153,9 +184,9 @@ def _with_shared_values(text: str, prefix: str) -> tuple[str, str]:
     # Before it parses a line, TLC searches it for PlusCal, and splits the rest of the line again at each space.
     text = _NEEDLESS_SPACES.sub("", text).replace("@@", "\n @@").replace("],", "],\n ")
     for token in _BRACKETS.split(text):
-        if token in ("<<", "[", "{"):
+        if token in ("<<", "[", "{", "("):
             unfinished.append(token)
-        elif token in (">>", "]", "}"):
+        elif token in (">>", "]", "}", ")"):
             number = numbers.setdefault(unfinished.pop() + token, len(numbers))
             unfinished[-1] += f"Value_{number}"
         else:

@@ -24,7 +24,8 @@ from vsync.modelcheck.tlc.engine_process import disk_needed, scratch_directory
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
-from vsync.modelcheck.validation.piece_modules import Piece, Recorded, states_in, write_modules
+from vsync.modelcheck.validation.piece_modules import Piece, Recorded, states_in, unended_in, write_modules
+from vsync.modelcheck.validation.scope import fitted
 
 OnEvaluated = Callable[[Sequence[Evaluated]], None]
 
@@ -60,7 +61,7 @@ class Replayer:
 
     def rejected_pieces(self, parts: Sequence[Recorded]) -> Iterator[Piece]:
         """Yields the first piece of each part that TLC does not accept."""
-        for batch in self.batches([self._piece(part, 0, ()) for part in parts]):
+        for batch in self.batches([self._first_piece(part) for part in parts]):
             while batch:
                 printed = self.run(batch)
                 accepted = {trace for what, trace, _, _ in _reports(printed) if what == "accepted"}
@@ -71,7 +72,7 @@ class Replayer:
                         continue
                     self.on_accepted(piece)
                     if not piece.is_last:
-                        following.append(self._piece(piece.recorded, piece.end, states_in(printed)))
+                        following.append(self._piece_after(piece, printed))
                 batch = following
 
     def run(self, pieces: Sequence[Piece], *, telling: bool = False) -> Sequence[str]:
@@ -137,15 +138,31 @@ class Replayer:
             return PIECE_LINES_MAX
         return COUNTED_LINES_MAX * (10 if part.module == "TraceSystem" else 1)
 
-    def _piece(self, part: Recorded, start: int, states: tuple[str, ...]) -> Piece:
-        """The longest piece that begins with this step."""
-        if start and not states:
-            raise EngineError(f"TLC has printed no state at the end of a piece for {part.module}: report this")
+    def _end(self, part: Recorded, start: int) -> int:
+        """The end of the longest piece that begins with this step."""
+        end_max = part.lifetimes.cut_after(start) if part.lifetimes else len(part.lines)
         end, characters = start, 0
-        while end < min(len(part.lines), start + self._lines_max(part)) and characters < PIECE_CHARACTERS_MAX:
+        while end < min(end_max, start + self._lines_max(part)) and characters < PIECE_CHARACTERS_MAX:
             characters += part.sizes[end]
             end += 1
-        return Piece(recorded=part, start=start, end=end, states=states)
+        return end
+
+    def _first_piece(self, part: Recorded) -> Piece:
+        piece = Piece(recorded=part, start=0, end=self._end(part, 0))
+        if piece.is_last or not part.lifetimes:
+            return piece
+        return evolve(piece, scope=part.lifetimes.scope(0, piece.end, ()))
+
+    def _piece_after(self, before: Piece, printed: Sequence[str]) -> Piece:
+        """The piece that follows one for which TLC has printed these values."""
+        part = before.recorded
+        piece = Piece(recorded=part, start=before.end, end=self._end(part, before.end), states=states_in(printed))
+        if not piece.states:
+            raise EngineError(f"TLC has printed no state at the end of a piece for {part.module}: report this")
+        if before.scope is None or not part.lifetimes:
+            return piece
+        scope = part.lifetimes.scope(piece.start, piece.end, unended_in(printed, before.scope))
+        return evolve(piece, scope=scope, states=tuple(fitted(state, before.scope, scope) for state in piece.states))
 
     def batches(self, pieces: Sequence[Piece]) -> Iterator[list[Piece]]:
         """Groups whole traces into runs of the size of a piece. A piece of a longer trace has its own run."""

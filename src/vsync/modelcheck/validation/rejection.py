@@ -16,6 +16,7 @@ from difflib import SequenceMatcher
 from importlib import import_module
 from itertools import chain, islice
 from pathlib import Path
+from string import digits
 from typing import Any, Final
 
 import msgspec
@@ -28,6 +29,7 @@ from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
 from vsync.modelcheck.tlc.steps import ask_process
 from vsync.modelcheck.validation.piece_modules import Piece, write_modules
+from vsync.modelcheck.validation.recorded.numbering import with_names
 
 VALUE_LENGTH_MAX: Final = 400
 WHOLE_LENGTH_MAX: Final = 120
@@ -113,14 +115,11 @@ def _line_in_original(copy: Path, line: int) -> int:
 
 
 def _explanation(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterator[str]:
-    lines = [line for obstacle in obstacles[:SHOWN_MAX] for line in _described(obstacle)]
+    names = piece.recorded.steps.names
+    lines = [with_names(line, names) for obstacle in obstacles[:SHOWN_MAX] for line in _described(obstacle)]
     yield from lines or ["TLC's evaluator could not find the condition that is false."]
     if any(name in obstacle.within for obstacle in obstacles for name in _OVERDUE):
         yield "These events are due by this line, but the trace does not show that the process is told of them."
-    shown = set(re.findall(r"\d+", " ".join(line for line in lines if line.startswith(" "))))
-    names = [f"{name} is {number}" for name, number in piece.recorded.steps.names.items() if str(number) in shown]
-    if names:
-        yield f"TLC has numbers for names: {', '.join(names)}."
     for module in _MACHINES:
         import_module(f"vsync.{module}")
     methods = [ACTIONS[action]] if action in ACTIONS else []
@@ -179,4 +178,4 @@ def _text(value: Any) -> str:
 
 
 def _cut(text: str) -> str:
-    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX]}..."
+    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX].rstrip(digits)}..."

@@ -3,7 +3,8 @@
 A writer selects the lines of a trace that its module checks, and writes each as a TLA+ record with the action, its
 arguments and the recorded variables. `vsync.modelcheck.validation.protocol` chooses the writers for a trace, and runs
 TLC on their output. Begin with `writing`, which defines `Writer` and the notation of values, and then read `cbcast`,
-which is short. `packed` keeps the lines of a long trace, and their text, compressed.
+which is short. `numbering` has the numbers that stand for names. `packed` keeps the lines of a long trace, and their
+text, compressed.
 
 - `cbcast`: the flush and CBCAST between the processes of one group.
 - `gbcast`: the flush and all three multicasts between sites.

@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names, SiteNames
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
@@ -27,7 +27,7 @@ from vsync.modelcheck.validation.recorded.writing import (
 
 def _process_steps(trace: Sequence[Line]) -> Steps:
     """The steps of Flush and Cbcast, with the agreed views of the group."""
-    names = Names()
+    names = SiteNames()
     groups: dict[int, list[str]] = {}
     taken = actions(trace, ("Flush", "Cbcast"), "process")
     for number, line in actions(trace, ("SiteViews",), "site") if taken else ():
@@ -44,7 +44,7 @@ def _process_steps(trace: Sequence[Line]) -> Steps:
     if steps and sorted(groups) != list(range(1, len(groups) + 1)):
         raise InputError(f"the group has the views {sorted(groups)}; some of its SiteViews!Install are missing")
     views = ", ".join(record({"id": k, "members": names.sequence(groups[k])}) for k in sorted(groups))
-    return Steps(prologue=f"views |-> <<{views}>>", processes=len(names.numbers), names=names.numbers, steps=steps)
+    return Steps(prologue=f"views |-> <<{views}>>", names=names.numbers, steps=steps)
 
 
 def _process_step(line: Line, names: Names) -> str:

@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names, SiteNames
 from vsync.modelcheck.validation.recorded.packed import Packed
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
@@ -49,7 +49,6 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
             parts.append(
                 Steps(
                     prologue='of |-> "a service"',
-                    processes=len(service.nodes.numbers),
                     names=service.nodes.numbers,
                     steps=steps,
                 )
@@ -63,7 +62,7 @@ class _Service:
     """Writes the values in the steps of one service."""
 
     def __init__(self, nodes: Iterable[str] = ()) -> None:
-        self.nodes = Names()
+        self.nodes = SiteNames()
         self.nodes.set(nodes)
         self._starters = Names()
         counts: dict[str, _Convert] = {"starts": _number, "view": _number, "updates": _number}

@@ -14,9 +14,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names, SiteNames
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     record,
@@ -46,8 +46,8 @@ class _Observer:
     """
 
     def __init__(self, site: str) -> None:
-        self.names = Names()
-        self.names(site)  # the site itself is number 1
+        self.names = SiteNames()
+        self.own_number = self.names(site)
         self.steps: list[tuple[int, str]] = []
         self.now_ms = 0
         self.due_ms: int | None = None
@@ -56,7 +56,7 @@ class _Observer:
 
     def add(self, number: int, action: str, **fields: Any) -> None:
         """Add a step. Without variables in ``fields``, it is one of the environment."""
-        self.steps.append((number, record({"action": f'"{action}"', "s": 1, "shown": "FALSE"} | fields)))
+        self.steps.append((number, record({"action": f'"{action}"', "s": self.own_number, "shown": "FALSE"} | fields)))
 
     def wait(self, number: int, until_ms: int) -> None:
         """Let time pass. If the site is too late with its heartbeat, and has taken no step meanwhile, it was paused."""
@@ -169,9 +169,7 @@ def _detector_steps(trace: Sequence[Line]) -> list[Steps]:
                 f"line {number} is not a valid step of a failure detector: {what_is_wrong(error)}"
             ) from error
     return [
-        Steps(
-            prologue=f"site |-> {number}", processes=len(site.names.numbers), names=site.names.numbers, steps=site.steps
-        )
+        Steps(prologue=f"site |-> {number}", names=site.names.numbers, steps=site.steps)
         for number, site in enumerate(observers.sites.values(), start=1)
     ]
 

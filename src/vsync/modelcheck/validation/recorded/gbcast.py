@@ -9,14 +9,15 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names, SiteNames
 from vsync.modelcheck.validation.recorded.packed import Packed
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
     by_name,
+    function_of,
     initial_sites,
     marks,
     message,
@@ -84,7 +85,7 @@ _SMALL: Final[dict[str, Any]] = {"lent": [], "awaited": []}
 
 def _member_steps(trace: Sequence[Line]) -> Steps:
     """The steps of Gbcast and the protocols below it, with the agreed views of the sites."""
-    names = Names()
+    names = SiteNames()
     taken = actions(trace, MODULES, "site")
     members = {line["site"] for _, line in taken}
     recorded_crashes = {line["site"] for _, line in taken if line["action"] == "Flush!Crash"}
@@ -102,7 +103,7 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
         before[line["site"]] = line.get("variables", {})
     views = _views_of_sites(trace, taken) if steps else []
     prologue = ", ".join(record({"id": k, "members": names.sequence(sites)}) for k, sites in enumerate(views, 1))
-    return Steps(prologue=f"views |-> <<{prologue}>>", processes=len(names.numbers), names=names.numbers, steps=steps)
+    return Steps(prologue=f"views |-> <<{prologue}>>", names=names.numbers, steps=steps)
 
 
 def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> list[list[str]]:
@@ -184,8 +185,7 @@ def _variable(name: str, value: Any, before: Any, names: Names) -> Any:
             return by_name(value, names)
         case "heard":
             changed = {q: value.get(q, {}) for q in {**value, **before} if value.get(q, {}) != before.get(q, {})}
-            rows = {names(q): by_name(row or {q: 0}, names) for q, row in changed.items()}
-            return f"<<{', '.join(rows.get(q, '<<>>') for q in range(1, max(rows, default=0) + 1))}>>"
+            return function_of({names(q): by_name(row, names) for q, row in changed.items()})
         case "context":
             return set_of(
                 record({"id": message(x["id"], names), "to": names.set(x["to"]), "number": int(x["number"])})

@@ -10,7 +10,8 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.modelcheck.validation.recorded.writing import Line, Names, counts, record, set_of, word
+from vsync.modelcheck.validation.recorded.numbering import Kind, Names, SiteNames
+from vsync.modelcheck.validation.recorded.writing import Line, counts, record, set_of, word
 from vsync.types import Address
 
 #: The actions that TraceSystem checks, with the arguments that it needs.
@@ -45,7 +46,6 @@ _INITIAL: Final[Mapping[str, Any]] = {
     "asked": [],
     "unwelcomed": [],
 }
-_FIRST_GROUP: Final = 1_000_000
 _INTEGERS: Final = 1 << 31  # the integers of TLC are below this
 
 
@@ -53,10 +53,9 @@ class GroupNames:
     """The numbers that stand for the sites, processes, groups and words of a trace."""
 
     def __init__(self) -> None:
-        self.sites = Names()
-        self.groups = Names()
+        self.sites = SiteNames()
+        self.groups = Names(Kind.GROUP.value)
         self.words = Names()
-        self._processes: dict[str, int] = {}
         self._creations: dict[str, Mapping[str, Any]] = {}
 
     def created(self, arguments: Mapping[str, Any]) -> None:
@@ -78,18 +77,13 @@ class GroupNames:
 
     def numbers(self) -> dict[str, int]:
         """The numbers of all sites, processes and groups so far."""
-        return self.sites.numbers | self._processes | {g: self.group(g) for g in self.groups.numbers}
+        return self.sites.numbers | self.sites.processes | self.groups.numbers
 
     def process(self, name: str) -> int:
-        """The number of a process, from which SiteOfProcess in the generated module computes its site."""
-        site, _, number = name.rpartition(".")
-        found = self.sites(site) * 1000 + int(number)
-        self.sites.clients.add(found)
-        self._processes[name] = found
-        return found
+        return self.sites.process(name)
 
     def group(self, name: str) -> int:
-        return _FIRST_GROUP + self.groups(name)
+        return self.groups(name)
 
     def view(self, view: Mapping[str, Any]) -> str:
         return record({"id": int(view["id"]), "members": self.sites.sequence(view["members"])})

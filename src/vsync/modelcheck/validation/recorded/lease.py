@@ -9,14 +9,14 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import SiteNames
 from vsync.modelcheck.validation.recorded.packed import Packed
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
-    counts,
+    by_name,
     record,
     truth,
     voters_of,
@@ -43,8 +43,8 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
         except (KeyError, TypeError, ValueError, AttributeError) as error:
             raise InputError(f"line {number} is not a valid step of a lease: {what_is_wrong(error)}") from error
     return [
-        Steps(prologue='of |-> "lease"', processes=len(s.names.numbers), names=s.names.numbers, steps=s.steps)
-        for s in sites.values()
+        Steps(prologue='of |-> "lease"', names=s.names.numbers, initial=[s.names(who)], steps=s.steps)
+        for who, s in sites.items()
     ]
 
 
@@ -52,7 +52,7 @@ class _Site:
     """The steps of one site. ``granted`` has the grants so far of each site that records them."""
 
     def __init__(self, who: str, granted: Mapping[str, set[_Grant]]) -> None:
-        self.names = Names()
+        self.names = SiteNames()
         self.names(who)
         self.steps: Packed[tuple[int, str]] = Packed()
         self._who, self._granted = who, granted
@@ -114,8 +114,7 @@ class _Site:
         return {"a": self.names(m["site"]), "view": self._views.get(m["view"], 0)}
 
     def _by_site(self, recorded: Mapping[str, int]) -> str:
-        numbered = {self.names(site): value for site, value in recorded.items()}
-        return counts(numbered.get(number, 0) for number in self.names.numbers.values())
+        return by_name(recorded, self.names)
 
 
 TRACE_LEASE: Final = Writer(
@@ -138,4 +137,5 @@ TRACE_LEASE: Final = Writer(
     view="Position",
     counter="place",
     counts_per_line=3,
+    ended="Ended",
 )

@@ -17,10 +17,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
     MissingLog,
-    Names,
     Steps,
     Writer,
     actions,

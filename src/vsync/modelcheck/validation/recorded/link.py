@@ -14,9 +14,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,

@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import SiteNames
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
@@ -22,13 +22,13 @@ from vsync.modelcheck.validation.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.protocols.site_views import EVICTED, WITNESSES, earlier
+from vsync.protocols.site_views import EVICTED, WITNESSES
 from vsync.types import Address
 
 
 def _site_steps(trace: Sequence[Line]) -> Steps:
     """The steps of SiteViews, with the sites of the first view."""
-    names = Names()
+    names = SiteNames()
     initial = initial_sites(trace)
     found = actions(trace, ("SiteViews",), "site")
     if found and initial is None:
@@ -40,16 +40,10 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
         except (KeyError, TypeError, ValueError) as error:
             raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
     fields = prologue(trace, names)
-    return Steps(
-        prologue=fields,
-        processes=len(names.numbers),
-        names=names.numbers,
-        clients=frozenset(names.clients),
-        steps=steps,
-    )
+    return Steps(prologue=fields, names=names.numbers | names.processes, steps=steps)
 
 
-def prologue(trace: Sequence[Line], names: Names) -> str:
+def prologue(trace: Sequence[Line], names: SiteNames) -> str:
     """The fields with the first view, the witnesses, the evicted sites, and the node and incarnation of each site."""
     listed = next((line.get("nodes") for line in trace if line.get("move") == "found"), None)
     first = {"id": 1, "sites": initial_sites(trace) or (), "group": 0, "members": (), "nodes": listed}
@@ -59,7 +53,8 @@ def prologue(trace: Sequence[Line], names: Names) -> str:
         raise InputError(f"the move `found` is not valid: {what_is_wrong(error)}") from error
     return (
         f"first |-> {view}, witnesses |-> {names.set(marked(trace, WITNESSES))}, "
-        f"writtenOff |-> {names.set(marked(trace, EVICTED))}, earlier |-> {_earlier(names)}, "
+        f"writtenOff |-> {names.set(marked(trace, EVICTED))}, "
+        f"incarnations |-> {counts(Address.parse(name).incarnation for name in names.numbers)}, "
         f"nodeOf |-> {counts(Address.parse(name).site for name in names.numbers)}"
     )
 
@@ -69,13 +64,7 @@ def marked(trace: Sequence[Line], label: str) -> list[str]:
     return sorted({site for line in trace if line.get("label") == label for site in line.get("sites", ())})
 
 
-def _earlier(names: Names) -> str:
-    """The pairs of sites of which the first is an earlier incarnation of the second."""
-    sites = {Address.parse(name): number for name, number in names.numbers.items()}
-    return set_of(f"<<{sites[one]}, {sites[other]}>>" for one in sites for other in sites if earlier(one, other))
-
-
-def site_step(line: Line, names: Names) -> str:
+def site_step(line: Line, names: SiteNames) -> str:
     """A step as a TLA+ record, with the variables that it leaves."""
     arguments, variables = line["arguments"], line["variables"]
     other = arguments.get("q")
@@ -107,28 +96,21 @@ def site_step(line: Line, names: Names) -> str:
     return record(fields)
 
 
-def _member(name: str, names: Names) -> int:
-    """The number of a process, from which SiteOfProcess in the generated module computes its site."""
-    site, _, number = name.rpartition(".")
-    names.clients.add(names(site) * 1000 + int(number))
-    return names(site) * 1000 + int(number)
-
-
-def _change(change: Sequence[Any], names: Names) -> str:
+def _change(change: Sequence[Any], names: SiteNames) -> str:
     """A change. A request for a list also names the site that asks, since two may ask for the same."""
     if change[:1] == ["relist"]:
         _, site, nodes = change
         return record({"change": '"relist"', "who": _node_list(nodes), "by": names(site)})
     kind, who = change
-    number = names(who) if kind in ("fail", "join") else _member(who, names)
+    number = names(who) if kind in ("fail", "join") else names.process(who)
     return f'[change |-> "{kind}", who |-> {number}]'
 
 
-def _site_view(view: Mapping[str, Any] | None, names: Names) -> str:
+def _site_view(view: Mapping[str, Any] | None, names: SiteNames) -> str:
     """A view, or NoSiteView."""
     if view is None:
         return "[id |-> 0, sites |-> <<>>, group |-> 0, members |-> <<>>]"
-    members = ", ".join(str(_member(member, names)) for member in view["members"])
+    members = ", ".join(str(names.process(member)) for member in view["members"])
     fields = {
         "id": int(view["id"]),
         "sites": names.sequence(view["sites"]),
@@ -143,7 +125,7 @@ def _node_list(listed: Mapping[str, Any]) -> str:
     return record({"version": int(listed["version"]), **numbers})
 
 
-def _proposal(proposal: Mapping[str, Any] | None, names: Names) -> str:
+def _proposal(proposal: Mapping[str, Any] | None, names: SiteNames) -> str:
     """A proposal, or NoProposal."""
     ballot = 0 if proposal is None else int(proposal["ballot"])
     view = None if proposal is None else proposal["view"]

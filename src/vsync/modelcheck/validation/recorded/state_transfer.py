@@ -12,18 +12,19 @@ Spec: TraceStateTransfer.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import SiteNames
 from vsync.modelcheck.validation.recorded.packed import Packed
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
-    counts,
+    function_of,
     record,
     set_of,
     truth,
@@ -65,12 +66,13 @@ class _Group:
 
     def __init__(self, lines: list[tuple[int, Line]]) -> None:
         self.lines = lines
-        self.names = Names()
+        self.names = SiteNames()
         self.views: dict[int, list[str]] = {}
+        self.order: list[int] = []  # their numbers
         self.since: dict[int, dict[str, int]] = {}  # for each view, when its members joined
         self.heard: dict[str, dict[int, int]] = {}
         self.now: dict[str, str] = {}  # for each member, its number
-        self.left: dict[str, list[str]] = {}  # for each process, its numbers as a member that has left
+        self.left: dict[str, list[str]] = {}  # for each process, its numbers as a former member that owes a state
         self.joined: dict[str, int] = {}  # for each number, the view in which it joined
         self.stopped: set[str] = set()  # the processes that have crashed
         self.before: dict[str, Mapping[str, Any]] = {}  # the last variables of each number
@@ -78,21 +80,25 @@ class _Group:
         self.totals: dict[tuple[str, int], int] = {}
 
     def steps(self) -> Steps:
-        """All steps, preceded by the sequence of events."""
+        """All steps. How many updates each view has is known only after the last."""
         self._number_views()
-        steps: Packed[tuple[int, str]] = Packed()
+        steps: Packed[tuple[int, dict[str, Any]]] = Packed()
         for number, line in self.lines:
             try:
-                steps.extend((number, record(fields)) for fields in self._step(line))
+                steps.extend((number, fields) for fields in self._step(line))
             except (AttributeError, KeyError, TypeError, ValueError, IndexError) as error:
                 raise InputError(
                     f"line {number} is not a valid step of a member of a group: {what_is_wrong(error)}"
                 ) from error
-        events = ", ".join(map(self._view, sorted(self.views)))
-        updates = counts(map(self._updates, sorted(self.views)))
-        totals = set_of(f"<<{who}, {k}, {n}>>" for (who, k), n in self.totals.items())
-        prologue = f"events |-> <<{events}>>, updates |-> {updates}, totals |-> {totals}"
-        return Steps(prologue=prologue, processes=len(self.names.numbers), names=self.names.numbers, steps=steps)
+        updates = self._updates()
+        written: Packed[tuple[int, str]] = Packed()
+        for number, fields in steps:
+            if "after" in fields:
+                fields["updates"] = updates.get(fields.pop("after"), 0)
+            written.append((number, record(fields)))
+        founders = [self._who(q, 1) for q in self.views.get(1, ())]
+        prologue = f"founders |-> {set_of(founders)}"
+        return Steps(prologue=prologue, names=self.names.numbers, initial=[*map(int, founders)], steps=written)
 
     # -- Views and events -----------------------------------------------------------------------
 
@@ -106,7 +112,8 @@ class _Group:
             except (KeyError, TypeError, ValueError) as error:
                 raise InputError(f"line {number} has no valid view: {what_is_wrong(error)}") from error
         since: dict[str, int] = {}
-        for k in sorted(self.views):
+        self.order = sorted(self.views)
+        for k in self.order:
             since = {q: since.get(q, k) for q in self.views[k]}
             self.since[k] = since
 
@@ -115,9 +122,24 @@ class _Group:
         members = ", ".join(self._who(q, k) for q in self.views[k])
         return f"[view |-> [id |-> {k}, members |-> <<{members}>>], update |-> 0]"
 
-    def _updates(self, k: int) -> int:
-        """How many updates a member has to hear in view k, if it continues into the next."""
-        return max((views[k] for views in self.heard.values() if k in views and k < max(views)), default=0)
+    def _next_views(self, who: str) -> dict[str, Any]:
+        """The view that follows the one `after` which a member is. For a joiner: its first, and the one before."""
+        if who in self.heard:
+            after = next(reversed(self.heard[who]))
+            place = bisect_right(self.order, after)
+            views = self.order[place : place + 1]
+        else:
+            after, place = 0, bisect_right(self.order, self.joined[who])
+            views = self.order[max(0, place - 2) : place]
+        return {"views": f"<<{', '.join(map(self._view, views))}>>", "after": after}
+
+    def _updates(self) -> dict[int, int]:
+        """How many updates a member has to hear in each view, if it continues into the next."""
+        updates: dict[int, int] = {}
+        for views in self.heard.values():
+            for k in sorted(views)[:-1]:
+                updates[k] = max(updates.get(k, 0), views[k])
+        return updates
 
     # -- Steps ----------------------------------------------------------------------------------
 
@@ -147,17 +169,22 @@ class _Group:
         fields = {"action": f'"{line["action"]}"', "p": who, "stopped": truth(p in self.stopped)}
         fields |= self._arguments(action, who, arguments, before)
         shown = {"shown": "TRUE"} | self._variables(who, variables)
+        snapshots = (int(k) for k in variables["snapshots"])
+        fields["totals"] = function_of({k: self.totals[who, k] for k in snapshots if (who, k) in self.totals})
         self.before[who] = variables
         if action == "SendBlock":
             return self._sent(fields, shown, arguments, before, variables)
         if action == "ReceiveBlock" and (who, int(arguments["block"][0])) in self.bulk:
             return [fields | {"action": '"overtake"', "shown": "FALSE"}, fields | shown]
         if action == "HearUpdate":
-            self.heard[who][max(self.heard[who])] += 1
+            self.heard[who][next(reversed(self.heard[who]))] += 1
         if action in ("HearView", "HearEnd"):
+            fields |= self._next_views(who)
             self.heard.setdefault(who, {})[int(arguments["view"]["id"])] = 0
         if action == "HearEnd" and self.now.get(p) == who:
             self.left.setdefault(p, []).append(self.now.pop(p))
+        if who in self.left.get(p, ()) and not any(variables[name] for name in ("pending", "asked", "snapshots")):
+            self.left[p].remove(who)
         return [fields | shown]
 
     def _crash(self, p: str) -> list[dict[str, Any]]:
@@ -167,7 +194,7 @@ class _Group:
             return []
         here = [who for q, who in self.now.items() if q.startswith(f"{p}.")]
         here += [who for q, numbers in self.left.items() if q.startswith(f"{p}.") for who in numbers]
-        return [{"action": '"crash"', "p": who, "stopped": "FALSE", "shown": "FALSE"} for who in here]
+        return [{"action": '"crash"', "p": who, "totals": "<<>>", "shown": "FALSE"} for who in here]
 
     def _acting(self, p: str, action: str, arguments: Mapping[str, Any]) -> str:
         """The number of the process that takes a step: as a member, or as one that has left and still owes a state."""
@@ -284,4 +311,4 @@ def _pairs(pairs: Iterable[tuple[int, int]]) -> str:
     return set_of(f"<<{first}, {second}>>" for first, second in pairs)
 
 
-TRACE_STATE_TRANSFER: Final = Writer(module="TraceStateTransfer", steps=_transfer_steps, constants={})
+TRACE_STATE_TRANSFER: Final = Writer(module="TraceStateTransfer", steps=_transfer_steps, constants={}, ended="Ended")

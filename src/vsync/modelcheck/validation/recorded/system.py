@@ -25,7 +25,8 @@ from vsync.modelcheck.validation.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.protocols.site_views import WITNESSES
+from vsync.protocols.site_views import WITNESSES, earlier
+from vsync.types import Address
 
 _LAYERS: Final = {
     "SiteViews": "views",
@@ -49,7 +50,7 @@ _STOPS: Final = ("SiteViews!Crash", "SiteViews!Cease")
 #: After so many steps, TLC drops the finished messages from the histories.
 SHORTEN_EVERY: Final = 50
 #: The operators that read whole histories, with those that read the shortened ones.
-OF_SHORT_HISTORIES: Final = {"NextNumber": "NextNumberHere", "ContentOf": "ContentOfHere", "Delivered": "DeliveredHere"}
+OF_SHORT_HISTORIES: Final = {name: f"{name}Here" for name in ("NextNumber", "ContentOf", "Delivered", "EpochOf")}
 
 Numbered = tuple[int, Line]
 T = TypeVar("T")
@@ -84,10 +85,8 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
     names = run.names
     return Steps(
         prologue=f"{site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
-        processes=len(names.sites.numbers),
         names=names.numbers(),
-        groups=len(names.groups.numbers),
-        clients=frozenset(names.sites.clients),
+        initial=[*map(names.sites, initial)],
         steps=steps,
         lacks=("the requests of processes, and the returns of flush",) if boundary.lacks_calls(trace) else (),
     )
@@ -147,6 +146,7 @@ class _Run:
 
     def __init__(self, trace: Sequence[Line], initial: Sequence[str]) -> None:
         self.names = groups.GroupNames()
+        self.sites: set[str] = set()  # all that take a step
         self.witnesses = site_views.marked(trace, WITNESSES)
         self.starts = {(site, action) for site in initial for action in _STARTS}
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
@@ -155,6 +155,7 @@ class _Run:
 
     def survey(self, line: Line) -> None:
         """Notes what the earlier lines need to know of this one."""
+        self.sites.add(line["site"])
         if line["action"] == "Gbcast!End":
             self.ended[line["site"]] = int(line["variables"]["current"]), int(line["variables"]["epoch"]) - 1
         elif line["action"] == "Groups!ApplyChanges" and line["site"] in self.ended:
@@ -171,11 +172,19 @@ class _Run:
         steps = [(layer, starts, self._step(layer, line))]
         if layer == "views" and (q := line["arguments"].get("q")) in self.witnesses:
             steps.insert(0, ("witness", False, record({"action": '""', "q": sites(q)})))
+        if action == "SiteViews!Ask" and (unnamed := self._unnamed_before(*line["arguments"]["c"][:2])):
+            # These have not crashed, which TLC can see only if a line has brought them into its scope.
+            steps.insert(0, ("history", False, record({"action": '""', "sites": sites.set(unnamed)})))
         self.before[site, layer] = line.get("variables", {})
         return [
             record({"layer": f'"{name}"', "s": sites(site), "starts": truth(is_start), "step": step})
             for name, is_start, step in steps
         ]
+
+    def _unnamed_before(self, change: str, who: str) -> list[str]:
+        """The earlier incarnations of a joining site that no line has named so far."""
+        unnamed = sorted(self.sites - self.names.sites.numbers.keys()) if change == "join" else []
+        return [site for site in unnamed if earlier(Address.parse(site), Address.parse(who))]
 
     def _step(self, layer: str, line: Line) -> str:
         before = self.before.get((line["site"], layer))
@@ -218,4 +227,5 @@ TRACE_SYSTEM: Final = Writer(
         **OF_SHORT_HISTORIES,
     },
     view="Position",
+    ended="Ended",
 )

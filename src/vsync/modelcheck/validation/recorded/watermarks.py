@@ -10,9 +10,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import SiteNames
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
-    Names,
     Steps,
     Writer,
     actions,
@@ -59,7 +59,7 @@ class _Run:
     """The steps of all nodes."""
 
     def __init__(self, lines: Sequence[tuple[int, Line]]) -> None:
-        self._names = Names()
+        self._names = SiteNames()
         self._views: dict[_View, int] = {}
         self._starts: dict[tuple[str, str], str] = {}  # by system and site
         self._current: dict[str, _View] = {}  # by start
@@ -91,7 +91,6 @@ class _Run:
         views = ", ".join(self._nodes(view, view.sites) for view in self._views)
         return Steps(
             prologue=f"views |-> <<{views}>>",
-            processes=len(self._names.numbers),
             names=self._names.numbers,
             steps=steps,
         )

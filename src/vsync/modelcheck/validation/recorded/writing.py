@@ -1,19 +1,19 @@
 """Writes values of traces as TLA+ text; defines the interface of the writers of recorded steps.
 
-A writer selects the lines of a trace that its Trace module checks, and writes each as a TLA+ record. Processes and
-sites are numbered in the order of their first appearance.
+A writer selects the lines of a trace that its Trace module checks, and writes each as a TLA+ record.
 
 Spec: RecordedTraces.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from attrs import field, frozen
 
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.numbering import Names
 
 Line = Mapping[str, Any]
 
@@ -30,15 +30,16 @@ class Steps:
     """The steps as TLA+ text, each with its line, and the fields that precede them in the trace record."""
 
     prologue: str
-    processes: int
-    groups: int = 0
+    processes: int = 0
+    """How many there are, if they are numbered from 1 and have no `names`."""
     incarnations: int = 0
-    clients: frozenset[int] = frozenset()
     steps: Sequence[tuple[int, str]] = field(factory=list)
     lacks: tuple[str, ...] = ()
     """What the module would also check, but the trace does not record, as phrases for the report."""
     names: Mapping[str, int] = field(factory=dict)
-    """The numbers that stand for sites, processes and groups, for the explanation of a rejection."""
+    """The numbers that stand for sites, processes and groups."""
+    initial: Collection[int] = ()
+    """Those of them that the initial state needs."""
 
 
 @frozen(kw_only=True)
@@ -52,6 +53,7 @@ class Writer:
 
     The variable ``counter`` grows by ``counts_per_line`` with each line that is checked. ``shortened`` has the
     histories that the actions only add to, each with the expression that the next piece of a trace gets in its place.
+    ``ended`` is the set of the names that the next piece can do without, if it does not mention them (`scope`).
     """
 
     module: str
@@ -63,23 +65,7 @@ class Writer:
     counter: str = "line"
     counts_per_line: int = 1
     shortened: Mapping[str, str] = field(factory=dict)
-
-
-class Names:
-    """Numbers names in the order of their first appearance: 1, 2, 3, ..."""
-
-    def __init__(self) -> None:
-        self.numbers: dict[str, int] = {}
-        self.clients: set[int] = set()
-
-    def __call__(self, name: str) -> int:
-        return self.numbers.setdefault(name, len(self.numbers) + 1)
-
-    def sequence(self, names: Iterable[str]) -> str:
-        return f"<<{', '.join(str(self(name)) for name in names)}>>"
-
-    def set(self, names: Iterable[str]) -> str:
-        return f"{{{', '.join(str(self(name)) for name in names)}}}"
+    ended: str = ""
 
 
 def actions(trace: Sequence[Line], modules: tuple[str, ...], whose: str) -> list[tuple[int, Line]]:
@@ -114,9 +100,12 @@ def word(text: str) -> str:
 
 
 def by_name(recorded: Mapping[str, int], names: Names) -> str:
-    """Counts by name as a sequence, without the zeros at its end."""
-    numbered = {names(q): int(count) for q, count in recorded.items()}
-    return counts(numbered.get(q, 0) for q in range(1, max(numbered, default=0) + 1))
+    """Counts by name as a function, without those that are 0."""
+    return function_of({names(q): int(count) for q, count in recorded.items() if int(count)})
+
+
+def function_of(pairs: Mapping[Any, Any]) -> str:
+    return f"({' @@ '.join(f'{key} :> {value}' for key, value in pairs.items())})" if pairs else "<<>>"
 
 
 def marks(marks: Iterable[Sequence[Any]], names: Names) -> str:

@@ -1,0 +1,87 @@
+"""The numbers that stand for the names of a trace in TLC.
+
+TLC cannot compare a string with a number, and the specification has 0 for "no process" and "no group". So names have to
+be numbers. They are so large that they can be told from counts, in the text of a step as in what TLC prints.
+
+Spec: RecordedTraces.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from vsync.errors import InputError
+
+NUMBER: Final = re.compile(r"\d{6,}")
+"""Finds the numbers that may be names."""
+PER_SITE: Final = 1_000_000
+"""Process 4 of the third site is 3,000,004."""
+
+
+class Kind(enum.Enum):
+    """A kind of name. Its value is a number of that kind which stands for no name of a trace."""
+
+    PROCESS = 899_999
+    SITE = 900_000
+    """Or whatever else takes the steps of a module: a node, or a member of a group. They follow this number."""
+    GROUP = 2_000_000_000
+
+
+class Names:
+    """Numbers things in the order of their first appearance, from the number `after` on."""
+
+    def __init__(self, after: int = 0) -> None:
+        self.numbers: dict[str, int] = {}
+        self._after = after
+
+    def __call__(self, name: str) -> int:
+        return self.numbers.setdefault(name, self._after + len(self.numbers) + 1)
+
+    def sequence(self, names: Iterable[str]) -> str:
+        return f"<<{', '.join(str(self(name)) for name in names)}>>"
+
+    def set(self, names: Iterable[str]) -> str:
+        return f"{{{', '.join(str(self(name)) for name in names)}}}"
+
+
+class SiteNames(Names):
+    """Numbers the names of `Kind.SITE`, and the `processes` of sites."""
+
+    def __init__(self) -> None:
+        super().__init__(Kind.SITE.value)
+        self.processes: dict[str, int] = {}
+
+    def process(self, name: str) -> int:
+        """Returns the number of a process, from which that of its site follows."""
+        site, _, own = name.rpartition(".")
+        number = (self(site) - Kind.SITE.value) * PER_SITE + int(own)
+        if not 0 <= int(own) < PER_SITE or number >= Kind.GROUP.value:
+            raise InputError(f"TLC's integers are too small for the process {name}: check a part, with --prefix")
+        self.processes[name] = number
+        return number
+
+
+def kind_of(number: int) -> Kind:
+    """Returns the kind of name for which a number stands."""
+    if number >= Kind.GROUP.value:
+        return Kind.GROUP
+    return Kind.SITE if Kind.SITE.value <= number < PER_SITE else Kind.PROCESS
+
+
+def of_kind(numbers: Iterable[int], kind: Kind) -> list[int]:
+    """Returns the numbers of one kind, in order."""
+    return sorted(number for number in numbers if kind_of(number) is kind)
+
+
+def site_of(process: int) -> int:
+    """Returns the site of a process."""
+    return Kind.SITE.value + process // PER_SITE
+
+
+def with_names(text: str, numbers: Mapping[str, int]) -> str:
+    """Returns a text of TLC with the names of the trace in place of their `numbers`."""
+    names = {str(kind.value): "others" for kind in Kind} | {str(number): name for name, number in numbers.items()}
+    return NUMBER.sub(lambda found: names.get(found[0], found[0]), text)
