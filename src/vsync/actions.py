@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar
+from collections.abc import Callable, Iterable
+from itertools import takewhile
+from typing import Any, Concatenate, Final, ParamSpec, Protocol, TypeVar
 
 from attrs import frozen
 
@@ -22,6 +23,8 @@ from vsync.types import Address, Kind, MessageId
 ACTIONS: dict[str, str] = {}
 #: The arguments that a recorded step of each action has.
 ARGUMENTS: dict[str, list[str]] = {}
+#: The modules whose steps record to whom they send packets.
+SENDING: Final = ("SiteViews", "Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "StateTransfer")
 
 
 @frozen(kw_only=True)
@@ -30,7 +33,7 @@ class ActionTaken:
 
     ``who`` is the process or site; ``arguments`` are those of the TLA+ action after the first; ``variables`` are the
     values after the action, as JSON, under their TLA+ names; ``group`` is the group that the machine belongs to, if it
-    belongs to one.
+    belongs to one. ``recipients`` has an entry for each packet that the action sends, in the modules ``SENDING``.
     """
 
     name: str
@@ -38,6 +41,7 @@ class ActionTaken:
     arguments: dict[str, Any]
     variables: dict[str, Any]
     group: Address | None = None
+    recipients: list[str] | None = None
 
 
 class Machine(Protocol):
@@ -85,17 +89,34 @@ def _recorded(name: str, method: Method[M, P, E]) -> Method[M, P, E]:
     The wrapper is compiled with the method's own parameters: passing on ``*args`` would cost more than most actions.
     """
     parameters = ARGUMENTS[name] = list(inspect.signature(method).parameters)[1:]
+    is_sending = name.partition("!")[0] in SENDING
 
     def record(machine: M, effects: list[E], *given: Any) -> list[E | ActionTaken]:
         arguments = dict(zip(parameters, map(as_json, given), strict=True))
         group = getattr(machine, "group", None)
-        taken = ActionTaken(name=name, who=machine.who, arguments=arguments, variables=machine.snapshot(), group=group)
+        taken = ActionTaken(
+            name=name,
+            who=machine.who,
+            arguments=arguments,
+            variables=machine.snapshot(),
+            group=group,
+            recipients=_recipients(effects) if is_sending else None,
+        )
         return [taken, *effects]
 
     names: dict[str, Any] = {"_method": method, "_record": record}
     exec(compile(_WRAPPER.format(parameters=", ".join(parameters)), f"<action {name}>", "exec"), names)
     names["taken"].__defaults__ = method.__defaults__
     return functools.wraps(method)(names["taken"])
+
+
+def _recipients(effects: Iterable[object]) -> list[str]:
+    """The destinations of the packets among the effects of an action, up to the next action that it takes."""
+    recipients: list[str] = []
+    for effect in takewhile(lambda effect: type(effect) is not ActionTaken, effects):
+        to = getattr(effect, "to", ())  # in these modules, only the effects that send have it
+        recipients += map(str, [to] if isinstance(to, Address) else to)
+    return recipients
 
 
 def as_json(value: Any) -> Any:
@@ -124,4 +145,5 @@ def action_line(taken: ActionTaken) -> dict[str, Any]:
         **({"group": str(taken.group)} if taken.group else {}),
         "arguments": taken.arguments,
         "variables": taken.variables,
+        **({} if taken.recipients is None else {"recipients": taken.recipients}),
     }

@@ -17,12 +17,13 @@
 (*   - A multicast whose destinations are at no site comes back to its      *)
 (*     process (LackDestinations).                                          *)
 (*   - What is still queued when its process stops is dropped (EndProcess). *)
-(*   - A direct reply bypasses the protocols, and is not recorded.          *)
+(*   - A direct reply bypasses the protocols.                               *)
 (*                                                                          *)
-(* Left out: the calls that change groups, of which only the resulting      *)
-(* views are compared; refusals, configurations and monitors; and all that  *)
-(* lies between a site and the application on a node. So a batch of the     *)
-(* outbox is one message here.                                              *)
+(* TraceContents compares those replies, the contents of deliveries, and    *)
+(* what a node hands to the process. Left out of both: the calls that       *)
+(* change the members of groups, of which only the resulting views are      *)
+(* compared; refusals and monitors; and all that happens inside the         *)
+(* process. So a batch of the outbox is one message here.                   *)
 (*                                                                          *)
 (* Python: src/vsync/traces/calls.py records the calls, and                 *)
 (* src/vsync/modelcheck/validation/recorded/boundary.py writes the lines.   *)
@@ -56,6 +57,7 @@ WasSent(id, kind, to) == Notice("multicast", 0, [message |-> id, kind |-> kind, 
 Delivery(id, sender)  == Notice("deliver", 0, [message |-> id, sender |-> sender])
 NewView(g, view)      == Notice("install", g, view)
 HasLeft(g)            == Notice("leave", g, [left |-> g])
+Configured(g, k, digest) == Notice("is configured", 0, [of |-> g, view |-> k, digest |-> digest])
 FlushDone(ticket)     == Notice("flush returns", 0, [ticket |-> ticket])
 
 (* The deliveries and views among these entries of a log.                   *)
@@ -188,20 +190,33 @@ ReturnAsCalled(p, n, ticket) ==
 (* The entries that this step appends to the log of p.                      *)
 Appended(p) == SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p]))
 
+(* Each member is told of the settings of its group, before any view that   *)
+(* comes with them.                                                         *)
+SettingsFor(p, settings) ==
+    LET viewOf(x) == directory[SiteOf[p]][x.group]
+        own       == SelectSeq(settings, LAMBDA x : p \in Members(viewOf(x)))
+    IN  [i \in DOMAIN own |-> Configured(own[i].group, viewOf(own[i]).id, own[i].digest)]
+
+(* These events without the `lost` ones, and without the settings in the    *)
+(* views among those.                                                       *)
+Undone(due, lost) ==
+    LET isIn(x, y) == x.event = "is configured" /\ y.event = "install" /\ y.group = x.what.of /\ y.what.id = x.what.view
+    IN  SelectSeq(due, LAMBDA x : \A y \in lost : x # y /\ ~ isIn(x, y))
+
 (* The queues b after a step that leaves the events `held` waiting for a    *)
 (* welcome, and has put `logged` into the log. Those that were not held     *)
 (* before are new. A held one that is in neither belongs to a join that is  *)
 (* undone.                                                                  *)
-Queued(b, logged, held) ==
-    [b EXCEPT !.due  = Without(@, b.held \ Range(logged \o held)) \o Without(logged \o held, b.held),
+Queued(b, settings, logged, held) ==
+    [b EXCEPT !.due  = Undone(@ \o settings, b.held \ Range(logged \o held)) \o Without(logged \o held, b.held),
               !.held = Range(held)]
 
 (* Any other step of the groups of s makes its deliveries and views due. It *)
 (* adds the `joiners`, as pairs <<g, p>>, with the state of their groups.   *)
-QueueEvents(s, joiners) ==
+QueueEvents(s, joiners, settings) ==
     boundary' = [p \in Process |->
         IF SiteOf[p] # s \/ p \in failedProcesses' \/ boundary[p].stopped THEN boundary[p] ELSE
-        CHOOSE b \in {[Queued(boundary[p], logged, held)
+        CHOOSE b \in {[Queued(boundary[p], SettingsFor(p, settings), logged, held)
                             EXCEPT !.awaited = @ \cup {g \in Groups!Group : <<g, p>> \in joiners}] :
                       logged \in {NoticesIn(Appended(p))}, held \in {NoticesIn(waiting'[p])}} : TRUE]
 
@@ -209,6 +224,6 @@ QueueEvents(s, joiners) ==
 FollowGroups(s, e) ==
     CASE e.action = "Groups!Multicast"    -> SendAsAsked(e.ids, e.kind, e.to, e.bodies)
       [] e.action = "Groups!ReturnFlush"  -> ReturnAsCalled(e.p, e.n, e.ticket)
-      [] e.action = "Groups!ApplyChanges" -> QueueEvents(s, e.withState)
-      [] OTHER                            -> QueueEvents(s, {})
+      [] e.action = "Groups!ApplyChanges" -> QueueEvents(s, e.withState, e.settings)
+      [] OTHER                            -> QueueEvents(s, {}, <<>>)
 =============================================================================

@@ -12,7 +12,7 @@
 (* Python: src/vsync/modelcheck/validation/recorded/cbcast.py generates the *)
 (* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
-EXTENDS Cbcast, RecordedTraces, TLC
+EXTENDS Cbcast, Recipients, RecordedTraces, TLC
 
 CONSTANT
     Telling        \* whether to report where each trace stops, and why
@@ -81,6 +81,7 @@ Heard(e) ==
 Differing(e) ==
     IF e.action = "Flush!Crash" THEN {}
     ELSE {x \in {<<"known",    known'[e.p]    = e.known>>,
+                 <<"recipients", SendsAsRecorded(e, e.p, net[e.p], net'[e.p], crashed)>>,
                  <<"current",  current'[e.p]  = e.current>>,
                  <<"received", {m.id : m \in received'[e.p]} = e.received>>,
                  <<"flushes",  flushes'[e.p]  = e.flushes>>,

@@ -5,7 +5,7 @@
 (*                                                                          *)
 (* Part of: TraceGbcast.                                                    *)
 (****************************************************************************)
-EXTENDS Gbcast
+EXTENDS Gbcast, Recipients
 
 (* InTurn, without trying every order.                                      *)
 InTurnByPlace(p) ==
@@ -145,6 +145,7 @@ Differing(e) ==
         idOfNoted(x)    == x[1]
         itself(x)       == x
     IN  {x \in {<<"known",     as("known",     known'[e.p],     known[e.p])>>,
+                <<"recipients", SendsAsRecorded(e, e.p, net[e.p], net'[e.p], crashed)>>,
                 <<"current",   as("current",   current'[e.p],   current[e.p])>>,
                 <<"received",  ShownAs(e)>>,
                 <<"flushes",   as("flushes",   flushes'[e.p],   flushes[e.p])>>,

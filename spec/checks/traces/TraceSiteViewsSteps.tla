@@ -5,7 +5,7 @@
 (*                                                                          *)
 (* Part of: TraceSiteViews.                                                 *)
 (****************************************************************************)
-EXTENDS SiteViewsNodes
+EXTENDS SiteViewsNodes, Recipients
 
 (* A recorded view has no list of nodes until that first changes. It stands *)
 (* for one with version 0, in which all nodes vote. These are the           *)
@@ -73,6 +73,7 @@ Differing(e) ==
     IF e.action = "SiteViews!Crash" THEN {}
     ELSE {x \in {<<"known",    IF e.known = NoSiteView THEN known'[e.s] = <<>>
                                ELSE known'[e.s] # <<>> /\ Last(known'[e.s]) = e.known>>,
+                 <<"recipients", SendsAsRecorded(e, e.s, net[e.s], net'[e.s], crashed)>>,
                  <<"wanted",   wanted'[e.s]   = e.wanted>>,
                  <<"promised", promised'[e.s] = e.promised>>,
                  <<"accepted", accepted'[e.s] = e.accepted>>,

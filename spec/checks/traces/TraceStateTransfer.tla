@@ -38,9 +38,9 @@
 (* Applications split a state as they like. The number of blocks is         *)
 (* recorded (`snapshots`), and the state is split into as many here. The    *)
 (* contents of the blocks are not recorded, nor is `state`, which only the  *)
-(* application has. Whether the application's state is right is checked     *)
-(* only by the guarantee StateAtJoin, on service events. Of `buffered`, the *)
-(* views and the number of updates between them are compared.               *)
+(* application has. TraceContents compares that on nodes, and the guarantee *)
+(* StateAtJoin in the simulator. Of `buffered`, the views and the number of *)
+(* updates between them are compared.                                       *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/validation/recorded/state_transfer.py       *)
 (* generates the module RecordedTraces from the traces.                     *)
@@ -165,9 +165,15 @@ Step(e, p, T) ==
 (****************************************************************************)
 Counts(e) == \A x \in e.cuts : x[2] = Total(e.totals, x[1])
 
+(* Packets go to sites, and one may serve several members there. Those to   *)
+(* sites that are `down` are not compared.                                  *)
+SitesReached(p) ==
+    {Traces[trace].homes[q - BeforeSites] : q \in {r \in Process : Len(net'[p][r]) > Len(net[p][r])}}
+
 Differing(e) ==
     IF ~ e.shown THEN {}
     ELSE {x \in {<<"complete",  complete'[e.p] = e.complete>>,
+                 <<"recipients", "recipients" \in DOMAIN e => SitesReached(e.p) \ e.down = e.recipients \ e.down>>,
                  <<"origin",    origin'[e.p]   = e.origin>>,
                  <<"buffered",  [n \in DOMAIN buffered'[e.p] |-> events[e.p][buffered'[e.p][n]].view.id]
                                     = e.buffered>>,

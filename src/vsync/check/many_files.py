@@ -20,7 +20,14 @@ from vsync.check.results import CheckResult
 from vsync.check.unused import members_without_log
 from vsync.errors import InputError
 from vsync.traces.concatenated import parted
-from vsync.traces.files import has_node_steps, is_file_or_broken_link, is_misnamed_trace, is_trace, rereadable
+from vsync.traces.files import (
+    has_node_steps,
+    is_file_or_broken_link,
+    is_misnamed_trace,
+    is_trace,
+    rereadable,
+    without_copies,
+)
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
@@ -114,7 +121,8 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
         found = histories_in(path)
         problem = "there are no files in this directory"
     elif path.is_dir():
-        found = sorted(each for each in path.rglob("*") if is_trace(each) or (with_steps and has_node_steps(each)))
+        logs = (each for each in path.rglob("*") if is_trace(each) or (with_steps and has_node_steps(each)))
+        found = without_copies(sorted(logs))
         problem = "there are no traces (.jsonl) in this directory"
         if any(path.rglob("*.recording*")):
             problem += ". For its recordings, `vsync replay -o FILE` writes one"

@@ -38,6 +38,11 @@ class TlcOpinion(NamedTuple):
     disagreement: str = ""
     steps: int = 0
 
+    @property
+    def failure(self) -> str:
+        """What the verdict says if it `has_failed`."""
+        return "only partly checked by TLC" if self.steps else "not checked by TLC"
+
 
 WITHOUT_TLC: Final = TlcOpinion()
 
@@ -46,7 +51,7 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
     """Returns the verdict on a trace. The first of the conditions below that applies decides it."""
     remark = ""
     if tlc.has_failed:
-        remark = "; not checked by TLC"
+        remark = f"; {tlc.failure}"
     elif tlc.disagreement:
         remark = f"; {tlc.disagreement}"
     if violations := result.violations:

@@ -51,7 +51,7 @@ from vsync.sim.environment.processes import Membership, Processes
 from vsync.sim.environment.wrong_calls import call_wrongly, wrong_call
 from vsync.site import Site
 from vsync.site.linked_site import LinkedEffect, LinkedSite
-from vsync.traces.calls import steps_of_call
+from vsync.traces.calls import GETS_REPLY, reply_digest, steps_of_call
 from vsync.types import Address, Kind, SiteView
 
 Request = (
@@ -151,7 +151,9 @@ class World:
         self.late_states = False  # whether a process hands over its state only by a move
         self.owed_states: list[tuple[TakeState, Blocks]] = []  # the states that wait for that move, oldest first
         self.interrupted: Counter[str] = Counter()  # the operations that crashes have interrupted
-        self._processes = Processes(applications or Applications(), self._event, self._process_gone)
+        self._processes = Processes(
+            applications or Applications(), self._event, self._process_gone, with_digests=recording
+        )
         self.member_views = self._processes.views
         self.states = self._processes.states
         self.transferred = self._processes.transferred
@@ -281,7 +283,9 @@ class World:
             case moves.KillGroup(process=process, group=group):
                 return site.kill_group(process, group, move.digest)
             case moves.ConfigureGroup(process=process, group=group, key=key, value=value):
-                return site.configure(process, group, key, value)
+                effects = site.configure(process, group, key, value)
+                self._record_call("configure", process, group, key, value)
+                return effects
             case moves.CallFlush(process=process, ticket=ticket):
                 effects = site.flush(process, ticket)
                 self._record_call("flush", process, ticket)
@@ -334,7 +338,9 @@ class World:
                     del self.bulk[process, group]
                 self._carry_out(process.at, self._site(process.at).bulk_received(block))
             case moves.Reply(process=process, other=other, value=value):
-                self._carry_out(process.at, self._site(process.at).reply(process, other, value.encode()))
+                effects = self._site(process.at).reply(process, other, value.encode())
+                self._record_call("reply", process, other, value.encode())
+                self._carry_out(process.at, effects)
             case moves.HandOverState() | moves.WithholdState():
                 self._answer_for_state(move)
             case moves.Monitor(owner=owner):
@@ -478,7 +484,8 @@ class World:
         if type(effect) is not DeliverReply:
             self._processes.handle(process, effect)
         elif process not in self.gone:  # as a node does, drop a reply to a process that has ended
-            self._event("mark", process, label="gets a reply", of=str(effect.sender), value=effect.data.decode())
+            digest = {"digest": reply_digest(effect.sender, process, effect.data)} if self.recording else {}
+            self._event("mark", process, label=GETS_REPLY, of=str(effect.sender), value=effect.data.decode(), **digest)
 
     def _rare_effect(self, site: Address, effect: LinkedEffect) -> None:
         match effect:

@@ -4,11 +4,15 @@ The event `multicast` of a trace says what a site has sent. If the site put a un
 the event would say "abcast" too, and nothing would look wrong. So the driver, which is the simulator or a node, records
 each call from its own arguments, once the site has accepted it and before its effects.
 
-Spec: Boundary.
+What a process receives is recorded as a *digest*, which TLC compares with that of what was sent.
+
+Spec: Boundary, TraceContents.
 """
 
 from __future__ import annotations
 
+import json
+import zlib
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
@@ -20,11 +24,66 @@ START: Final = "Boundary!StartProcess"
 """The step which says that the calls of a process are recorded. Traces from before 0.6.0 lack it."""
 MULTICAST: Final = "Boundary!CallMulticast"
 FLUSH: Final = "Boundary!CallFlush"
-CALL_ACTIONS: Final = frozenset({START, MULTICAST, FLUSH})
+REPLY: Final = "TraceContents!CallReply"
+CONFIGURE: Final = "TraceContents!CallConfigure"
+BOUNDARY_CALLS: Final = frozenset({START, MULTICAST, FLUSH})
+CALL_ACTIONS: Final = BOUNDARY_CALLS | {REPLY, CONFIGURE}
+
+#: The steps that only a node with the setting `steps` records.
+HAND: Final = "TraceContents!Hand"
+SAVE_STATE: Final = "TraceContents!SaveState"
+LOAD_STATE: Final = "TraceContents!LoadState"
 
 #: The labels of the marks with which a trace records the answers to calls.
 FLUSH_RETURNS: Final = "flush returns"
 LACKS_DESTINATIONS: Final = "lacks destinations"
+GETS_REPLY: Final = "gets a reply"
+IS_CONFIGURED: Final = "is configured"
+
+
+class StateDigest:
+    """The digest of some bytes, however they are split. It detects mistakes, and not forgeries."""
+
+    def __init__(self, *chunks: bytes) -> None:
+        self._checksum = 0
+        self.add(*chunks)
+
+    def add(self, *chunks: bytes) -> None:
+        for chunk in chunks:
+            self._checksum = zlib.crc32(chunk, self._checksum)
+
+    def __str__(self) -> str:
+        return f"{self._checksum:08x}"
+
+
+def digest_of(value: Any) -> str:
+    """Returns the digest of a JSON value."""
+    return str(StateDigest(json.dumps(value, sort_keys=True).encode()))
+
+
+def message_digest(sender: Address | str, kind: str, to: Iterable[Address | str], payload: Any) -> str:
+    """Returns the digest of all that a process is told of a message. `payload` is its body as JSON."""
+    return digest_of([str(sender), kind, sorted(map(str, to)), payload])
+
+
+def reply_digest(sender: Address, to: Address, data: bytes) -> str:
+    """Returns the digest of a direct reply, which a node hands over like a CBCAST."""
+    return message_digest(sender, "cbcast", [to], SymbolTable.of_bytes(data).as_json())
+
+
+def records_contents(line: Mapping[str, Any]) -> bool:
+    """Whether a line starts a process whose digests, replies and configurations are recorded, as since 0.7.0."""
+    return line.get("action") == START and line.get("arguments") == {"contents": True}
+
+
+def as_before_contents(line: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Returns a line of the simulator as 0.6.0 wrote it; None if it wrote none."""
+    if line.get("action") in (REPLY, CONFIGURE):
+        return None
+    if line.get("action") == START:
+        return {**line, "arguments": {}}
+    added = () if "move" in line else ("recipients", "digest")
+    return {key: value for key, value in line.items() if key not in added}
 
 
 def steps_of_call(method: str, /, *arguments: Any, **keywords: Any) -> list[ActionTaken]:
@@ -33,7 +92,7 @@ def steps_of_call(method: str, /, *arguments: Any, **keywords: Any) -> list[Acti
 
 
 def _start(process: Address) -> ActionTaken:
-    return ActionTaken(name=START, who=process, arguments={}, variables={})
+    return ActionTaken(name=START, who=process, arguments={"contents": True}, variables={})
 
 
 def _multicast(
@@ -47,4 +106,21 @@ def _flush(process: Address, ticket: int) -> ActionTaken:
     return ActionTaken(name=FLUSH, who=process, arguments={"ticket": as_json(ticket)}, variables={})
 
 
-_STEPS: Final[Mapping[str, Callable[..., ActionTaken]]] = {"start": _start, "multicast": _multicast, "flush": _flush}
+def _reply(process: Address, to: Address, data: bytes) -> ActionTaken:
+    arguments = {"to": str(to), "digest": reply_digest(process, to, data)}
+    return ActionTaken(name=REPLY, who=process, arguments=arguments, variables={})
+
+
+def _configure(process: Address, group: Address, key: str, value: str) -> ActionTaken:
+    return ActionTaken(
+        name=CONFIGURE, who=process, arguments={"g": str(group), "key": key, "value": value}, variables={}
+    )
+
+
+_STEPS: Final[Mapping[str, Callable[..., ActionTaken]]] = {
+    "start": _start,
+    "multicast": _multicast,
+    "flush": _flush,
+    "reply": _reply,
+    "configure": _configure,
+}

@@ -90,6 +90,39 @@ def has_node_steps(path: Path) -> bool:
     return path.name.lower().endswith(names) and is_file_or_broken_link(path)
 
 
+def without_copies(paths: Iterable[Path]) -> list[Path]:
+    """Returns the logs of a folder without what copying them has added.
+
+    That is the metadata which macOS puts into files `._NAME`, and each file that another one repeats or continues.
+    Those are looked for among files that differ only in their compression, and among the files `*.steps`.
+    """
+    alike: dict[object, list[Path]] = {}
+    for path in paths:
+        if path.name.startswith("._"):
+            continue
+        name = path.name if path.suffix.lower() in (".jsonl", ".steps") else path.stem
+        kept = alike.setdefault((path.parent, "" if has_node_steps(path) else name), [])
+        if not any(_continues(other, path) for other in kept):
+            kept[:] = [*(other for other in kept if not _continues(path, other)), path]
+    return sorted(path for kept in alike.values() for path in kept)
+
+
+def _continues(whole: Path, part: Path) -> bool:
+    """Says whether one file begins with all the lines of another."""
+    with (
+        contextlib.suppress(InputError, *unreadable()),
+        opened(whole, may_be_cut=True) as longer,
+        opened(part, may_be_cut=True) as shorter,
+    ):
+        lines, count = limited_lines(longer, str(whole)), 0
+        for line in limited_lines(shorter, str(part)):
+            if not next(lines, b"").removeprefix(MARK).startswith(line.removeprefix(MARK).rstrip()):
+                return False
+            count += 1
+        return count > 1  # different logs have the same header
+    return False
+
+
 def is_file_or_broken_link(path: Path) -> bool:
     """Says whether an entry of a directory is meant to be a regular file."""
     return path.is_file() or not path.exists()

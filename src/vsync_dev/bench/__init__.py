@@ -5,7 +5,8 @@ second of CPU time, which other programs on the host disturb least. Real nodes a
 
 - `long_trace` writes the checker's input, and `alone` runs the checker in a process of its own, so that the peak memory
   is the checker's and not the benchmark's.
-- `long_run` writes a trace with any number of steps, for `vsync check --spec`.
+- `long_run` writes a trace with any number of steps, for `vsync check --spec`. `turnover` measures that command on runs
+  with many joins, processes, groups or restarts.
 - `carried` is a program that multicasts among three sites in one process, and `machines` runs it. Every release can run
   that program, so two releases can take turns: the speed of a host drifts, and only their ratio means much.
 - `call_cost` counts the packets, calls and bytecodes of one call of a map.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 import shutil
 from pathlib import Path
@@ -10,9 +11,11 @@ import pytest
 
 import vsync
 from vsync import tools
+from vsync.check.many_files import open_files
 from vsync.cli import main
 from vsync.modelcheck.validation import pieces
 from vsync.modelcheck.validation.node_steps import as_one_run, may_depend_on
+from vsync.modelcheck.validation.recorded.writing import site_of_line
 from vsync.testing import simulate
 from vsync.testing.local import free_addresses
 from vsync_dev.bench.long_run import long_run
@@ -109,6 +112,43 @@ def test_ctrl_c_says_how_many_steps_were_accepted(tmp_path: Path, capsys, monkey
     monkeypatch.setattr(pieces, "PIECE_LINES_MAX", 6)
     assert main(["check", "--spec", "--prefix", "60", str(tmp_path)]) == 2
     assert "TLC had accepted 6 of 5" in capsys.readouterr().err
+
+
+def test_a_folder_that_was_carried_over_has_the_same_logs(logs: Path) -> None:
+    """Of a file and its compressed copy, the longer one counts. What macOS adds to an archive does not."""
+    trace, steps = logs / "n.jsonl", logs / "n.jsonl.steps"
+    (logs / "n.jsonl.gz").write_bytes(gzip.compress(trace.read_bytes()))
+    (logs / "n.jsonl.steps.gz").write_bytes(gzip.compress(steps.read_bytes().replace(b"\n", b"\r\n")))
+    steps.write_bytes(steps.read_bytes()[:-200])
+    shutil.copy(steps, logs / "n copy.jsonl.steps")
+    (logs / "._n.jsonl").write_bytes(b"\x00\x05\x16\x07")
+    (logs / "other.jsonl").write_text(WITHOUT_STEPS)
+    (logs / "other.jsonl.gz").write_bytes(gzip.compress(WITHOUT_STEPS.replace('"p"', '"q"').encode()))
+    with open_files(["logs"], with_steps=True) as files:
+        assert [path.name for _, path in files] == ["n.jsonl", "n.jsonl.steps.gz", "other.jsonl", "other.jsonl.gz"]
+
+
+@pytest.mark.parametrize(
+    ("kept", "cause", "reason"),
+    [
+        (0, "missing-logs", "the log of 2.1 is missing"),
+        pytest.param(60, "cut-off", "beyond the end of 2.1.jsonl", marks=pytest.mark.long),
+    ],
+)
+def test_the_steps_before_a_log_is_lacking_are_credited(kept, cause, reason, tmp_path, monkeypatch, capsys) -> None:
+    """The run is undecided, and the option that the report names accepts those steps."""
+    monkeypatch.chdir(tmp_path)
+    header, found, *lines = (json.loads(line) for line in long_run(4, nodes=2).splitlines() if line)
+    for site, count in ("1.1", None), ("2.1", kept):
+        first = header | {"configuration": {"site": site}, "marks_end": True}
+        if own := [line for line in lines if site_of_line(line) == site][:count]:
+            Path(f"{site}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in [first, found, *own]))
+    assert main(["check", "--spec", "."]) == 2
+    report = " ".join(capsys.readouterr().out.split())
+    assert all(words in report for words in ("TLC accepts", reason, f"--allow {cause}."))
+    assert "does not allow" not in report
+    assert main(["check", "--spec", ".", "--allow", cause]) == 0
+    assert reason in capsys.readouterr().out
 
 
 def test_a_killed_node_excuses_only_the_steps_that_take_its_packets() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from vsync.locate import module_folders, modules_from, spec_file, traces_directory
+from vsync.locate import spec_file, traces_directory
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.modelcheck.validation.rejection import OTHER_METHODS
 
@@ -26,8 +26,9 @@ def test_an_edit_of_the_specification_is_explained_at_its_line(vsync: Any, tmp_p
     text = spec_file("Groups.tla").read_text(encoding="utf-8")
     before, guard, after = text.partition("/\\ Decides(s, g)\n")
     (tmp_path / "Groups.tla").write_text(f"{before}{guard}        /\\ applied[s] > 99\n{after}", encoding="utf-8")
-    with modules_from([tmp_path, *module_folders()]):
-        assert vsync("check", "--spec", traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl") == 1
+    trace = traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl"
+    assert vsync("check", "--spec", trace, "--spec-directory", tmp_path / "none") == 2
+    assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 1
     said, line = " ".join(vsync.out.split()), len(before.splitlines()) + 1
     assert f"Groups!Verify (Groups.tla, line {line}): applied[s] > 99 applied[s] is 2 s is 1.1 " in said
     assert "Python: vsync.protocols.groups.actions.GroupsActions.verify" in said
@@ -39,7 +40,7 @@ def test_a_variable_is_shown_with_both_its_values() -> None:
     """Each value is attributed to the side that has it."""
     (result,) = check_protocol_with_tlc([lines_of(FORBIDDEN / "flush/keeps_what_is_stable.jsonl")], explain=True)
     assert result.explanation[0].startswith("The variable received differs after the step")
-    assert result.explanation[1:3] == ("  the specification has {<<1, 1>>}", "  the trace has {}")
+    assert result.explanation[1:3] == ("  the specification has {<<1.1.1, 1>>}", "  the trace has {}")
     assert result.explanation[-1] == "Python: vsync.protocols.flush.FlushMachine.forward"
 
 

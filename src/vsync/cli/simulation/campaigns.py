@@ -143,15 +143,16 @@ def run_and_check(
     )
 
 
-def problems(campaign: Campaign) -> Iterator[str]:
-    """Yield a sentence for each problem."""
+def problems(campaign: Campaign, spec_directory: Path | None = None) -> Iterator[str]:
+    """Yield a sentence for each problem. `spec_directory` is the specification that TLC has read, if it is a copy."""
+    where = ("--spec-directory", spec_directory) if spec_directory else ()
     if campaign.stopped:
         yield campaign.stopped
     for failed in campaign.report.failures:
         again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
         yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {layout.command(failed.trace)}{again}"
     for sample, sentence in campaign.disagreements:
-        yield f"seed {sample.seed}: {sentence}; see vsync check --spec {layout.command(sample.trace)}"
+        yield f"seed {sample.seed}: {sentence}; see vsync check --spec {layout.command(sample.trace, *where)}"
     for sample, result in campaign.checked:
         if result.unusable:
             yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"

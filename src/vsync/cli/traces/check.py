@@ -31,8 +31,8 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
 - With `--spec`, `spec` has TLC's `accepted`, `violated`, `conflicts`, `steps`, `unjudged`, `unusable` and `rejected`
   (null, or `module`, `line`, `reason` and `explanation`). `prefix` and `events_for_tlc` say how much TLC got,
   if not all, and `disagreement` how the two checkers differ.
-- In `spec`, `checked` and `not_checked` have the `steps` of each `module`, and `lacks` lists what an older trace does
-  not record. The files `*.steps` of a run are one more trace, at the end.
+- In `spec`, `checked` and `not_checked` have the `steps` of each `module`. `lacks` and `not_compared` list what the
+  verdict leaves out. The files `*.steps` of a run are one more trace, at the end.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
@@ -65,16 +65,15 @@ from vsync.cli.traces.check_report import guarantees_table, report_many, report_
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.junit import junit
 from vsync.cli.traces.node_logs import node_steps
+from vsync.cli.traces.partial_logs import with_spec
 from vsync.cli.traces.spec_coverage import StepProgress, coverage
 from vsync.cli.traces.unused import add_allow
 from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
-from vsync.modelcheck.validation.node_steps import may_depend_on
+from vsync.locate import modules_from
+from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of
 from vsync.traces.files import has_node_steps
-from vsync.traces.format import open_trace
 from vsync.traces.jepsen_store import is_of_jepsen
-from vsync.traces.joined import JOINED
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
@@ -128,17 +127,33 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="with --spec: give TLC only the first N lines, in the order of the run",
     )
     add("--cores", type=positive, metavar="N", help="with --spec: the cores for TLC (default: all)")
+    add("--spec-directory", type=Path, metavar="DIR", help="with --spec: an edited copy of the specification")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    refuse_alone(arguments, "--spec", ("--prefix", "--cores", "--spec-directory"), why="it applies only to TLC")
+    directory = arguments.spec_directory
+    if directory is None:
+        if arguments.spec:
+            warn_of_checkout(terminal.say)
+        return _check(arguments, terminal)
+    from vsync.modelcheck.tla.older_copies import library_for_traces
+
+    if not any((directory.parent if directory.is_file() else directory).rglob("*.tla")):
+        raise InputError(f"{directory} has no TLA+ modules: name a copy of the specification")
+    library, too_old = library_for_traces(directory)
+    if too_old:
+        raise InputError(f"{directory}: {too_old}")
+    with modules_from(library):
+        return _check(arguments, terminal)
+
+
+def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     required = [name for names in arguments.require or () for name in names.split(",")]
     options = check_options(arguments, arguments.guarantee, required)
-    refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it applies only to TLC")
     refuse_alone(arguments, "--merge", ("--output",), why="otherwise each file is a separate trace")
     refuse_beside(arguments, "--model", TRACE_OPTIONS, why="a client history is not a trace")
-    if arguments.spec:
-        warn_of_checkout(terminal.say)
     if arguments.model or all(is_of_jepsen(Path(word)) for word in arguments.file):
         from vsync.cli.traces.check_histories import check_histories
 
@@ -169,7 +184,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         checked += skipped_traces(arguments.file, traces)
         results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
         if arguments.spec:
-            results += node_steps(of_nodes, checked, scratch, complete=options.complete)
+            results += node_steps(of_nodes, checked, scratch, options)
             results = [_prepare_for_tlc(each, arguments.prefix) if each.check_result else each for each in results]
             results = _check_with_tlc(results, arguments.cores, arguments.prefix, terminal)
         if arguments.views:
@@ -271,28 +286,4 @@ def _check_with_tlc(
                 f"stopped by Ctrl-C before the result was complete. TLC had accepted {steps}."
             ) from None
     spec = dict(zip((each.file for each in usable), verdicts, strict=True))
-    return [_with_spec(each, spec[each.file]) if each.file in spec else each for each in results]
-
-
-def _with_spec(each: FileResult, spec: SpecCheckResult) -> FileResult:
-    """Add TLC's result. It may reject a step only because the packet was sent after the end of another log."""
-    assert each.check_result is not None, "TLC gets only the files that could be read"
-    if spec.protocol and spec.protocol.may_lack_cause and (each.check_result.ends_early or spec.lacks_log):
-        with open_trace(each.path) as reader:
-            step = next((fields for line, fields in reader.objects() if line == spec.protocol.line), {})
-        clock = step.get("clock")
-        # The end of the file itself hides no earlier step, unless the file has one log after the other.
-        ends = [end for end in each.loaded().ends if end.log or JOINED in reader.header.configuration]
-        if spec.lacks_log and may_depend_on(step, ""):
-            spec = attrs.evolve(spec, protocol=None)
-        elif isinstance(clock, int) and (
-            earlier := [end for end in ends if end.clock < clock and may_depend_on(step, end.site)]
-        ):
-            log = earlier[0].log or "a log"
-            reason = (
-                f"{spec.rejection}. But {log} ends earlier, and may lack the cause. If it does not, pass --complete."
-            )
-            spec = attrs.evolve(spec, protocol=None, unusable=reason)
-    spec = attrs.evolve(spec, unusable=spec.unusable.replace(str(each.path), each.file))
-    has_verdict = each.is_supplement and spec.protocol is not None
-    return attrs.evolve(each, spec=spec, error="" if has_verdict else spec.unusable)
+    return [with_spec(each, spec[each.file]) if each.file in spec else each for each in results]

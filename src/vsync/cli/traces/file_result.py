@@ -40,6 +40,8 @@ class FileResult(CheckedTrace):
     prefix_lines: int | None = None
     is_supplement: bool = False
     """Whether these are the files `*.steps` beside some traces."""
+    stop: str = ""
+    """Why TLC has checked only the beginning of the run, if a log is missing or ends early."""
 
     @property
     def is_left_out(self) -> bool:
@@ -109,7 +111,7 @@ class FileResult(CheckedTrace):
             steps=self.spec.protocol.steps if self.spec and self.spec.protocol else 0,
         )
         if self.is_supplement and tlc.has_failed:
-            return TraceVerdict(NOT_CHECKED, "not checked by TLC")
+            return TraceVerdict(NOT_CHECKED, tlc.failure)
         if self.is_supplement and tlc.steps and not tlc.rejection:
             return TraceVerdict(HOLDS, "holds")
         return verdict_of(self.check_result, tlc)

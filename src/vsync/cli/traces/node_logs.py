@@ -17,19 +17,21 @@ from vsync.check.profiles import CheckOptions
 from vsync.cli.layout import counted
 from vsync.cli.traces.file_result import FileResult
 from vsync.errors import InputError
+from vsync.traces.files import without_copies
 from vsync.traces.format import NoHeader
 
 
 def node_steps(
-    files: Sequence[Path], traces: Sequence[CheckedTrace], scratch: Path, *, complete: bool
+    files: Sequence[Path], traces: Sequence[CheckedTrace], scratch: Path, options: CheckOptions
 ) -> Iterator[FileResult]:
     """Yield the merged files of each run. `traces` are the other files, which have been merged already."""
-    for run in _runs(files, traces):
+    own = CheckOptions(complete=options.complete, allowed=options.allowed)
+    for run in _runs(without_copies(files), traces):
         folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in run]))
         name = f"{counted(len(run), 'file')} *.steps in {folder}"
         logs = [(str(path), path) for path in run]
         try:
-            merged = check_merged(logs, CheckOptions(complete=complete), Path(tempfile.mkdtemp(dir=scratch)), None)
+            merged = check_merged(logs, own, Path(tempfile.mkdtemp(dir=scratch)), None)
         except InputError as error:
             merged = CheckedTrace(file=name, path=run[0], error=str(error), lacks_header=isinstance(error, NoHeader))
         yield FileResult(**attrs.asdict(attrs.evolve(merged, file=name), recurse=False), is_supplement=bool(traces))

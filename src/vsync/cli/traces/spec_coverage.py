@@ -58,7 +58,9 @@ class StepProgress:
 
 def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
     """Yield a few lines about all traces together: what TLC has checked, sampled, and not seen."""
-    yield from _guarantees([each for each in results if each.spec and not each.error and not each.disagreement])
+    yield from _guarantees(
+        [each for each in results if each.spec and (each.stop or not each.error) and not each.disagreement]
+    )
     protocols = [each.spec.protocol for each in results if each.spec and each.spec.protocol]
     checked = sum((Counter(each.checked) for each in protocols if each.accepted), Counter[str]())
     not_checked = sum((Counter(each.not_checked) for each in protocols), Counter[str]())
@@ -70,7 +72,9 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         why = ", since lifecycle steps need data directories at all nodes" if needs_directories else ""
         yield Text(f"TLC cannot check {_steps(not_checked)} ({_by_module(not_checked)}){why}.", style="yellow")
     for each in results:
-        if each.is_left_out and each.error:
+        if each.stop and not each.error:
+            yield Text(each.stop, style="yellow")
+        elif each.is_left_out and each.error:
             yield Text(f"Not checked: {each.file}: {each.error.removeprefix(f'{each.file}: ')}.", style="yellow")
         elif each.spec and each.spec.lacks_log and not each.error:
             yield Text(f"Not checked: the lifecycle steps of {each.spec.unusable}.", style="yellow")
@@ -80,11 +84,13 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         return  # the rest qualifies only a pass
     if protocols and not any(each.error for each in results):
         absent = [what for what, modules in _SUBJECTS.items() if not any(checked[m] or not_checked[m] for m in modules)]
-        phrases = [f"steps of {listed(absent)}"] if absent else []
+        phrases = [f"steps of {listed(absent)}"] if absent and not any(each.stop for each in results) else []
         phrases += dict.fromkeys(phrase for each in protocols for phrase in each.lacks)
         if phrases:
             yield Text(f"Not recorded{_scope(results)}: {'; '.join(phrases)}.", style="dim")
-    without = [each for each in results if each.spec and not each.spec.protocol and not each.is_supplement]
+        if omitted := dict.fromkeys(phrase for each in protocols for phrase in each.not_compared):
+            yield Text(f"Not compared: {'; '.join(omitted)}.", style="dim")
+    without = [each for each in results if each.spec and not (each.spec.protocol or each.is_supplement or each.stop)]
     if without:
         more = f", like {len(without) - 1} more," if without[1:] else ""
         subject = f"{without[0].file}{more}" if results[1:] else "The trace"

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import files_named, modules_used, reading_once
 
 RECORD: Final = Path(__file__).with_name("released.toml")
@@ -25,6 +25,20 @@ def is_released(path: Path) -> bool:
     """Whether some release had this file, with this name and text."""
     digest = digest_of(path.read_bytes())
     return any(files.get(path.name) == digest for files in releases().values())
+
+
+def library_for_traces(directory: Path) -> tuple[tuple[Path, ...], str]:
+    """Returns the folders of the modules against which runs are validated, and why they are too old, if they are.
+
+    Raises InputError if a module is missing or ambiguous.
+    """
+    sources = Sources.below(directory if directory.is_dir() else directory.parent)
+    library = sources.search_path(module_folders())
+    if too_old := why_too_old(library):
+        return library, too_old
+    for module in {path.name: path for folder in reversed(library) for path in folder.glob("Trace*.tla")}.values():
+        sources.modules(module, library)
+    return library, ""
 
 
 def why_too_old(library: Sequence[Path]) -> str:

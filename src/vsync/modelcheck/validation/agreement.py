@@ -25,7 +25,7 @@ import attrs
 from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.errors import EngineStopped, InputError
-from vsync.modelcheck.validation.node_steps import as_one_run
+from vsync.modelcheck.validation.node_steps import MissingSite, as_one_run
 from vsync.modelcheck.validation.parts import Parts
 from vsync.modelcheck.validation.recorded.packed import PackedLines
 from vsync.modelcheck.validation.recorded.writing import MissingLog
@@ -50,12 +50,14 @@ class SpecCheckResult:
     `service` is the verdict on the service events, and `protocol` the one on the protocol events. `protocol` is None if
     there are none, or if they cannot be checked; `unusable` is then the reason, and `lacks_log` says whether that is
     a missing file `*.steps`. In that case, `protocol` is the verdict on the steps that do not need it.
+    `lacks_site` says that the log of a site is missing. `protocol` is then the verdict up to its first packet.
     """
 
     service: TlcCheckResult
     protocol: ProtocolResult | None = None
     unusable: str = ""
     lacks_log: bool = False
+    lacks_site: bool = False
 
     @property
     def accepted(self) -> bool:
@@ -92,6 +94,7 @@ class SpecCheckResult:
             "checked": _by_module(self.protocol.checked) if self.protocol else [],
             "not_checked": _by_module(self.protocol.not_checked) if self.protocol else [],
             "lacks": list(self.protocol.lacks) if self.protocol else [],
+            "not_compared": list(self.protocol.not_compared) if self.protocol else [],
             "rejected": {
                 "module": self.protocol.module,
                 "line": self.protocol.line,
@@ -186,6 +189,7 @@ def checked_by_spec(
                                 protocol=steps,
                                 unusable=str(unusable),
                                 lacks_log=isinstance(unusable, MissingLog),
+                                lacks_site=isinstance(unusable, MissingSite),
                             ),
                         )
         except EngineStopped:
@@ -216,7 +220,7 @@ def _check_protocol(
     on_steps: OnSteps = lambda found, accepted: None,
     *,
     with_lifecycle: bool = True,
-) -> list[tuple[ProtocolResult | None, str | MissingLog]]:
+) -> list[tuple[ProtocolResult | None, str | InputError]]:
     """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be checked."""
     from vsync.modelcheck.validation.protocol import (
         check_protocol_with_tlc,  # only here, because it imports all the protocols
@@ -254,6 +258,9 @@ def _check_protocol(
         if len(paths) == 1 and isinstance(problem, MissingLog):
             ((others, _),) = _check_protocol(paths, stop, on_evaluated, cores, prefix, on_steps, with_lifecycle=False)
             return [(others, MissingLog(f"{paths[0]}: {problem}"))]
+        if len(paths) == 1 and isinstance(problem, MissingSite):
+            ((before, reason),) = _check_protocol(paths, stop, on_evaluated, cores, problem.before, on_steps)
+            return [(before, reason or problem)]
         if len(paths) == 1:
             return [(None, f"{paths[0]}: {_missing_argument(paths[0]) or problem}")]
         half = len(paths) // 2  # bisect, so that one unusable trace does not keep the others from being checked

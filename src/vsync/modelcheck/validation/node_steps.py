@@ -11,26 +11,41 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from vsync.actions import SENDING
 from vsync.errors import InputError
-from vsync.modelcheck.validation.recorded.writing import Line
+from vsync.modelcheck.validation.recorded.writing import Line, site_of_line
+from vsync.modelcheck.validation.restarts import order_across_restarts
+from vsync.traces.calls import GETS_REPLY
 
 Numbered = tuple[int, Line]
 _ASSUMED: Final = "assumed"
 """The key that marks the crashes which are added here."""
 
 
+class MissingSite(InputError):
+    """A site has received from one whose log is missing. `before` is how many lines of the run come before that."""
+
+    def __init__(self, whose: str, before: int) -> None:
+        super().__init__(f"the log of {whose} is missing")
+        self.before = before
+
+
 def as_one_run(lines: Sequence[Numbered], prefix: int | None = None) -> list[Numbered]:
     """Returns the lines sorted by their clocks, with the crashes added; unchanged if the steps have no clocks.
 
     With `prefix`, the run ends after so many lines of that order, as if all nodes had been killed at that moment.
-    Raises InputError if the log of a site is missing from which others have received packets.
+    Raises MissingSite if the log of a site is missing from which others have received packets.
     """
     if not any("action" in fields and "clock" in fields for _, fields in lines):
         return list(lines[:prefix])
     try:
-        lines = _by_clock(lines)[:prefix]
+        by_clock = _by_clock(lines)
+        lines = [by_clock[place] for place in order_across_restarts([fields for _, fields in by_clock])][:prefix]
+        _require_senders([fields for _, fields in lines])
         stops = _stops([fields for _, fields in lines])
-    except (KeyError, TypeError, ValueError, AttributeError) as error:
+    except MissingSite:
+        raise
+    except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
         raise InputError(f"{error} is missing or invalid in a log: record steps at all nodes") from None
     return [(number, each) for place, (number, fields) in enumerate(lines) for each in (fields, *stops.get(place, ()))]
 
@@ -42,6 +57,10 @@ def may_depend_on(line: Line, site: str) -> bool:
         return action in ("Restart", "Claim", "Raise")  # the steps that are compared with those of other members
     if not site or module == "StateTransfer":
         return True
+    if line.get("label") == GETS_REPLY:
+        return _site_of(str(line.get("of"))) == site
+    if action == "ReturnFlush":  # no step takes the packets that confirm deliveries
+        return site in line["variables"]["sites"]["members"]
     arguments = line.get("arguments")
     return isinstance(arguments, dict) and site in arguments.values()  # it takes a packet of that site
 
@@ -65,11 +84,30 @@ def _by_clock(lines: Sequence[Numbered]) -> list[Numbered]:
     return [lines[place] for place in sorted(range(len(lines)), key=clocks.__getitem__)]
 
 
+def _require_senders(lines: Sequence[Line]) -> None:
+    """Raises MissingSite at the first line that takes a packet of a site, or of a witness, that has no line."""
+    witnesses = {line["site"] for line in lines if line.get("action") == "SiteViews!Testify"}
+    sites = {site_of_line(line) for line in lines if line.get("action") != "SiteViews!Testify"}
+    summoned = set()
+    for place, line in enumerate(lines):
+        module, _, action = str(line.get("action")).partition("!")
+        if module not in SENDING or "site" not in line:
+            continue
+        q = line.get("arguments", {}).get("q")
+        if action == "Summon":
+            summoned.add(q)
+        elif (
+            q and q not in sites and q not in summoned and action not in ("Dismiss", "TellStability")
+        ):  # these two send to q
+            raise MissingSite(q, place)
+        elif q in summoned - witnesses and action in ("ReceiveResponse", "ReceiveAcknowledgement"):
+            raise MissingSite(f"the witness of {q}", place)
+
+
 def _stops(lines: list[Line]) -> dict[int, list[Line]]:
     """The crashes of sites and of their processes, by the place of the line that they follow."""
     last: dict[str, int] = {}
     named: set[str] = set()
-    heard: set[str] = set()
     running: dict[str, bool] = {}
     for place, line in enumerate(lines):
         action, arguments, who = (
@@ -78,13 +116,9 @@ def _stops(lines: list[Line]) -> dict[int, list[Line]]:
             line.get("site") or line.get("process"),
         )
         named.update(line.get("sites", ()), arguments["c"][1:2] if action == "SiteViews!Ask" else ())
-        if action.startswith("Flush!Receive"):
-            heard.add(arguments["q"])
         if who and action != "SiteViews!Testify" and "node" not in line:
             last[_site_of(who)] = place
             running[who] = running.get(who, True) and action != "SiteViews!Cease" and line.get("event") != "crash"
-    if missing := heard - last.keys():
-        raise InputError(f"the logs of {', '.join(sorted(missing))} are missing: add them")
     stops: dict[int, list[Line]] = {}
     for who in sorted(each for each in named | running.keys() if running.get(each, True)):
         crash: Line = {"action": "SiteViews!Crash", "site": who, "arguments": {}, "variables": {}}

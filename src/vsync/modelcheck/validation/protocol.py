@@ -5,8 +5,8 @@ process groups together. Of a trace with only one of these layers, ``TraceSiteVi
 ``TraceGbcast`` multicasts of sites, and ``TraceCbcast`` multicasts of processes. ``TraceStateTransfer`` checks state
 transfer, ``TraceLink`` links, ``TraceFailureDetector`` failure detectors, ``TraceLease`` leases,
 ``TraceWatermarks`` watermarks, ``TraceLifecycle`` how nodes become sites, and ``TraceDurability`` the members of logged
-services. The package ``recorded`` has a writer for each, which turns steps into TLA+. ``pieces`` hands those to
-TLC.
+services. ``TraceContents`` compares what processes receive with what was sent. The package ``recorded`` has a writer
+for each, which turns steps into TLA+. ``pieces`` hands those to TLC.
 
 A trace is accepted if the specification allows each step with its arguments, and the step gives the variables their
 recorded values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ,
@@ -23,15 +23,18 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from itertools import takewhile
 from typing import Final
 
 from attrs import evolve, field, frozen
 
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.validation.node_steps import is_recorded_step
+from vsync.modelcheck.validation.omissions import not_compared
 from vsync.modelcheck.validation.piece_modules import Piece, Recorded
 from vsync.modelcheck.validation.pieces import OTHER_VALUES, OnEvaluated, Replayer
 from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
+from vsync.modelcheck.validation.recorded.contents import TRACE_CONTENTS
 from vsync.modelcheck.validation.recorded.durability import TRACE_DURABILITY
 from vsync.modelcheck.validation.recorded.failure_detector import TRACE_FAILURE_DETECTOR
 from vsync.modelcheck.validation.recorded.gbcast import TRACE_GBCAST
@@ -51,7 +54,7 @@ __all__ = ["WRITERS", "OnEvaluated", "ProtocolResult", "Recorded", "accepted_par
 #: The writers, one for each Trace module of the protocols; the tools have one more.
 WRITERS: Final = (
     TRACE_SYSTEM, TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
-    TRACE_FAILURE_DETECTOR, TRACE_LEASE, TRACE_WATERMARKS, TRACE_LIFECYCLE, TRACE_DURABILITY,
+    TRACE_FAILURE_DETECTOR, TRACE_LEASE, TRACE_WATERMARKS, TRACE_LIFECYCLE, TRACE_DURABILITY, TRACE_CONTENTS,
 )  # fmt: skip
 BRIEF_LINES_MAX: Final = 20_000
 """For more lines than these, the optimizing compiler of the JVM saves more time than it takes."""
@@ -66,8 +69,10 @@ class ProtocolResult:
     a cluster in which a node has no data directory. ``modules`` are those that took part.
 
     ``checked`` divides ``steps`` among the Trace modules, and ``not_checked`` divides ``unchecked`` among the modules
-    of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it.
-    ``explanation`` has the details of ``reason`` as lines of text, if they were asked for.
+    of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it, and
+    ``not_compared`` what was received in the run without being compared.
+    ``before`` counts the steps before the rejected line in the same way. ``explanation`` has the details of
+    ``reason`` as lines of text, if they were asked for.
     """
 
     accepted: bool
@@ -80,8 +85,19 @@ class ProtocolResult:
     modules: frozenset[str] = frozenset()
     checked: Mapping[str, int] = field(factory=dict, eq=False)
     not_checked: Mapping[str, int] = field(factory=dict, eq=False)
+    before: Mapping[str, int] = field(factory=dict, eq=False)
     lacks: tuple[str, ...] = field(default=(), eq=False)
+    not_compared: tuple[str, ...] = field(default=(), eq=False)
     explanation: tuple[str, ...] = field(default=(), eq=False)
+
+    def up_to_rejection(self) -> ProtocolResult:
+        """Returns the verdict on the steps before the rejected line. The others count as not checked."""
+        rest = Counter(self.checked) - Counter(self.before) + Counter(self.not_checked)
+        steps = sum(self.before.values())
+        return ProtocolResult(
+            accepted=True, steps=steps, unchecked=rest.total(), modules=self.modules, checked=self.before,
+            not_checked=rest, lacks=self.lacks, not_compared=self.not_compared,
+        )  # fmt: skip
 
     @property
     def may_lack_cause(self) -> bool:
@@ -180,13 +196,14 @@ class _WrittenTrace:
         unchecked = (line for number, line in enumerate(trace, start=2) if left[number])
         self._not_checked = Counter(str(line["action"]).partition("!")[0] for line in unchecked)
         self._lacks_directories = lacks_directories(trace)
+        self._not_compared = tuple(not_compared(trace)) if is_of_whole_sites(trace) else ()
         self.actions = ["", "", *(sys.intern(str(line.get("action", ""))) for line in trace)]  # by line number
         self.explanation: tuple[str, ...] = ()
 
     def first_rejected(self) -> Recorded | None:
         """The part with the earliest rejected line, if there is one."""
         rejected = [part for part in self.counted if part.rejected]
-        return min(rejected, key=lambda part: (part.rejected, part.module), default=None)
+        return min(rejected, key=lambda part: part.rejected or (), default=None)
 
     def result(self) -> ProtocolResult:
         """The verdict, once all parts are checked."""
@@ -199,7 +216,8 @@ class _WrittenTrace:
             unchecked=self._not_checked.total(),
             lacks_directories=self._lacks_directories,
             modules=frozenset(checked),
-            checked=checked,
+            checked=+checked,
+            not_compared=self._not_compared,
             not_checked=self._not_checked,
             lacks=tuple(dict.fromkeys(phrase for part in self.counted for phrase in part.steps.lacks)),
         )
@@ -207,8 +225,17 @@ class _WrittenTrace:
         if first is None or first.rejected is None:
             return result
         line, reason = first.rejected
+        before: Counter[str] = Counter()
+        for part, marks in self.counted.items():
+            before[part.module] += sum(marks[: len([*takewhile(line.__gt__, part.lines)])])
         return evolve(
-            result, accepted=False, module=first.module, line=line, reason=reason, explanation=self.explanation
+            result,
+            accepted=False,
+            before=+before,
+            module=first.module,
+            line=line,
+            reason=reason,
+            explanation=self.explanation,
         )
 
 

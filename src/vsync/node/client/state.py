@@ -17,7 +17,7 @@ import math
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Protocol, TypeVar
 
 from vsync.errors import VsyncError
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
@@ -25,6 +25,7 @@ from vsync.node.host.waiters import Waiters
 from vsync.node.site.transfers import PIECE_BYTES
 from vsync.node.values import calls
 from vsync.node.values.events import Refused, State
+from vsync.traces.calls import StateDigest
 from vsync.types import Address
 
 CHUNK_BYTES: Final = 32
@@ -33,6 +34,19 @@ CHUNK_BYTES: Final = 32
 T = TypeVar("T")
 Chunks = AsyncGenerator[bytes, None]
 Confirm = Callable[[], Awaitable[object]]
+
+
+class StateRecorder(Protocol):
+    """Records the digests of states, for the setting ``steps``."""
+
+    def saved(self, group: str, view: int, joiner: Address, digest: StateDigest) -> None: ...
+
+    def loaded(self, group: str, digest: StateDigest) -> None: ...
+
+
+def _recorder_of(line: calls.Line) -> StateRecorder | None:
+    """Only the line to an embedded site can have one. A daemon records the pieces that pass its socket."""
+    return getattr(line, "hand_over", None)
 
 
 class TransferFailed(VsyncError):
@@ -47,6 +61,7 @@ class Transferable:
     """
 
     takes_turns = False
+    on_load: Callable[[StateDigest], None] | None = None  # is told of the bytes that the application's ``load`` gets
 
     def __init__(self, state: State, name: str) -> None:
         self.has_chunks = inspect.isgeneratorfunction(state.save) or inspect.isasyncgenfunction(state.save)
@@ -75,6 +90,8 @@ class Transferable:
 
     async def load_whole(self, data: bytes) -> None:
         """Load these bytes. A state that expects chunks gets them as one chunk."""
+        if self.on_load:
+            self.on_load(StateDigest(data))
         await (self.load_chunks(paced([data])) if self.has_chunks else resolved(self._state.load(data)))
 
     async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
@@ -172,6 +189,7 @@ class Sender:
         self._packed: list[bytes] = []
         self._free_bytes = PIECE_BYTES
         self._is_whole = False
+        self._recorder, self._digest = _recorder_of(line), StateDigest()
         self._waiters = Waiters()
 
     def demanded(self, demand: calls.Demand) -> None:
@@ -190,6 +208,8 @@ class Sender:
         async with contextlib.aclosing(chunks):
             async for chunk in chunks:
                 on_chunk()
+                if self._recorder:
+                    self._digest.add(chunk)
                 if len(chunk) <= self._free_bytes:
                     self._packed.append(chunk)
                     self._free_bytes -= len(chunk) + CHUNK_BYTES
@@ -203,6 +223,8 @@ class Sender:
 
     async def finish(self, confirm: Confirm, whole: bytes | None = None) -> None:
         """Send the ``whole`` state if given, and then the last piece. Return when the joiner's node has everything."""
+        if self._recorder and not self.is_over:
+            self._recorder.saved(*self._key, self._digest if whole is None else StateDigest(whole))
         if whole is not None:
             self._is_whole = True
             await self._cut(whole)
@@ -254,6 +276,7 @@ class Receiver:
         self._pieces: deque[calls.Piece] = deque()
         self._has_failed = self._is_complete = False
         self._loaded = 0
+        self._recorder, self._digest = _recorder_of(line), StateDigest()
         self.stall_seconds = 0.0  # the longest time that ``load`` has spent on one chunk
         self._time = clock()
         self._chunk_began = math.inf  # when it got the chunk on which it works
@@ -272,6 +295,7 @@ class Receiver:
     async def load(self, state: Transferable) -> None:
         """Load the stream into a state. Raise ``TransferFailed``, or whatever the state's ``load`` raises."""
         await self._wait_for_piece()
+        state.on_load = partial(self._recorder.loaded, self._group) if self._recorder else None
         async with contextlib.aclosing(self._chunks()) as chunks:
             try:
                 async with asyncio.timeout(None) as self._interruption:
@@ -287,13 +311,15 @@ class Receiver:
                     raise
                 raise TransferFailed from None
             finally:
-                self._interruption = None
+                self._interruption = state.on_load = None
                 self._end_chunk()
             async for _ in chunks:  # what ``load`` has not asked for
                 pass
         if not self._is_complete:
             raise TransferFailed
         state.is_partial = False
+        if self._recorder and state.has_chunks:
+            self._recorder.loaded(self._group, self._digest)
         self._line.submit(calls.Loaded(self._group, self._loaded, complete=True))
 
     async def _chunks(self) -> Chunks:
@@ -309,6 +335,8 @@ class Receiver:
                         break
                     chunk, begun = begun.getvalue(), None
                 self._on_chunk()
+                if self._recorder:
+                    self._digest.add(chunk)
                 self._chunk_began = self._time()
                 yield chunk
                 self._end_chunk()

@@ -11,6 +11,7 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
   deliveries on. It crashes the process, but not its site, when that has to be excluded. Begin here.
 - ``memberships``: the groups of one process, from the call to join until it has left. It decides which member saves the
   state for a joiner, starts the stream, and tells a joiner to try again if its donor is gone.
+- ``hand_over``: with the setting ``steps``, records digests of what the process is handed.
 - ``client_connection``: one connection to a daemon. It stops reading from a process that sends faster than the site
   accepts, excludes one that hangs, and reports a closed connection as a crash. (A process that runs but reads too
   slowly asks for its own exclusion, in ``vsync.node.client.process``.)

@@ -131,6 +131,11 @@ class SiteRecorder:
         """Record the step of a witness."""
         self._note("record_step", step)
 
+    def trace_step(self, step: ActionTaken) -> None:
+        """Write a step that only the trace has. It is no input of the site."""
+        if self._trace:
+            self._trace.record_step(step)
+
     def write(self) -> None:
         """Pass all that is recorded to the operating system."""
         if self._trace:

@@ -25,7 +25,7 @@ from vsync.effects import (
 )
 from vsync.messages import ProcessMessage
 from vsync.sim.environment.application import Applications, Blocks, State
-from vsync.traces.calls import FLUSH_RETURNS, LACKS_DESTINATIONS
+from vsync.traces.calls import FLUSH_RETURNS, IS_CONFIGURED, LACKS_DESTINATIONS, message_digest
 from vsync.types import Address, MessageId, View
 
 Membership = tuple[Address, Address]
@@ -39,10 +39,16 @@ class Processes:
         applications: Makes the state of a process in a group.
         event: Records a service event; it takes the event's name, the process, and further fields as keywords.
         on_kill: Called with a process that was killed along with its group.
+        with_digests: Whether deliveries are recorded with their digests, as they are among steps.
     """
 
     def __init__(
-        self, applications: Applications, event: Callable[..., None], on_kill: Callable[[Address], None]
+        self,
+        applications: Applications,
+        event: Callable[..., None],
+        on_kill: Callable[[Address], None],
+        *,
+        with_digests: bool = False,
     ) -> None:
         self.applications = applications
         self.views: dict[Membership, View] = {}
@@ -52,6 +58,7 @@ class Processes:
         self.flushed: set[tuple[Address, int]] = set()  # the process and ticket of each flush that has returned
         self.leaving: dict[Address, dict[Address, None]] = {}  # the groups that each process has asked to leave
         self._event = event
+        self._with_digests = with_digests
         self._on_kill = on_kill
         self._group_of: dict[MessageId, Address | None] = {}  # set if a member multicast to its group alone
         self._unflushed: dict[Address, list[ProcessMessage]] = {}
@@ -85,7 +92,7 @@ class Processes:
                 lacking = {"to": list(map(str, to)), "payload": payload.as_json()}
                 self._event("mark", process, label=LACKS_DESTINATIONS, **lacking)
             case Reconfigure(group=group, key=key, value=value):
-                self._event("mark", process, label="is configured", of=str(group), key=key, value=value)
+                self._event("mark", process, label=IS_CONFIGURED, of=str(group), key=key, value=value)
             case Kill(group=group):
                 self._event("mark", process, label="is killed", of=str(group))
                 self._on_kill(process)
@@ -149,8 +156,10 @@ class Processes:
         self._event("multicast", process, message=str(message.id), payload=message.payload.as_json(), **where, **how)
 
     def _deliver(self, process: Address, message: ProcessMessage) -> None:
-        sender = str(message.id.sender)
-        self._event("deliver", process, message=str(message.id), sender=sender, **self._group_field(message))
+        sender, fields = str(message.id.sender), self._group_field(message)
+        if self._with_digests:
+            fields["digest"] = message_digest(sender, message.kind, message.to, message.payload.as_json())
+        self._event("deliver", process, message=str(message.id), sender=sender, **fields)
         for to in message.to:
             if (process, to) in self.states:
                 self.states[process, to].deliver(message)

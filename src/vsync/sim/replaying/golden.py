@@ -21,8 +21,8 @@ def golden_path(scenario_file: Path) -> Path:
 
 
 def service_events(lines: Iterable[Line]) -> list[Line]:
-    """Return the lines of a trace that are service events."""
-    return [line for line in lines if "event" in line]
+    """Return the lines of a trace that are service events, without the digests that they have among steps."""
+    return [{key: value for key, value in line.items() if key != "digest"} for line in lines if "event" in line]
 
 
 def golden_difference(golden: Path, lines: Iterable[Line]) -> str:
@@ -34,9 +34,10 @@ def golden_difference(golden: Path, lines: Iterable[Line]) -> str:
     comparison = EventComparison()
     with open_trace(golden) as reader:
         for number, fields in reader.objects():
-            comparison.add_expected(number, fields)
+            for event in service_events([fields]):
+                comparison.add_expected(number, event)
         end = reader.lines + 1
-    for fields in lines:
+    for fields in service_events(lines):
         comparison.add_actual(end, fields)
     difference = comparison.first_difference()
     return f"the run differs from {golden.name} at {difference}" if difference else ""

@@ -28,7 +28,7 @@ from vsync.sim.initial_world import world_of
 from vsync.sim.replaying.comparison import Difference as Difference
 from vsync.sim.replaying.comparison import EventComparison, NumberedLine, first_difference
 from vsync.sim.world import Line
-from vsync.traces.calls import CALL_ACTIONS, START
+from vsync.traces.calls import CALL_ACTIONS, START, as_before_contents, records_contents
 from vsync.traces.format import FORMAT, PROMISED, PROTOCOLS, Header, TraceReader
 from vsync.version import __version__
 
@@ -141,6 +141,7 @@ class Replay:
         self._produced: list[Line] = []
         self._on_line = on_line
         self._has_calls = False  # whether the trace records the calls of processes, as none before 0.6.0 does
+        self._has_contents = False  # whether it records recipients and digests, as none before 0.7.0 does
         self.world = world_of(reader.header.configuration, on_line=self._produce)
         self._events = EventComparison()
         self._checker = LiveChecker(Header(promises=PROMISED), name=f"the replay of {reader.name}")
@@ -178,13 +179,17 @@ class Replay:
     def _produce(self, line: Line) -> None:
         if line.get("action") in CALL_ACTIONS and not self._has_calls:
             return
-        self._produced.append(line)
-        self._on_line(line)
+        if known := line if self._has_contents else as_before_contents(line):
+            self._produced.append(known)
+            self._on_line(known)
 
     def _step(self, recorded: list[NumberedLine], *, is_last: bool) -> Step:
         is_cut_short = is_last and self._reader.truncated
         line, fields = recorded[0]
         self._has_calls = self._has_calls or any(each.get("action") == START for _, each in recorded)
+        self._has_contents = self._has_contents or any(
+            "recipients" in each or records_contents(each) for _, each in recorded
+        )
         self._produced.clear()
         move, skipped, error = None, "", ""
         try:

@@ -11,6 +11,7 @@ text, compressed.
 - `site_views`: agreement on site views.
 - `system`: whole sites. It combines `site_views`, `gbcast` and `groups`, which writes the steps of process groups.
 - `boundary`: for `system` too, what the processes have asked for and were told.
+- `contents`: what each process has received, and what was sent. `configurations` follows the settings of groups.
 - `state_transfer`: the transfer of state to a joiner, for each group separately.
 - `link`: reliable links, for each pair of sites separately.
 - `failure_detector`: the failure detector, for each site separately.

@@ -15,8 +15,18 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from vsync.modelcheck.validation.recorded.groups import GroupNames, checksum, ticket_of
-from vsync.modelcheck.validation.recorded.writing import Line, record, word
-from vsync.traces.calls import CALL_ACTIONS, FLUSH, FLUSH_RETURNS, LACKS_DESTINATIONS, MULTICAST, START
+from vsync.modelcheck.validation.recorded.writing import Line, quoted, record, word
+from vsync.traces.calls import (
+    BOUNDARY_CALLS,
+    FLUSH,
+    FLUSH_RETURNS,
+    IS_CONFIGURED,
+    LACKS_DESTINATIONS,
+    MULTICAST,
+    START,
+    digest_of,
+    records_contents,
+)
 
 Numbered = tuple[int, Line]
 
@@ -34,6 +44,7 @@ _GIVES_STATE: Final = ("StateTransfer!Complete", "StateTransfer!Found")
 def with_boundary(lines: Iterable[Numbered]) -> Iterator[Numbered]:
     """Yields the lines of a run, with those that concern a process made into steps of Boundary at its `site`."""
     recorded: set[str] = set()  # the processes whose calls are recorded
+    views: dict[str, dict[str, Any]] = {}  # for those whose settings are too: their latest view of each group
     # For each site whose present input may have made events due: its clock, and the last line that may have done so.
     inputs: dict[str, tuple[Any, int]] = {}
     for number, line in _steps_before_their_events(lines):
@@ -48,6 +59,13 @@ def with_boundary(lines: Iterable[Numbered]) -> Iterator[Numbered]:
                 del inputs[each]
                 yield cause, {"action": END_INPUT, "site": each}
         action = _action_of(line, is_recorded=who in recorded) if who != site else None
+        if who in views and line.get("event") == "install":
+            views[who][str(line.get("group"))] = line.get("view")
+        elif who in views and line.get("label") == IS_CONFIGURED:
+            yield number, {**line, "action": TELL, "site": site, "view": views[who].get(str(line.get("of")), {"id": 0})}
+            continue
+        if records_contents(line):
+            views[who] = {}
         if action == START:
             recorded.add(who)
         elif action == END:
@@ -109,6 +127,9 @@ def _notice(line: Line, known: GroupNames) -> str:
         case "leave":
             group = known.group(line["group"])
             what = record({"left": group})
+        case _ if line["label"] == IS_CONFIGURED:
+            event, digest = IS_CONFIGURED, quoted(digest_of([line["key"], line["value"]]))
+            what = record({"of": known.group(line["of"]), "view": int(line["view"]["id"]), "digest": digest})
         case _:
             event, what = FLUSH_RETURNS, record({"ticket": ticket_of(line)})
     return record({"event": f'"{event}"', "group": group, "what": what})
@@ -120,7 +141,7 @@ def _action_of(line: Line, *, is_recorded: bool) -> str | None:
         action = str(line["action"])
         if action in _GIVES_STATE:
             return GET_STATE
-        return action if action in CALL_ACTIONS else None
+        return action if action in BOUNDARY_CALLS else None
     if line.get("event") == "mark":
         return _OF_MARKS.get(str(line.get("label"))) if is_recorded else None
     if "+" in str(line.get("message")):  # a further body in a batch of the outbox, which is one message to the site

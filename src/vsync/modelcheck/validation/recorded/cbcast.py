@@ -19,6 +19,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     marks,
     message,
     messages,
+    recipients,
     record,
     variable,
     what_is_wrong,
@@ -77,7 +78,7 @@ def _process_step(line: Line, names: Names) -> str:
         "after": counts(variables.get("time", ())),
         "heard": f"{{{heard}}}",
     }
-    return record(fields | _arrived(action, arguments, names))
+    return record(fields | recipients(line, names) | _arrived(action, arguments, names))
 
 
 def _arrived(action: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:

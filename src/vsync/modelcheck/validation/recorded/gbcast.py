@@ -22,6 +22,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     marks,
     message,
     messages,
+    recipients,
     record,
     set_of,
     variable,
@@ -147,7 +148,7 @@ def member_step(line: Line, names: Names, before: Mapping[str, Any] | None) -> d
             for name in _INITIAL
             if variables[name] != before[name]
         }
-    return fields | {"now": record(now) if now else "[x \\in {} |-> 0]"}
+    return fields | recipients(line, names) | {"now": record(now) if now else "[x \\in {} |-> 0]"}
 
 
 def _argument(name: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:

@@ -10,8 +10,10 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from vsync.modelcheck.validation.recorded.configurations import Setting
 from vsync.modelcheck.validation.recorded.numbering import Kind, Names, SiteNames
-from vsync.modelcheck.validation.recorded.writing import Line, counts, record, set_of, word
+from vsync.modelcheck.validation.recorded.writing import Line, counts, quoted, record, set_of, word
+from vsync.traces.calls import digest_of
 from vsync.types import Address
 
 #: The actions that TraceSystem checks, with the arguments that it needs.
@@ -141,12 +143,18 @@ class GroupNames:
         return record(fields)
 
 
-def group_step(line: Line, known: GroupNames, before: Mapping[str, Any] | None) -> str:
-    """A step as a TLA+ record, with the variables that differ from those of the site's previous step, if any."""
+def group_step(line: Line, known: GroupNames, before: Mapping[str, Any] | None, settings: Sequence[Setting]) -> str:
+    """A step as a TLA+ record, with the variables that differ from those of the site's previous step, if any.
+
+    `settings` are those that it applies, if the trace records how members are told of them.
+    """
     variables, before = line["variables"], before or _INITIAL
     fields: dict[str, Any] = {"action": f'"{line["action"]}"'}
     for name in _ARGUMENTS[line["action"]]:
         fields |= _argument(name, line, known)
+    if "changes" in fields:
+        written = (record({"group": known.group(g), "digest": quoted(digest_of(pair))}) for g, *pair in settings)
+        fields["settings"] = f"<<{', '.join(written)}>>"
     now = {name: _variable(name, variables[name], known) for name in _INITIAL if variables[name] != before[name]}
     return record(fields | {"now": record(now) if now else "[x \\in {} |-> 0]"})
 

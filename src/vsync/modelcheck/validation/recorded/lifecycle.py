@@ -51,8 +51,8 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
         for lines in clusters.values():
             if all(_context(line)["durable"] for _, line in lines):
                 cluster = _Cluster(max(int(_context(line)["founders"]) for _, line in lines))
-                for number, line in _stored(_start_by_start(lines)):
-                    for hello in _hellos(line):
+                for number, line in _stored(lines):
+                    for hello in hellos_in(line):
                         if attempts.get(hello["attempt"], number) >= number:
                             raise _missing_log(hello["node"], f"{line['node']} has heard from it")
                     cluster.add(number, line)
@@ -71,7 +71,7 @@ def _context(line: Line) -> Any:
     return line["variables"]["context"]
 
 
-def _hellos(line: Line) -> Iterable[Line]:
+def hellos_in(line: Line) -> Iterable[Line]:
     """The announcements of other nodes on which a step rests."""
     match line["arguments"]:
         case {"others": others}:
@@ -85,27 +85,6 @@ def _hellos(line: Line) -> Iterable[Line]:
 
 def _missing_log(node: int, evidence: str) -> InputError:
     return MissingLog(f"a log of node {node} is missing, since {evidence}: add the .steps files of all its starts")
-
-
-def _start_by_start(lines: list[_Numbered]) -> list[_Numbered]:
-    """Put all steps of one start of a node before its next start, which their clocks do not guarantee.
-
-    No packet carries the clock from one start to the next. And a simulated node stamps a step with the time at which a
-    slow write ends, although it may be killed and started again before that.
-    """
-    latest: dict[str, int] = {}  # the start of each node
-    ended_at: dict[tuple[str, int], int] = {}  # the place at which the next start begins
-    keys = []
-    for place, (_, line) in enumerate(lines):
-        node, start = line["node"], line["start"]
-        if (node, start) in ended_at:
-            keys.append(ended_at[node, start] - 0.5)
-            continue
-        if latest.get(node, start) != start:
-            ended_at[node, latest[node]] = place
-        latest[node] = start
-        keys.append(place)
-    return [lines[place] for place in sorted(range(len(lines)), key=keys.__getitem__)]
 
 
 def _stored(lines: list[_Numbered]) -> list[_Numbered]:

@@ -17,6 +17,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     actions,
     counts,
     initial_sites,
+    recipients,
     record,
     set_of,
     truth,
@@ -93,7 +94,7 @@ def site_step(line: Line, names: SiteNames) -> str:
     if line["action"] == "SiteViews!Testify":
         view, ballot = int(arguments["views"][-1]["id"]), int(arguments["ballot"])
         fields["asked"] = f"<<{view}, {ballot}, {_proposal(arguments['proposal'], names)}>>"
-    return record(fields)
+    return record(fields | recipients(line, names))
 
 
 def _change(change: Sequence[Any], names: SiteNames) -> str:

@@ -25,6 +25,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     Writer,
     actions,
     function_of,
+    quoted,
     record,
     set_of,
     truth,
@@ -75,6 +76,7 @@ class _Group:
         self.left: dict[str, list[str]] = {}  # for each process, its numbers as a former member that owes a state
         self.joined: dict[str, int] = {}  # for each number, the view in which it joined
         self.stopped: set[str] = set()  # the processes that have crashed
+        self.down: list[str] = []  # the sites that have
         self.before: dict[str, Mapping[str, Any]] = {}  # the last variables of each number
         self.bulk: set[tuple[str, int]] = set()  # the joiners that have used a bulk channel
         self.totals: dict[tuple[str, int], int] = {}
@@ -97,7 +99,8 @@ class _Group:
                 fields["updates"] = updates.get(fields.pop("after"), 0)
             written.append((number, record(fields)))
         founders = [self._who(q, 1) for q in self.views.get(1, ())]
-        prologue = f"founders |-> {set_of(founders)}"
+        homes = ", ".join(quoted(".".join(name.split(".")[:2])) for name in self.names.numbers)
+        prologue = f"founders |-> {set_of(founders)}, homes |-> <<{homes}>>"
         return Steps(prologue=prologue, names=self.names.numbers, initial=[*map(int, founders)], steps=written)
 
     # -- Views and events -----------------------------------------------------------------------
@@ -169,6 +172,8 @@ class _Group:
         fields = {"action": f'"{line["action"]}"', "p": who, "stopped": truth(p in self.stopped)}
         fields |= self._arguments(action, who, arguments, before)
         shown = {"shown": "TRUE"} | self._variables(who, variables)
+        if "recipients" in line:
+            shown |= {"recipients": set_of(map(quoted, line["recipients"])), "down": set_of(map(quoted, self.down))}
         snapshots = (int(k) for k in variables["snapshots"])
         fields["totals"] = function_of({k: self.totals[who, k] for k in snapshots if (who, k) in self.totals})
         self.before[who] = variables
@@ -192,6 +197,7 @@ class _Group:
         if p.count(".") != 1:
             self.stopped.add(p)
             return []
+        self.down.append(p)
         here = [who for q, who in self.now.items() if q.startswith(f"{p}.")]
         here += [who for q, numbers in self.left.items() if q.startswith(f"{p}.") for who in numbers]
         return [{"action": '"crash"', "p": who, "totals": "<<>>", "shown": "FALSE"} for who in here]

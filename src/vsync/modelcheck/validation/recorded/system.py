@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 
 from vsync.errors import InputError
 from vsync.modelcheck.validation.recorded import boundary, gbcast, groups, site_views
+from vsync.modelcheck.validation.recorded.configurations import Configurations
 from vsync.modelcheck.validation.recorded.packed import Packed, PackedLines
 from vsync.modelcheck.validation.recorded.writing import (
     Line,
@@ -26,6 +27,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     what_is_wrong,
 )
 from vsync.protocols.site_views import WITNESSES, earlier
+from vsync.traces.calls import records_contents
 from vsync.types import Address
 
 _LAYERS: Final = {
@@ -147,6 +149,8 @@ class _Run:
     def __init__(self, trace: Sequence[Line], initial: Sequence[str]) -> None:
         self.names = groups.GroupNames()
         self.sites: set[str] = set()  # all that take a step
+        self.with_contents: set[str] = set()  # those that record what their processes receive
+        self.configurations = Configurations()
         self.witnesses = site_views.marked(trace, WITNESSES)
         self.starts = {(site, action) for site in initial for action in _STARTS}
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
@@ -156,6 +160,8 @@ class _Run:
     def survey(self, line: Line) -> None:
         """Notes what the earlier lines need to know of this one."""
         self.sites.add(line["site"])
+        if records_contents(line):
+            self.with_contents.add(line["site"])
         if line["action"] == "Gbcast!End":
             self.ended[line["site"]] = int(line["variables"]["current"]), int(line["variables"]["epoch"]) - 1
         elif line["action"] == "Groups!ApplyChanges" and line["site"] in self.ended:
@@ -193,7 +199,8 @@ class _Run:
         if layer == "boundary":
             return boundary.boundary_step(line, self.names)
         if layer == "groups":
-            return groups.group_step(line, self.names, before)
+            settings = self.configurations.follow(line)
+            return groups.group_step(line, self.names, before, settings if line["site"] in self.with_contents else ())
         fields = gbcast.member_step(line, self.names.sites, before)
         if line["action"] == "Gbcast!MulticastAlone":
             epoch = int(line["variables"]["current"]), int(line["variables"]["epoch"])

@@ -7,6 +7,8 @@ Spec: RecordedTraces.
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -77,6 +79,11 @@ def actions(trace: Sequence[Line], modules: tuple[str, ...], whose: str) -> list
     ]
 
 
+def site_of_line(line: Line) -> str:
+    """The site that a line names, or that of its process; empty if it names neither."""
+    return ".".join(str(line.get("site") or line.get("process") or "").split(".")[:2])
+
+
 # -- Values ----------------------------------------------------------------------------------------
 
 
@@ -97,6 +104,21 @@ def word(text: str) -> str:
     if not text.isidentifier():
         raise ValueError(text)
     return text
+
+
+def quoted(text: str) -> str:
+    """A name or a digest as a string."""
+    if not re.fullmatch(r"[\w.: ]*", text, re.ASCII):
+        raise ValueError(text)
+    return f'"{text}"'
+
+
+def recipients(line: Line, names: Names) -> dict[str, str]:
+    """The field that says how many packets a step has sent to each other member, if that is recorded."""
+    if "recipients" not in line:
+        return {}
+    sender = line.get("site") or line["process"]
+    return {"recipients": by_name(Counter(q for q in line["recipients"] if q != sender), names)}
 
 
 def by_name(recorded: Mapping[str, int], names: Names) -> str:

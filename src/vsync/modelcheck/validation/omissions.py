@@ -1,0 +1,42 @@
+"""Finds what a run of whole sites contains that TLC's verdict does not cover, as phrases for the report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from vsync.check.wording import listed
+from vsync.modelcheck.validation.recorded.writing import Line
+from vsync.traces import calls
+
+
+def not_compared(trace: Sequence[Line]) -> Iterator[str]:
+    """Yields the things that processes or sites have received in a run, and that no Trace module compares."""
+    actions = {str(line.get("action")) for line in trace}
+    is_of_nodes = any("clock" in line for line in trace)
+    deliveries = [line for line in trace if line.get("event") == "deliver"]
+    starts = [line for line in trace if line.get("action") == calls.START]
+    if not all(map(calls.records_contents, starts)) or (deliveries and not starts):
+        yield "bodies, replies, configurations, states and recipients, which releases before 0.7.0 do not record"
+    elif is_of_nodes and starts and calls.HAND not in actions:
+        yield "states, and what nodes hand to their processes, which only the setting steps records"
+    if batched := {line["message"] for line in deliveries if "+" in str(line.get("message"))}:
+        batches = {name.partition("+")[0] for name in batched}
+        yield f"the single messages of a batch ({len(batched) + len(batches):,} were sent as {len(batches):,})"
+    yield "refusals, lookups and monitors"
+    if calls.REPLY in actions:
+        yield "whether the last replies arrive"
+    if is_of_nodes:
+        yield "the packets of leases, lifecycles, watermarks and flush()"
+        yield "what a process makes of its events, such as the results of tools"
+        if sites := _without_leases(trace):
+            yield f"the leases of {listed(sites)}, whose steps are missing"
+
+
+def _without_leases(trace: Sequence[Line]) -> list[str]:
+    """The sites that have sent for their processes, which takes a lease, but have no step of Lease."""
+    serving = {
+        line["site"]
+        for line in trace
+        if line.get("action") in ("Groups!Multicast", "Groups!AskToJoin", "Groups!Create")
+    }
+    return sorted(serving - {line.get("site") for line in trace if str(line.get("action")).startswith("Lease!")})

@@ -1,0 +1,143 @@
+"""Writes for TraceContents what each process has received, beside what was sent to it.
+
+Spec: TraceContents.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.configurations import Configurations
+from vsync.modelcheck.validation.recorded.packed import Packed
+from vsync.modelcheck.validation.recorded.writing import Line, Steps, Writer, quoted, record, truth, what_is_wrong
+from vsync.traces import calls
+from vsync.traces.calls import digest_of, message_digest
+
+
+def _steps(trace: Sequence[Line]) -> list[Steps]:
+    run, number = _Run(), 0
+    steps: defaultdict[str, Packed[tuple[int, str]]] = defaultdict(Packed)
+    if not any(map(calls.records_contents, trace)):
+        return []
+    try:
+        for number, line in enumerate(trace, start=2):  # noqa: B007  (the error names the line)
+            run.survey(line)
+        for number, line in enumerate(trace, start=2):
+            for process, action, fields in run.steps_of(line):
+                steps[process].append((number, record({"action": f'"{action}"', **fields})))
+    except (AttributeError, KeyError, TypeError, ValueError) as error:
+        raise InputError(f"line {number} is not a valid step of a process: {what_is_wrong(error)}") from error
+    return [Steps(prologue=f"isHanded |-> {truth(p in run.handed)}", steps=own) for p, own in steps.items()]
+
+
+class _Run:
+    """Writes the lines of one trace. `survey` has to see all of them before `steps_of` gets the first."""
+
+    def __init__(self) -> None:
+        self.handed: set[str] = set()  # the processes whose nodes record what they hand them
+        self._messages: dict[str, str] = {}  # the digest of each, by its name
+        self._states: dict[tuple[str, int, str, str], str] = {}  # by group, view, donor and joiner
+        self._configurations = Configurations()
+        self._started: set[str] = set()  # the processes so far whose contents are recorded
+        self._sites: set[str] = set()  # the sites of these
+        self._site_views: dict[str, Sequence[str]] = {}  # the latest that each site knows
+
+    def survey(self, line: Line) -> None:
+        """Notes what a line sends."""
+        self._configurations.follow(line)
+        match line.get("action"):
+            case "Groups!Multicast":
+                sent = line["arguments"]
+                for name, payload in zip(sent["ids"], sent["payloads"], strict=False):
+                    self._messages[name] = message_digest(name.rpartition(":")[0], sent["kind"], sent["to"], payload)
+            case calls.SAVE_STATE:
+                saved = line["arguments"]
+                key = saved["g"], saved["view"], line["process"], saved["joiner"]
+                self._states.setdefault(key, saved["digest"])
+            case calls.HAND:
+                self.handed.add(line["process"])
+
+    def steps_of(self, line: Line) -> Iterator[tuple[str, str, dict[str, Any]]]:
+        """Yields the step that a line stands for, if any: its process, its action, and its arguments."""
+        p = line.get("process", "")
+        match line.get("action"):
+            case None if p in self._started:
+                yield from ((p, action, fields) for action, fields in self._released(line))
+            case calls.START if calls.records_contents(line):
+                self._started.add(p)
+                self._sites.add(_site_of(p))
+            case "Flush!Forward" if "site" in line:
+                self._site_views[line["site"]] = line["arguments"]["view"]["members"]
+            case calls.CONFIGURE:
+                yield p, "CallConfigure", {"setting": _setting(line["arguments"]["g"], line["arguments"])}
+            case "Groups!Configure" if line["arguments"]["p"] in self._started:
+                asked = line["arguments"]
+                yield asked["p"], "Configure", {"setting": _setting(asked["g"], asked)}
+            case calls.REPLY:
+                to, digest = line["arguments"]["to"], quoted(line["arguments"]["digest"])
+                arrives = to in self._started and _site_of(to) in self._site_views.get(_site_of(p), ())
+                reply = record({"sender": quoted(p), "digest": digest, "mayBeLost": truth(not arrives)})
+                yield to, "CallReply", {"reply": reply}
+            case calls.HAND:
+                yield p, *self._handed(line["arguments"])
+            case calls.SAVE_STATE:
+                yield from self._state(p, "SaveState", line["arguments"], p, line["arguments"]["joiner"])
+            case calls.LOAD_STATE:
+                yield from self._state(p, "LoadState", line["arguments"], line["arguments"]["donor"], p)
+
+    def _released(self, line: Line) -> Iterator[tuple[str, dict[str, Any]]]:
+        """Yields the step of a service event, if it has one."""
+        match line.get("label") or line.get("event"):
+            case "deliver" if "digest" in line:
+                sent = quoted(self._messages.get(line["message"], "nothing"))
+                yield "Deliver", {"got": _event("message", "", line["digest"]), "sent": sent}
+            case calls.GETS_REPLY:
+                # A node of an earlier release does not record its replies.
+                action = "DeliverReply" if _site_of(line["of"]) in self._sites else "Release"
+                yield action, {"got": _event("message", "", line["digest"]), "sender": quoted(line["of"])}
+            case "install" if line["process"] in self.handed:
+                yield "Release", {"got": _view(line["group"], line["view"])}
+            case calls.IS_CONFIGURED if line["process"] in self.handed:
+                yield "Release", {"got": _setting(line["of"], line)}
+
+    def _handed(self, got: Line) -> tuple[str, dict[str, Any]]:
+        if "digest" in got:
+            return "Hand", {"got": _event("message", "", got["digest"])}
+        if "key" in got:
+            return "Hand", {"got": _setting(got["g"], got)}
+        view = _view(got["g"], got["view"])
+        if "configuration" not in got:
+            return "Hand", {"got": view}
+        sent = self._configurations.at_view.get((got["g"], got["view"]["id"]), "nothing")
+        return "Join", {"view": view, "got": quoted(got["configuration"]), "sent": quoted(sent)}
+
+    def _state(
+        self, p: str, action: str, got: Line, donor: str, joiner: str
+    ) -> Iterator[tuple[str, str, dict[str, Any]]]:
+        """Yields the comparison with what the donor has saved. If it has not recorded that, the line is not checked."""
+        for whom in (joiner, ""):  # a donor that cannot stream saves for all joiners at once
+            if saved := self._states.get((got["g"], got["view"], donor, whom)):
+                yield p, action, {"got": quoted(got["digest"]), "sent": quoted(saved)}
+                return
+
+
+def _event(what: str, group: str, digest: str) -> str:
+    return record({"what": f'"{what}"', "group": quoted(group), "digest": quoted(digest)})
+
+
+def _view(group: str, view: Line) -> str:
+    return _event("view", group, f"{int(view['id'])}: {' '.join(view['members'])}")
+
+
+def _setting(group: str, fields: Line) -> str:
+    return _event("setting", group, digest_of([fields["key"], fields["value"]]))
+
+
+def _site_of(process: str) -> str:
+    return process.rpartition(".")[0]
+
+
+TRACE_CONTENTS: Final = Writer(module="TraceContents", steps=_steps, constants={})

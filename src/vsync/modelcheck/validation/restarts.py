@@ -1,0 +1,182 @@
+"""Orders the steps of nodes around a restart, where their logical clocks do not.
+
+Each packet carries its sender's clock, so sorting by the clocks puts a packet's arrival behind its departure. But no
+packet goes from one start of a node to the next. Suppose that one host is a minute ahead. All clocks follow it, and a
+node that restarts falls back to its own wall clock. Its new steps are then sorted before its old ones.
+
+So the lines of a later start wait here for the end of the earlier one, and so does each line that may have heard of
+them. If nothing has to wait, the order of the clocks stands. A *place* is the index of a line in that order.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Collection, Hashable, Iterable, Sequence
+from itertools import pairwise
+from typing import Any
+
+from vsync.modelcheck.validation.recorded.lifecycle import hellos_in
+from vsync.modelcheck.validation.recorded.writing import Line, site_of_line
+from vsync.protocols.site_views import WITNESSES, earlier
+from vsync.types import Address
+
+_Start = tuple[str, int]
+"""The address of a node, and its wall clock at the start."""
+
+
+def order_across_restarts(lines: Sequence[Line]) -> Iterable[int]:
+    """Returns the places of lines that are sorted by their clocks, in an order in which they can have happened."""
+    logs = _Logs()
+    _add_sites(logs, lines)
+    starts = _add_starts(logs, lines)
+    if all(cause < place for place, causes in logs.after.items() for cause in causes):
+        return range(len(lines))
+    _add_contacts(logs, lines, starts)
+    return logs.merged()
+
+
+class _Logs:
+    """The lines of each *log*, which is that of a site or of one start of a node, and what they wait for."""
+
+    def __init__(self) -> None:
+        self.places: defaultdict[Hashable, deque[int]] = defaultdict(deque)
+        self.after: defaultdict[int, list[int]] = defaultdict(list)  # the lines that are known to come before one
+        self.contacts: dict[int, Collection[Hashable]] = {}  # the logs of which a line may have heard, if not all
+        self.last_view: dict[Hashable, Collection[Hashable]] = {}
+        self._left: dict[int, Hashable] = {}  # the lines that are not merged yet, each with its log
+
+    def merged(self) -> list[int]:
+        self._left = {place: log for log, places in self.places.items() for place in places}
+        order = []
+        while self._left:
+            place = self._next()
+            order.append(place)
+            log = self._left.pop(place)
+            self.places[log].popleft()
+            if not self.places[log]:
+                del self.places[log]
+        return order
+
+    def _next(self) -> int:
+        heads = sorted(places[0] for places in self.places.values())
+        free = [head for head in heads if not self._awaited(head)]
+        for head in free:
+            if not self._may_have_heard(head, heads):
+                return head
+        if not free:  # the logs contradict each other, which TLC will report
+            return heads[0]
+        # All wait for the end of some log, even that log itself. But it cannot have heard of its own end, and neither
+        # has a site that has never left its view.
+        awaited = set()
+        for head in self._may_have_heard(free[0], heads):
+            awaited |= self._awaited(head)
+        for _ in heads:
+            awaited = awaited.union(*(self._awaited(self.places[log][0]) for log in awaited))
+        for head in free:
+            log = self._left[head]
+            if log in awaited or not awaited.isdisjoint(self.last_view.get(log, ())):
+                return head
+        return free[0]
+
+    def _awaited(self, place: int) -> set[Hashable]:
+        return {self._left[cause] for cause in self.after.get(place, ()) if cause in self._left}
+
+    def _may_have_heard(self, place: int, heads: Iterable[int]) -> list[int]:
+        contacts = self.contacts.get(place, self.places)
+        return [head for head in heads if head < place and self._left[head] in contacts]
+
+
+def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
+    """A site has ended before its witness is heard, and before a later incarnation asks to join."""
+    ended: dict[int, list[str]] = {}
+    joining: dict[int, Address] = {}
+    for place, line in enumerate(lines):
+        if "node" in line:
+            continue
+        site, action = site_of_line(line), line.get("action")
+        logs.places[f"witness of {site}" if action == "SiteViews!Testify" else site].append(place)
+        if action == "SiteViews!Testify":
+            ended[place] = [site]
+        elif line.get("label") == WITNESSES:
+            ended[place] = line["sites"]
+        elif action == "SiteViews!Ask" and line["arguments"]["c"][0] == "join":
+            joining[place] = Address.parse(line["arguments"]["c"][1])
+        elif action == "Flush!Forward" and "arguments" in line:
+            logs.last_view[site] = line["arguments"]["view"]["members"]
+    sites = {line["site"] for line in lines if "site" in line} if joining else ()
+    for place, joiner in joining.items():
+        ended[place] = [site for site in sites if earlier(Address.parse(site), joiner)]
+    for place, each in ended.items():
+        logs.after[place] += [logs.places[site][-1] for site in each if site in logs.places]
+
+
+def _add_starts(logs: _Logs, lines: Sequence[Line]) -> list[_Start]:
+    """Each start of a node follows the end of the one before. Returns them all."""
+    stored: defaultdict[_Start, dict[str, list[int]]] = defaultdict(dict)  # the views on its disk, by their system
+    for place, line in enumerate(lines):
+        if "node" in line:
+            start = line["node"], line["start"]
+            logs.places[start].append(place)
+            systems = stored[start]
+            if _is_of_lifecycle(line):
+                disk = line["variables"]["disk"]
+                systems.setdefault(disk["system"], []).extend([disk["view"]["id"]] if disk["view"] else [])
+    for node in {node for node, _ in stored}:
+        left, order = sorted(start for start in stored if start[0] == node), []
+        while left:  # a wall clock may have been set back, so it decides only where the disks do not
+            firsts = (one for one in left if not any(_is_behind(stored[other], stored[one]) for other in left))
+            order.append(next(firsts, left[0]))
+            left.remove(order[-1])
+        for before, start in pairwise(order):
+            logs.after[logs.places[start][0]].append(logs.places[before][-1])
+    return [*stored]
+
+
+def _is_behind(one: dict[str, list[int]], other: dict[str, list[int]]) -> bool:
+    """Whether one start of a node has come less far than another, in a system in which both have been."""
+
+    def progress(systems: dict[str, list[int]], system: str) -> tuple[int, bool, int, bool]:
+        names, views = [*systems], systems[system]
+        begins_in_it, leaves_it = system == names[0], system != names[-1]
+        return views[0], begins_in_it, views[-1], leaves_it
+
+    return any(progress(one, system) < progress(other, system) for system in one if one[system] and other.get(system))
+
+
+def _add_contacts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) -> None:
+    """A start hears from the sites of its view, from the witnesses of the one before, and from those that it names."""
+    owners: defaultdict[Any, set[_Start]] = defaultdict(set)  # of each attempt, each site, and the votes in each view
+    installs: defaultdict[str, list[int]] = defaultdict(list)  # by system
+    lists: dict[str, int] = {}  # where each list of nodes is first installed
+    for place, line in enumerate(lines):
+        if _is_of_lifecycle(line):
+            start, variables = (line["node"], line["start"]), line["variables"]
+            attempt, disk = variables["attempt"], variables["disk"]
+            owners[attempt["name"]].add(start)
+            owners[attempt["system"], variables["context"]["number"], attempt["incarnation"]].add(start)
+            if line["action"] == "Lifecycle!Accept" and disk["view"]:
+                owners[disk["system"], disk["view"]["id"]].add(start)
+            if line["action"] == "Lifecycle!Install":
+                installs[disk["system"]].append(place)
+                lists.setdefault(str(disk["list"]), place)
+    for start in starts:
+        contacts: frozenset[_Start] = frozenset()
+        first = logs.places[start][0]
+        for place in logs.places[start]:
+            if _is_of_lifecycle(line := lines[place]):
+                disk = line["variables"]["disk"]
+                contacts = contacts.union(*(owners[hello["attempt"]] for hello in hellos_in(line)))
+                if line["action"] == "Lifecycle!Install":
+                    system, view = disk["system"], disk["view"]
+                    members = {each for site in view["sites"] for each in owners[system, *site]}
+                    logs.last_view[start] = members
+                    contacts = frozenset(members | owners[system, view["id"] - 1])
+                elif line["action"] == "Lifecycle!Learn" and disk["list"] and disk["list"]["version"]:
+                    logs.after[place] += [lists[str(disk["list"])]] if str(disk["list"]) in lists else []
+                elif line["action"] == "Lifecycle!Invite" and place < max(logs.after.get(first, [0])):
+                    logs.after[place] += installs[disk["system"]]  # it has waited until the old leases were over
+            logs.contacts[place] = contacts
+
+
+def _is_of_lifecycle(line: Line) -> bool:
+    return "node" in line and str(line.get("action")).startswith("Lifecycle!")
