@@ -140,6 +140,7 @@ nav:
       - start/replay.md
       - start/teaching.md
       - start/replicated-service.md
+      - start/twenty-questions.md
   - Lessons: learn/index.html
   - Concepts:
       - concepts/model.md

@@ -30,6 +30,7 @@ from vsync.learn.examples.fab.floor import Floor, launcher
 from vsync.learn.examples.fab.plant import WAFERS, Plant
 from vsync.learn.examples.nodes import STEPS
 from vsync.learn.examples.twenty import front_end
+from vsync.learn.examples.twenty.problems import PROBLEMS
 from vsync.learn.examples.twenty.relation import CATEGORIES, COLUMNS, NMEMBERS, Query, Row, read_file
 from vsync.node import Node, Refused
 from vsync.node.host.metrics import HttpResponder
@@ -43,15 +44,6 @@ MOTION_SECONDS = 5.0
 """How long a cart or the bath takes with `--live`."""
 LAST_FETCH_SECONDS: Final = 2
 """How long the finished page is still served, so that an open browser fetches it and stops polling."""
-STEP_FEATURES: Final = {
-    1: "one server, called by RPC",
-    2: f"{NMEMBERS} members share the work",
-    3: "failed members are replaced",
-    4: "a hot standby takes over",
-    5: "the table can be updated",
-    6: "logs survive the failure of all members",
-    7: "an overloaded member hands over to the standby",
-}
 FAB_INTRODUCTION: Final = (
     f"A chip factory (Birman and Joseph 1987, section 1). Three services, each replicated on three nodes, take "
     f"{len(WAFERS)} wafers from the store to a coating bath, and ship them: a scheduler, a transport service with two "
@@ -60,7 +52,7 @@ FAB_INTRODUCTION: Final = (
 
 
 def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Ask one question, or play the game."""
+    """Show the problem that a chosen step solves. Then ask one question, or play the game."""
     step = arguments.step or max(STEPS)
     server = STEPS[step]
     query = Query(arguments.ask) if arguments.ask else None
@@ -85,15 +77,27 @@ def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     nodes = counted(server.nodes, "real node" if arguments.live else "simulated node")
     terminal.show(
         Text("Twenty questions (Birman and Joseph 1987, section 5): a service answers questions about a table."),
-        Text(f"This is step {step} of {len(STEPS)}, on {nodes}: {STEP_FEATURES[step]}."),
+        Text(f"This is step {step} of {len(STEPS)}, on {nodes}."),
         Text(),
     )
     with _without_warnings():
         if arguments.live:
             answers = asyncio.run(_run_live(terminal, server.nodes, client, "twenty", str(step)))
         else:
+            if arguments.step in PROBLEMS:
+                terminal.show(*_before_and_after(step))
             answers = simulated_cluster(0, server.nodes, server.main, client)
     return Outcome(exit=Exit.HOLDS, fields={"step": step, "answers": answers})
+
+
+def _before_and_after(step: int) -> Iterator[RenderableType]:
+    """Play a step's problem against the step before it and against itself, each on a cluster of its own."""
+    problem = PROBLEMS[step]
+    yield Text(problem.story)
+    for number in (step - 1, step):
+        yield Text.assemble(f"  step {number}: ", (problem.play(STEPS[number]), "bold"))
+    yield Text()
+    yield Text("The service now starts afresh.")
 
 
 def _explain_answers(query: Query, answers: Sequence[str], members: int) -> Iterator[RenderableType]:

@@ -12,8 +12,6 @@ steps in order: each `Server` is a subclass of the previous one, so a file shows
 - `step6`: logs let the service restart after all members have failed.
 - `step7`: an overloaded member hands its share to the standby.
 
-The members divide the work without talking to each other. Suppose that the oldest fails while a query is in flight. If
-one member took the query before it learned of the failure and another afterwards, both could have rank 1: they would
-answer for the same rows, and nobody for some others. Virtual synchrony rules that out, because all members deliver the
-query in the same view. If an answer is missing, the front end simply asks again.
+`problems` has the problem that each step solves, as a run that can be played against any step.
+The tutorial is docs/start/twenty-questions.md.
 """

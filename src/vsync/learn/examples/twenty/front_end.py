@@ -1,24 +1,31 @@
 """The front end: asks the service, and plays the game. It is the same for all steps."""
 
 import asyncio
-import contextlib
 from collections.abc import Awaitable, Callable
 
 import vsync
 from vsync.tools import ALL, Client, EntryFailed, Unanswered
 
 from .relation import CATEGORIES, NAME, Query
+from .step1 import Answer
+
+
+async def ask_once(node: vsync.Node, query: Query) -> list[Answer]:
+    """The answers to one multicast, in the order of the shares. Some may be missing."""
+    wants = ALL if query.is_horizontal else 1
+    try:
+        replies = await Client(node, NAME).ask("query", query, wants=wants, returns=list[Answer])
+    except Unanswered:
+        return []
+    return sorted(answer for reply in replies.bodies for answer in reply)
 
 
 async def ask(node: vsync.Node, query: Query) -> list[str]:
-    """The answers, by the numbers of the members. While one is missing, this asks again."""
+    """The answers, in the order of the shares. While one is missing, this asks again."""
     while True:
-        with contextlib.suppress(Unanswered):
-            replies = await Client(node, NAME).ask(
-                "query", query, wants=ALL if query.is_horizontal else 1, returns=tuple[int, int, str]
-            )
-            if replies and len(replies) == replies[0].body[1]:
-                return [answer for _, _, answer in sorted(replies.bodies)]
+        answers = await ask_once(node, query)
+        if answers and all(shares == len(answers) for _, shares, _ in answers):
+            return [word for _, _, word in answers]
         await asyncio.sleep(0.1)
 
 

@@ -25,14 +25,14 @@ class Server(step6.Server):
             members[members.index(tired)], members[-1] = members[-1], tired
         return members.index(self.service.me)
 
-    async def query(self, request: Request[Query]) -> step1.Answer | None:
-        answer = await super().query(request)
-        self.load += answer is not None and not request.body.is_horizontal
-        return answer
+    async def query(self, request: Request[Query]) -> list[step1.Answer] | None:
+        answers = await super().query(request)
+        self.load += answers is not None and not request.body.is_horizontal
+        return answers
 
     async def work(self) -> None:
         while True:
-            self.load = 0
             await asyncio.sleep(1)
-            if self.load > LOAD_MAX:
+            load, self.load = self.load, 0
+            if load > LOAD_MAX:
                 await self.resting.set([self.service.me])

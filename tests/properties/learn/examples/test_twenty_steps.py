@@ -1,0 +1,59 @@
+"""Each step of twenty questions solves a problem of the step before it, and no later step brings that back."""
+
+import asyncio
+
+import pytest
+
+from support import effort
+from vsync import tools
+from vsync.learn.examples.nodes import STEPS
+from vsync.learn.examples.twenty.front_end import ask
+from vsync.learn.examples.twenty.problems import PINK, PINK_CAR, PROBLEMS, Problem, add_a_row, crash_two_nodes
+from vsync.learn.examples.twenty.relation import COLUMNS, NAME, Query
+
+SOLVED = {
+    2: "5 members share the work",
+    3: "*price >9000? no, sometimes, sometimes, sometimes, yes",
+    4: "5 of 5 answers come at the first try",
+    5: "color =pink? sometimes",
+    6: "color =pink? sometimes",
+    7: "another member answers the next one",
+}
+PAIRS = [(problem, step) for problem in SOLVED for step in STEPS if step >= problem]
+
+
+@pytest.mark.parametrize(("problem", "step"), effort.sample(PAIRS, (3, 6), (2, 7), (3, 7), (4, 7), (6, 7)))
+def test_a_problem_stays_solved(problem, step):
+    """The gate also runs the tutorial, which plays each problem against its own step and the one before."""
+    assert PROBLEMS[problem].play(STEPS[step], effort.seed()) == SOLVED[problem]
+
+
+@pytest.mark.parametrize("step", effort.sample([5, 6, 7], 7))
+def test_four_nodes_answer_for_each_column_and_take_updates_only_from_the_trusted(step):
+    async def client(node, cluster):
+        await crash_two_nodes(node, cluster)
+        assert [await ask(node, Query(f"{column} =1")) for column in COLUMNS] == [["no"]] * 6
+        number = (await node.lookup(NAME))[0].site
+        assert await cluster.run_at(number, is_rejected(cluster.nodes[number]))
+        assert await ask(node, PINK) == ["no"]
+        return await add_a_row(node, cluster)
+
+    async def is_rejected(node):
+        async with node.spawn() as stranger:
+            try:
+                await tools.Item(tools.Client(stranger, NAME), "relation").update(PINK_CAR)
+            except tools.EntryFailed:
+                return True
+
+    assert Problem("", client).play(STEPS[step]) == SOLVED[5]
+
+
+@pytest.mark.parametrize("step", effort.sample(range(3, 8), 7))
+def test_killed_members_are_replaced(step):
+    async def client(node, cluster):
+        killed = await node.lookup(NAME)
+        await node.kill(NAME)
+        await asyncio.sleep(3)
+        return len(set(await node.lookup(NAME)) - set(killed))
+
+    assert Problem("", client).play(STEPS[step]) == STEPS[step].nodes
