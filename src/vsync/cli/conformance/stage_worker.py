@@ -34,6 +34,7 @@ from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.budgets import excesses
 from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task
+from vsync.learn.course.ready_made import protocols_used, tools_used
 from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
 from vsync.learn.course.store_module import described, loaded, own_frames
 from vsync.learn.course.submissions import STORE_FILE
@@ -71,7 +72,11 @@ def _result_of(task: Task) -> StageResult:
         return _build(task)
     test = ASSIGNMENTS[task.assignment].stages[task.stage - 1].test
     if isinstance(test, StoreRuns):
-        return _store(task, test)
+        with tools_used(test.without, Path.cwd()) as uses:
+            result = _store(task, test)
+        return StageResult("failed", uses[0], f"{uses[0]}.") if uses else result
+    if use := next(protocols_used(task.words, Path.cwd()), None):
+        return StageResult("failed", use, f"{use}.")
     try:
         return _search(task, test) if isinstance(test, Search) else _budget(task, test)
     except InputError as error:

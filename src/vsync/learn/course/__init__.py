@@ -15,6 +15,7 @@ A submission is graded like this:
 3. A stage is of one of three kinds. A search makes random conformance runs, and then fixed ones from `scripted_runs`,
    so that the cases in the handout do not depend on the seed. A budget limits the packets, bytes and delays of a fixed
    run (`budgets`). For the store, `store_runs` injects faults and checks what the clients were told.
+   `ready_made` notices the parts of vsync that would solve the exercise.
 4. `spreadsheet` writes the grades of the class as CSV.
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading

@@ -132,6 +132,8 @@ FLUSH: Final = Assignment(
     ),
 )
 
+_NO_SESSION: Final = ("Map", "Store", "Session")
+
 STORE: Final = Assignment(
     "store",
     "a replicated key-value store on the toolkit, in Python",
@@ -153,10 +155,14 @@ STORE: Final = Assignment(
         Stage(
             "Exactly once",
             30,
-            StoreRuns(runs=1, faults=("crash", "client partition", "total failure", "lost answer", "lost update")),
+            StoreRuns(
+                runs=1,
+                faults=("crash", "client partition", "total failure", "lost answer", "lost update"),
+                without=_NO_SESSION,
+            ),
             after=(3, 4),
         ),
-        Stage("Bounded state", 10, StoreRuns(runs=0, state_bytes=1_500), after=(5,)),
+        Stage("Bounded state", 10, StoreRuns(runs=0, state_bytes=1_500, without=_NO_SESSION), after=(5,)),
     ),
 )
 

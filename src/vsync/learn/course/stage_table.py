@@ -19,7 +19,7 @@ def _test_of(test: Search | Budget | StoreRuns) -> str:
         limits = {
             "{} packets": test.packets,
             "{} bytes in a packet": test.packet_bytes,
-            "{} bytes in all": test.total_bytes,
+            "{} bytes in all" + (f" from {test.from_ms} ms on" if test.from_ms else ""): test.total_bytes,
             "{} % of the packets from one node": test.percent,
             **{f"{{}} ms until all deliver a message by {kind.upper()}": ms for kind, ms in test.delivery_ms},
         }

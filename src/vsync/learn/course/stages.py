@@ -61,6 +61,7 @@ class StoreRuns:
         may_give_up: Whether a call may raise `CallFailed` or `Excluded`, which leaves its outcome unknown.
         kills_clients: Whether clients fail with the servers, so that no update is tried again.
         state_bytes: If given, the clients overwrite values many times, and then a checkpoint may be this large.
+        without: The tools that would solve the stage, and so may not be used.
     """
 
     runs: int
@@ -69,6 +70,7 @@ class StoreRuns:
     may_give_up: bool = False
     kills_clients: bool = False
     state_bytes: int | None = None
+    without: tuple[str, ...] = ("Map", "Store")
 
 
 @attrs.frozen

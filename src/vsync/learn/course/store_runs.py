@@ -43,19 +43,26 @@ PATIENCE_SECONDS: Final = 20
 """How long a call may take after a fault has ended, in virtual time."""
 START_SECONDS: Final = 1
 """How long the servers have to start."""
+LONG_OUTAGE_SECONDS: Final = 12
 BURST_CALLS: Final = 3
 QUIET_CALLS: Final = 10
-OVERWRITES: Final = 40
+BUSY_CALLS: Final = 35
+"""How many updates each of two clients makes while the others are away."""
+GROWTH_ROUNDS: Final = 7
+GROWTH_BYTES_MAX: Final = 60
+"""How much a state may grow in that many rounds of calls, for counters that get more digits."""
 CALLS_SHOWN_MAX: Final = 20
 _TELLING_ACTIONS: Final = ("append", "append", "append", "append", "get")
 """The calls during a fault. A put would hide that an append before it was lost, or applied twice."""
-_ODD_KEY, _ODD_TEXT = "a key: é", ' "1",\n=|é '
+_ODD_KEY, _ODD_TEXT = " a key: é=|,;\t\n", ' "1",\n=|:\t\\é '
 _CONTRACT: Final = (
     ("get", "k"), ("append", "k", "new;"), ("get", "k"), ("get", "K"),  # keys without a value
     ("put", "k", "7"), ("get", "k"), ("append", "k", "1"), ("append", "k", ""),
     ("put", "k", ""), ("get", "k"), ("put", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY), ("get", "k"),
 )  # fmt: skip
 """Calls of one client that try all that the handout says about the three methods."""
+_ODD_VALUES: Final = {_ODD_KEY: _ODD_TEXT, "": "007", "7": "", "long": "aé€" * 1_500}
+"""What has to survive each checkpoint and log, however those are encoded and cut into chunks."""
 _NO_RETRIES: Final = (("a", "append", "x", "again;"), ("a", "append", "x", "again;"), ("b", "append", "x", "again;"))
 """Equal calls, which must all take effect."""
 
@@ -114,7 +121,7 @@ _LAST_WARNINGS: Final = _LastWarnings()
 def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure | None:
     """Make the runs of a stage, and return the first that fails; with only its last fault, if that is enough."""
     logging.getLogger("vsync").addHandler(_LAST_WARNINGS)
-    runs = [(0, [*_scripted_faults(test.faults)])]
+    runs = [(0, [*_scripted_faults(test)])]
     for chance in (Random(f"store {seed} {number}") for number in range(test.runs)):
         run_seed, kinds = chance.getrandbits(32), chance.sample(test.faults, len(test.faults) // 2)
         runs.append((run_seed, [_OUTAGES[kind].draw(chance) if kind in _OUTAGES else kind for kind in kinds]))
@@ -125,16 +132,19 @@ def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure
     return None
 
 
-def _scripted_faults(kinds: Sequence[StoreFault]) -> Iterator[Fault]:
+def _scripted_faults(test: StoreRuns) -> Iterator[Fault]:
     """Yield each form of these faults. The servers take turns, and a partition lasts until its node is excluded."""
-    servers, nodes = cycle(SERVERS), {"client partition": CLIENT_NODES[:1], "total failure": SERVERS}
-    for kind in kinds:
+    servers, nodes = cycle(SERVERS), {"client partition": CLIENT_NODES, "total failure": SERVERS}
+    for kind in test.faults:
         if kind not in _OUTAGES:
             yield kind
             continue
         for form in _OUTAGES[kind].kinds:
             fault = attrs.evolve(form, nodes=nodes.get(kind) or (next(servers),))
             yield Outage(fault, 0.02, 2 if form == PARTITION else 0.2)
+    if "total failure" in test.faults and not test.may_give_up:
+        # The nodes stay up, so each try fails at once, and a client that counts its tries runs out of them.
+        yield Outage(Crash(SERVERS, only="application"), 0.02, LONG_OUTAGE_SECONDS)
 
 
 class _Run:
@@ -190,7 +200,7 @@ class _Run:
         if self._test.clients == 1:
             await self._finish([self._start(cluster, "a", *_CONTRACT)])
         elif faults:
-            await self._finish([self._start(cluster, "a", ("put", _ODD_KEY, _ODD_TEXT))])
+            await self._finish([self._start(cluster, "a", *(("put", *each) for each in _ODD_VALUES.items()))])
         else:
             race = ("append", "x"), ("append", "x"), ("get", "x")
             await self._finish([self._start(cluster, name, *race) for name in self._clients])
@@ -232,11 +242,17 @@ class _Run:
     async def _strike(self, cluster: Cluster, outage: Outage) -> None:
         fault = outage.fault
         how = "partitioned" if isinstance(fault, Partition) else "killed" if fault.power else "without power"
-        working = self._burst(cluster, f"{how} {fault.nodes} {outage.after}", BURST_CALLS, _TELLING_ACTIONS)
+        if fault.nodes == CLIENT_NODES:  # each of the three methods has to cope with the exclusion
+            calls = ("get", "x"), ("put", "y"), ("append", "x"), ("append", "x")
+            working = [self._start(cluster, name, *[call] * 5) for name, call in zip(self._clients, calls, strict=True)]
+        else:
+            working = self._burst(cluster, f"{how} {fault.nodes} {outage.after}", BURST_CALLS, _TELLING_ACTIONS)
         await inject(cluster, *outage.beginning())
         one = fault.nodes[0]
-        who = "all servers are" if fault.nodes[1:] else f"{'server' if one in SERVERS else 'node'} {one} is"
-        clients = " and ".join(name for name, (number, _) in self._clients.items() if number == one)
+        who = f"{'server' if one in SERVERS else 'node'} {one} is"
+        if fault.nodes[1:]:
+            who = "all servers are" if one in SERVERS else "nodes 4 and 5 are"
+        clients = " and ".join(name for name, (number, _) in self._clients.items() if number in fault.nodes)
         self._note(f"{who} {how} for {outage.duration:g} s" + (f", with the clients {clients}" if clients else ""))
         if self._test.kills_clients:
             self._note("all clients are killed, and new ones will take their places")
@@ -259,11 +275,13 @@ class _Run:
         cluster.crash(*SERVERS, only="application")
         cluster.start(*SERVERS)
         await self._calm(cluster)
-        await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"))])
-        self._note("the clients a and c continue")
+        await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"), ("put", "y"))])
+        self._note(f"the clients b and d make {2 * BUSY_CALLS} updates of another key")
+        await self._finish([self._start(cluster, name, *[("put", "z")] * BUSY_CALLS) for name in "bd"])
+        self._note("the clients a and c continue, and find that their updates have no answer")
         cluster.resume(4, only="application")
         await self._finish(working)
-        await self._finish([self._start(cluster, "b", ("get", "x"), ("get", "y"))])
+        await self._finish([self._start(cluster, name, ("get", "x"), ("get", "y")) for name in "ab"])
 
     async def _lose_updates(self, cluster: Cluster) -> None:
         """Only the server that answers plain reads applies an update, and the service restarts without it."""
@@ -295,24 +313,33 @@ class _Run:
         await self._calm(cluster, 0.3)
 
     async def _check_state(self, cluster: Cluster, limit: int) -> None:
+        """Measure the state twice, after rounds of all three calls that leave values of the same length."""
+        one_round = ("append", "x", "+"), ("get", "x"), ("put", "x", "v"), ("put", "y", "w")
+        sizes = []
+        for server in SERVERS[:2]:  # one that restarted again so soon would have to wait, and keep its old log
+            for _ in range(GROWTH_ROUNDS):
+                await self._finish([self._start(cluster, name, *one_round) for name in self._clients])
+            sizes.append(await self._state_bytes(cluster, server))
+            logged = f"after {len([*self._history])} calls on {len(KEYS)} keys, a server has logged {sizes[-1]:,} bytes"
+            advice = "The log has what checkpoint() returns, or every update if your class has no such method."
+            if sizes[-1] > limit:
+                raise _Broken(f"{logged}; the limit is {limit:,}", advice)
+            if sizes[-1] > sizes[0] + GROWTH_BYTES_MAX:
+                raise _Broken(f"the state grows with the calls: {logged}, and had {sizes[0]:,} halfway", advice)
+
+    async def _state_bytes(self, cluster: Cluster, server: int) -> int:
         """A server that joins replaces its log by a checkpoint, which shows how large the state is."""
-        for part in range(OVERWRITES // QUIET_CALLS):
-            await self._finish(self._burst(cluster, f"overwrite {part}", QUIET_CALLS, ("put",)))
-        self._note("server 1 is restarted")
-        cluster.crash(1, only="application")
-        cluster.start(1)
+        self._note(f"server {server} is restarted")
+        cluster.crash(server, only="application")
+        cluster.start(server)
         await self._calm(cluster)
-        if not (logs := [*cluster.directory(1).glob("*.log.sqlite")]):
-            raise _Broken("server 1 has no log of tools.Recovery, so its state cannot be measured")
-        cluster.crash(1, only="application")
+        if not (logs := [*cluster.directory(server).glob("*.log.sqlite")]):
+            raise _Broken(f"server {server} has no log of tools.Recovery, so its state cannot be measured")
+        cluster.crash(server, only="application")
         await asyncio.sleep(0.1)  # until it has released the file
-        if (size := sum(map(_logged_bytes, logs))) > limit:
-            calls = len([*self._history])
-            raise _Broken(
-                f"after {calls} calls on {len(KEYS)} keys, server 1 has logged {size:,} bytes; the limit is {limit:,}",
-                "The log has what checkpoint() returns, or every update if your class has no such method.",
-            )
-        cluster.start(1)
+        size = sum(map(_logged_bytes, logs))
+        cluster.start(server)
+        return size
 
     def _burst(
         self, cluster: Cluster, label: str, calls: int, actions: Sequence[str] = ("get", "put", "append", "append")
@@ -335,7 +362,7 @@ class _Run:
         return cluster.run_at(self._clients[name][0], work())
 
     async def _read_all(self, name: str) -> None:
-        for key in (*KEYS, _ODD_KEY) if self.faults and name == "a" else KEYS:
+        for key in (*KEYS, *_ODD_VALUES) if self.faults and name == "a" else KEYS:
             while not await self._call(name, "get", key):
                 await asyncio.sleep(0.5)
 

@@ -100,7 +100,7 @@ def graded(vsync, tmp_path, name, mistake, stage):
 def searched_mistakes():
     found = [(key, ASSIGNMENTS[key[0]].stages[each["fails"][0] - 1].test) for key, each in mistakes().items()]
     found = [(*key, test) for key, test in found if isinstance(test, Search)]
-    return effort.sample(found, *found[::4])
+    return effort.sample(found, *found[::4], *(each for each in found if "through_an_ABCAST" in each[1]))
 
 
 @pytest.mark.parametrize(("name", "mistake", "test"), searched_mistakes())
