@@ -96,7 +96,7 @@ class Student:
                     self.takes_the_lab(lesson)
                 else:
                     self.looks(f"{number:02}-{place + 1}")
-                self.page.keyboard.press("ArrowRight") if self.by_keys else self.page.click("#next")
+                self.page.keyboard.press("Shift+ArrowRight") if self.by_keys else self.page.click("#next")
         self.sees("Free play")
 
     def answers(self, answer):

@@ -19,6 +19,7 @@ A run:
 
 - `world` has the group and the names of its members, and `disk` an external disk that checks fencing tokens.
 - `mistakes` selects the broken protocols that students are asked to defeat.
+- `one_order` lets the checker report two orders of ABCASTs at once, without waiting for a view change.
 - `schedules` plays, draws and shrinks lists of moves, and `saved_runs` repeats a run that a student has saved.
 - `frames` collects what the page shows after a move, and `pictures` chooses what the viewer draws of a run.
 

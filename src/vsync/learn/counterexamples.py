@@ -20,6 +20,7 @@ from vsync.check.explanations.explain import explanations
 from vsync.check.show.mechanism import Entry, Mechanism, Move, Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.playback import playback_of
+from vsync.learn.one_order import as_uniform, plain_explanations
 from vsync.modelcheck.stories.picture import mechanism_of
 from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state
 from vsync.traces.format import Header, ServiceEvent, TraceReader
@@ -28,7 +29,7 @@ from vsync.traces.writer import TraceWriter, encoded, header_fields
 
 State = Mapping[str, Any]
 ONE_ORDER: Final = "SteadyTotalOrderInv"
-"""While nobody fails, ABCASTs have the order that the checker demands of uniform ones."""
+"""The invariant that says WeakTotalOrder of a run in which nobody fails."""
 
 
 def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, Any]:
@@ -37,9 +38,10 @@ def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, An
     by_state = [*events_by_state(behaviour, name="the counterexample")] if behaviour.has_histories else []
     if not (events := [event for each in by_state for event in each]):
         return {}
-    uniform = [e | {"primitive": "uniform"} if e.get("primitive") == "abcast" else e for e in events]
-    checked = _written(folder / "checked.jsonl", uniform if violated == ONE_ORDER else events)
+    checked = _written(folder / "checked.jsonl", map(as_uniform, events) if violated == ONE_ORDER else events)
     found = explanations(record_of(checked)[1], check_file(checked))[:1]
+    if violated == ONE_ORDER:
+        found = plain_explanations(found)
     mechanism, told = mechanism_of(states, by_state), json.dumps([*map(attrs.asdict, found)])
     run = {
         "events": [json.dumps(event) for event in events],
@@ -48,7 +50,7 @@ def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, An
         "moves": [json.dumps(msgspec.to_builtins(move)) for move in mechanism.moves],
         "details": {str(line): words for line, words in mechanism.details.items() if words},
     }
-    return {"run": run, "violations": json.loads(told.replace("uniform ", "") if violated == ONE_ORDER else told)}
+    return {"run": run, "violations": json.loads(told)}
 
 
 def with_playback(result: dict[str, Any]) -> dict[str, Any]:

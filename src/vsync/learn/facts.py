@@ -23,13 +23,16 @@ FACTS: Final = (
 
 def trace_of(run: LessonRun) -> bytes:
     """The run as a file for `vsync check`."""
-    header = Header(source="vsync learn", configuration={"moves": run.made})
+    # Without a view change, the order of ABCASTs binds only in a trace that says that nothing more will happen.
+    is_over = run.setting.one_order and not run.world.gone and not run.world.network.arriving()
+    header = Header(source="vsync learn", configuration={"moves": run.made}, complete=is_over or None)
     return b"".join(map(encoded, [header_fields(header), *run.events]))
 
 
-def record_of(run: LessonRun) -> Record:
-    """The run, to be explained and drawn."""
-    return Record(e for e in TraceReader(io.BytesIO(trace_of(run)), "the run") if isinstance(e, ServiceEvent))
+def record_of(run: LessonRun, *, as_checked: bool = False) -> Record:
+    """The run, to be drawn; or as the checker has seen it, to be explained."""
+    trace = b"".join(map(encoded, [header_fields(Header()), *(run.checked_events if as_checked else run.events)]))
+    return Record(e for e in TraceReader(io.BytesIO(trace), "the run") if isinstance(e, ServiceEvent))
 
 
 def delivered_by(run: LessonRun, process: str) -> list[str]:

@@ -14,6 +14,7 @@ from vsync.check.narration import sentence_of
 from vsync.check.show.cards import FLUSH_HEIGHT
 from vsync.check.show.playback import playback_of
 from vsync.learn.facts import trace_of
+from vsync.learn.one_order import plain_name
 from vsync.learn.pictures import clocks_of, model_of
 from vsync.learn.run import LessonRun, link
 from vsync.learn.world import name_of
@@ -43,7 +44,7 @@ def frame_of(run: LessonRun, coming: Sequence[str] = ()) -> dict[str, Any]:
         "moves": [*run.made],
         "actions": [[name_of(line.get("site") or line["process"]), line["action"]] for line in run.actions],
         "violations": [attrs.asdict(each) for each in found],
-        "violated": [each.guarantee for each in run.violations],
+        "violated": [plain_name(each.guarantee) for each in run.violations],
         "trace": trace_of(run).decode(),
     }
 

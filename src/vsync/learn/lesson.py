@@ -16,6 +16,7 @@ import attrs
 from vsync.check.guarantees import GUARANTEES
 from vsync.errors import InputError
 from vsync.learn.mistakes import protocol
+from vsync.learn.one_order import TOTAL_ORDER, UNIFORM_ORDERS, plain_name
 from vsync.learn.pictures import CHANGE, SHOWN
 from vsync.learn.run import KINDS, SENDS, Setting
 from vsync.traces.adapters.lines import lines_of
@@ -187,14 +188,15 @@ class Lesson:
                     raise InputError(f"{send!r} is not a multicast: write something like 'A multicasts hello'")
         with step.at("protocol"):
             protocol(step.text("protocol"))
-        one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
+        guarantee = plain_name(step.text("lab"))
+        words = {*step.items("allow"), *(word for move in step.items("do") for word in move.split())}
+        nobody_fails = words.isdisjoint(("crash", "kill", "suspect", "suspects", "leave"))
+        one_order = step.text("lab") in UNIFORM_ORDERS or (guarantee == TOTAL_ORDER and nobody_fails)
         setting = attrs.evolve(
             self.setting_of(step), allows=step.items("allow"), sends=step.items("send"), one_order=one_order
         )
         setting = attrs.evolve(setting, given=step.items("do"))
-        return Lab(
-            setting, step.text("protocol"), step.text("lab"), step.items("do"), step.number("seed", 0, range(10**9))
-        )
+        return Lab(setting, step.text("protocol"), guarantee, step.items("do"), step.number("seed", 0, range(10**9)))
 
 
 def lessons_in(folder: Path = LESSONS) -> list[Lesson]:

@@ -94,7 +94,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             with section.at("look"):
                 step["look"] = step_with(section.text("look"), model_of(shown)[0])
         if "lab" in section.keys:
-            step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
+            step |= {"lab": lesson.lab.guarantee, "right": _html(section.text("right"))}
             step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
             step["controls"] = section.items("controls") or CONTROLS
             step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]

@@ -17,6 +17,7 @@ from vsync.check.show.model import Model
 from vsync.check.show.selection import as_it_ends
 from vsync.errors import InputError
 from vsync.learn.facts import record_of, views_of
+from vsync.learn.one_order import plain_explanations
 from vsync.learn.run import FAST, FIRST_LINE, SLOW, LessonRun
 from vsync.traces.format import CBCAST, Header, Installed, Multicasted, ServiceEvent
 
@@ -51,7 +52,8 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
     The writes among the `coming` moves are drawn on their way to the disk, since a question is about to ask of them.
     """
     record, mechanism = record_of(run), mechanism_of(run)
-    found = explanations(record, run.checker.result()) if run.violations else ()
+    found = explanations(record_of(run, as_checked=True), run.checker.result()) if run.violations else ()
+    found = plain_explanations(found)
     marked = [event.line for event in found[0].events] if found else []
     stops = {line for line, details in mechanism.details.items() if details == (EXCLUDED,)}
     events = [
@@ -59,11 +61,6 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
         for e in as_it_ends(record, Header(), marked, stops).events
         if getattr(e, "state", "") != "{}" or e.line in marked
     ]
-    if run.setting.one_order:  # the checker is told that they are uniform, but they are plain ABCASTs
-        events = [
-            attrs.evolve(e, primitive="abcast") if isinstance(e, Multicasted) and e.primitive == "uniform" else e
-            for e in events
-        ]
     if writes := [move.split() for move in coming if " writes " in move]:
         mechanism = run.disk.awaiting([(who, text, run.token_of(who)) for who, _, text in writes], mechanism)
     return Model(record, events, marked=marked, mechanism=mechanism), found

@@ -21,6 +21,7 @@ from vsync.check.live import LiveChecker
 from vsync.check.show.mechanism import Packet
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.learn.disk import Disk
+from vsync.learn.one_order import as_uniform
 from vsync.learn.world import GROUP, LessonWorld, name_of
 from vsync.messages import Refusal
 from vsync.sim.environment import moves
@@ -84,6 +85,7 @@ class LessonRun:
         self.made: list[str] = []
         self.is_livelocked = False  # whether the last move was to settle, and gave up
         self.events: list[Line] = []
+        self.checked_events: list[Line] = []  # the same, as the checker sees them
         self.actions: list[Line] = []
         self.violations: list[Violation] = []
         self.checker = LiveChecker(Header())
@@ -273,7 +275,7 @@ class LessonRun:
             case {"event": "multicast", "message": message, "payload": text}:
                 event["message"] = self._texts[message] = text
                 if "primitive" in line:
-                    event["primitive"] = "uniform" if self.setting.one_order else line["primitive"]
+                    event["primitive"] = line["primitive"]
             case {"message": message}:
                 event["message"] = self._texts[message]
             case {"event": "state"}:
@@ -281,7 +283,8 @@ class LessonRun:
         if self.narrator:
             self.narrator.event(FIRST_LINE + len(self.events))
         self.events.append(event)
-        self.violations += self.checker.observe(event)
+        self.checked_events.append(as_uniform(event) if self.setting.one_order else event)
+        self.violations += self.checker.observe(self.checked_events[-1])
 
 
 def link(channel: Channel) -> str:

@@ -29,7 +29,7 @@ def repeated(path: Path | str) -> LessonRun | None:
         run = played(setting, protocol(saved["protocol"]), saved["moves"][:MOVES_MAX], recording=True)
     except (InputError, AttributeError, LookupError, TypeError, ValueError):
         return None
-    return run if run.events == events else None
+    return run if events in (run.events, run.checked_events) else None  # releases up to 0.6.0 saved the latter
 
 
 def _setting_at(place: Any) -> Setting:

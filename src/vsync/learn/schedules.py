@@ -9,6 +9,7 @@ from typing import Final
 
 from vsync.check.explanations.minimise import reduced
 from vsync.learn.mistakes import planted
+from vsync.learn.one_order import plain_name
 from vsync.learn.run import SENDS, LessonRun, Setting
 from vsync.sim.mutants.planting import Patch
 
@@ -52,7 +53,8 @@ def random_run(setting: Setting, protocol: Patch, seed: int, start: Sequence[str
 
 def violated_in(run: LessonRun) -> list[str]:
     """The guarantees that a run violates, without those that only follow."""
-    return [*dict.fromkeys(each.guarantee for each in run.checker.result().violations)] if run.violations else []
+    violations = run.checker.result().violations if run.violations else ()
+    return [*dict.fromkeys(plain_name(each.guarantee) for each in violations)]
 
 
 def shrunk(schedule: Sequence[str], fails: Callable[[list[str]], object]) -> list[str]:

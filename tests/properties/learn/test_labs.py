@@ -12,6 +12,7 @@ from support.lessons import ALL, LABS, solution_of
 from vsync import Trace
 from vsync.learn.checking import faults_of
 from vsync.learn.facts import trace_of
+from vsync.learn.frames import frame_of
 from vsync.learn.grading import winning_run
 from vsync.learn.mistakes import protocol, right
 from vsync.learn.run import LessonRun, Setting
@@ -105,6 +106,15 @@ def test_the_lab_on_views_is_not_won_by_two_joins_and_letting_it_run():
         assert not wins(ALL[6], [one, "settle", other, "settle"])
 
 
+@pytest.mark.parametrize("rest", [[], ["settle"]])
+def test_the_lab_on_abcast_speaks_of_the_guarantee_of_the_assignment_and_of_nothing_uniform(rest):
+    lab = ALL[4].lab
+    moves = [*lab.start, *solution_of(ALL[4]), *rest]
+    frame = frame_of(played(lab.setting, protocol(lab.mutant), moves, recording=True))
+    assert [each["guarantee"] for each in frame["violations"]] == [lab.guarantee] == ["WeakTotalOrder"]
+    assert not re.findall("uniform|StrongTotalOrder|ReliableTotalOrder", str(frame | {"variables": ()}))
+
+
 def test_free_play_breaks_nothing():
     for seed in effort.seeds(100, 400):
         assert not (run := random_run(Setting(), right, seed)).violations, run.made
@@ -117,6 +127,8 @@ def test_both_checkers_agree_on_each_lab(vsync):
     for lesson in LABS:
         lab = lesson.lab
         won = winning_run(lab)
+        if lab.setting.one_order:  # the lab knows early that both orders will be completed, but a trace has to show it
+            won = played(lab.setting, protocol(lab.mutant), [*lab.start, *solution_of(lesson), "settle"])
         Path(f"{lesson.folder.name}-broken.jsonl").write_bytes(trace_of(won))
         Path(f"{lesson.folder.name}-right.jsonl").write_bytes(trace_of(played(lab.setting, right, won.made)))
     vsync("check", "--spec", "--json", ".")
@@ -125,7 +137,9 @@ def test_both_checkers_agree_on_each_lab(vsync):
         LABS
     )
     for lesson, each in zip(LABS, files[::2], strict=True):
-        assert lesson.lab.guarantee in [found["guarantee"] for found in each["spec"]["violated"]]
+        by_tlc = each["spec"]["conflicts" if lesson.lab.setting.one_order else "violated"]
+        assert not each["spec"]["accepted"]
+        assert lesson.lab.guarantee in [found["guarantee"] for found in by_tlc]
     trace = Trace("04-causal-broken.jsonl")
     assert "However" in "".join(ElementTree.fromstring(trace._repr_html_()).itertext())
     assert "violated: Causal" in trace.check_result._repr_html_()

@@ -19,7 +19,8 @@ def lecturer():
         yield student
 
 
-def test_a_clicker_goes_through_the_steps_then_the_answer_and_then_to_the_next_page(lecturer):
+@pytest.mark.parametrize(("back", "forth"), [("PageUp", "PageDown"), ("ArrowLeft", "ArrowRight")])
+def test_a_clicker_goes_through_the_steps_then_the_answer_and_then_to_the_next_page(lecturer, back, forth):
     def press(key):
         page.keyboard.press(key)
         return page.evaluate(f"{VIEWER}.at")
@@ -29,26 +30,36 @@ def test_a_clicker_goes_through_the_steps_then_the_answer_and_then_to_the_next_p
         page.clock.run_for(3000)
         assert page.evaluate(f"{VIEWER}.at") == steps[0], "nothing plays by itself"
         while steps[-1] < page.evaluate(f"{VIEWER}.last"):
-            steps.append(press("PageDown"))
+            steps.append(press(forth))
             assert steps[-1] > steps[-2]
         return steps
 
     page = lecturer.page
     lecturer.goes_to("6.2", "The same silence")
-    press("PageDown")
+    press(forth)
     lecturer.sees("Each side", "h1")
     steps_to_the_end()
     assert "The run shows" not in page.inner_text("#question")
-    press("PageDown")
+    press(forth)
     lecturer.sees("The answer. The run shows: A, B.")
-    page.focus(".viewer .play")
+    if forth == "PageDown":  # in the viewer, the arrows stay within its run
+        page.focus(".viewer .play")
     steps = steps_to_the_end()
     assert len(steps) > 2
-    assert [press("PageUp"), press("PageDown")] == steps[-2:]
-    press("PageDown")
+    assert [press(back), press(forth)] == steps[-2:]
+    press(forth)
     lecturer.sees("made true", "h1")
-    press("PageUp")
+    press(back)
     lecturer.sees("Each side", "h1")
+
+
+def test_no_key_leads_back_out_of_a_lesson(lecturer):
+    lecturer.goes_to("1.2", "One message")
+    lecturer.page.keyboard.press("Shift+ArrowLeft")
+    lecturer.sees("Three copies", "h1")
+    for key in ("PageUp", "ArrowLeft", "Shift+ArrowLeft") * 2:
+        lecturer.page.keyboard.press(key)
+    assert lecturer.page.evaluate("location.hash") == "#1.1"
 
 
 def test_a_clicker_opens_a_lab_where_its_moves_begin(lecturer):

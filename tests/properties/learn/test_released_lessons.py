@@ -30,7 +30,8 @@ def released(tmp_path):
 
 
 def events_in(trace):
-    return [*map(json.loads, trace.splitlines()[1:])]
+    """That release wrote the plain ABCASTs of lesson 5 as uniform."""
+    return [*map(json.loads, trace.replace('"uniform"', '"abcast"').splitlines()[1:])]
 
 
 @pytest.mark.parametrize("number", sample(range(1, 12), 8))
@@ -50,6 +51,12 @@ def test_a_saved_run_of_each_step_has_the_same_events(released, number):
         assert not any(step.get(key) for key in ("exercise", "code", "rule", "action")), "the step shows no run"
         frame = json.loads(answer(json.dumps(saved | {"do": "play", "setting": step["any_moves"]})))
         assert (frame["moves"], events_in(frame["trace"])) == (saved["moves"], events_in(trace)), path.name
+
+
+def test_its_lab_on_total_order_and_the_saved_win_still_work(vsync, released):
+    """Both name an order of uniform ABCASTs."""
+    assert [*faults_of(lessons_in(released / "lessons")[4], runs=0)] == []
+    assert vsync("replay", released / "runs" / "5.6.jsonl", "--page", released / "run.html") == 0
 
 
 def test_a_saved_run_is_repeated_and_drawn_with_its_packets(vsync, released):

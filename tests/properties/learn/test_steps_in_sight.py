@@ -4,8 +4,8 @@ import contextlib
 
 import pytest
 
-from support.lessons import ALL
-from support.student import CUT_OFF, serving, student_at
+from support.lessons import ALL, solution_of
+from support.student import CUT_OFF, Student, serving, student_at
 from vsync.learn.server import Server
 
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
@@ -19,6 +19,13 @@ PICTURED = [
 EVERY_STEP = [f"{n}.{k}" for n, lesson in enumerate(ALL, start=1) for k in range(1, len(lesson.steps) + 1)]
 CROWDED = ["6.4", "8.5", "9.4", "10.3", "12.4", "13.3", "13.4", "13.6"]
 """The steps with the longest histories, the highest cards, and the most that their text speaks of."""
+PROJECTOR = (1280, 720)
+LABS = {
+    f"{n}.{k}": lesson
+    for n, lesson in enumerate(ALL, start=1)
+    for k, step in enumerate(lesson.steps, start=1)
+    if "lab" in step.keys
+}
 NOT_DRAWN = {"13.2": {"disk"}}
 """What a text names although its run does not have it: the answer of 13.2 leads over to the next step."""
 _VISIT = """
@@ -84,14 +91,15 @@ def window(width, height):
         yield student.page
 
 
-@pytest.mark.parametrize(("height", "places"), [
-    pytest.param(768, CROWDED, id="crowded"),
-    pytest.param(768, PICTURED, id="all", marks=pytest.mark.long),
-    pytest.param(650, PICTURED, id="below the bars of a browser", marks=pytest.mark.long),
+@pytest.mark.parametrize(("size", "places"), [
+    pytest.param(PROJECTOR, CROWDED, id="crowded"),
+    pytest.param(PROJECTOR, PICTURED, id="projector", marks=pytest.mark.long),
+    pytest.param((1366, 768), PICTURED, id="all", marks=pytest.mark.long),
+    pytest.param((1366, 650), PICTURED, id="below the bars of a browser", marks=pytest.mark.long),
 ])  # fmt: skip
-def test_all_that_a_step_speaks_of_is_in_sight_on_a_laptop(height, places):
+def test_all_that_a_step_speaks_of_is_in_sight_on_a_laptop(size, places):
     """That is its task, the whole stage and history, and each message, packet and process that its text names."""
-    with window(1366, height) as page:
+    with window(*size) as page:
         found = {place: page.evaluate(OUT_OF_SIGHT, place) for place in places}
     assert [each for missed, _ in found.values() for each in missed] == []
     absent = {place: {*names} for place, (_, names) in found.items() if names}
@@ -117,3 +125,30 @@ def test_nothing_is_wider_than_the_screen_of_a_phone(places):
         for place in places:
             page.evaluate("place => { history.replaceState(null, '', `#${place}`); return showPlace(); }", place)
             assert page.evaluate(CUT_OFF) == [], place
+
+
+@pytest.mark.parametrize("places", [["9.5"], pytest.param([*LABS], marks=pytest.mark.long)], ids=["crowded", "all"])
+def test_two_runs_side_by_side_fit_a_projector(places):
+    """A long history may scroll sideways, but no card, packet, line or control is cut off."""
+    cut_off = """all(".process .card, .packet, .names text, .viewer .controls, #controls button, #next")
+      .filter(each => !isInSight(each)).map(each => each.parentElement.textContent.slice(0, 30))"""
+    with window(*PROJECTOR) as page:
+        student = Student(page, by_keys=False)
+        for place in places:
+            student.goes_to("1.1", "Three copies")
+            student.goes_to(f"{place}?moves={','.join([*LABS[place].lab.start, *solution_of(LABS[place])])}", "Lab")
+            student.makes("Side by side")
+            assert page.locator(".side").count() == 2
+            assert page.evaluate(f"() => {{ {_VISIT} return {cut_off}; }}") == [], place
+
+
+@pytest.mark.parametrize(
+    "places", [["5.8", "14.1"], pytest.param(EVERY_STEP, marks=pytest.mark.long)], ids=["crowded", "all"]
+)
+def test_a_rule_with_its_suggested_changes_and_a_program_fit_a_projector(places):
+    """A clicker cannot scroll."""
+    look = 'await visit(when => miss(when, all(".rule pre, .rule p, .change, #stage > .listing"))); return missed;'
+    with window(*PROJECTOR) as page:
+        assert [
+            each for place in places for each in page.evaluate(f"async place => {{ {_VISIT} {look} }}", place)
+        ] == []

@@ -101,7 +101,7 @@ function showCourse(live) {
     paragraph("You need to know a little Python, and nothing about distributed systems. ",
       element("a", { href: "#free" }, "Free play"), " has the right protocol and no task."),
     folded("Open a saved run", element("label", {}, "Its file: ", chooser)),
-    paragraph("Keys: ← and → turn the pages, or in the viewer go one step. In a lesson, Page Down and Page Up do both in turn, for a clicker. Tab reaches every button and packet."));
+    paragraph("Keys: in a lesson, → and ←, or Page Down and Page Up, go through the steps of a run and on to the next page. With Shift, the arrows turn the page at once. Tab reaches every button and packet."));
   if (!isOnDisk) return new LiveRun(live, "").start();
   fill(byId("stage"), runShown(live.recorded, `A recorded run: ${HANDOVER}`, { before: { moves: [], entries: 0 } }));
   fill(byId("controls"), box("plain", ON_DISK));

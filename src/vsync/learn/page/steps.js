@@ -133,9 +133,5 @@ for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)")
   byId(look).onclick = () => remembered(look, set());
 }
 
-onkeydown = event => {
-  if (event.target.matches("textarea, .program, input[type=radio], .editor *") || hasModifier(event)) return;
-  byId({ ArrowLeft: "previous", ArrowRight: "next" }[event.key])?.click();
-};
 onhashchange = () => showPlace().catch(error => notice(error.message));
 onhashchange();
