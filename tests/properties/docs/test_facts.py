@@ -6,13 +6,11 @@ import errno
 import os
 import re
 from collections import defaultdict
-from pkgutil import resolve_name
 from typing import get_args
 
 from support.pages import DOCS, page
 from support.paths import ROOT
 from vsync.learn.mistakes import right
-from vsync.locate import spec_file
 from vsync.node.host.metrics import Histogram, open_metrics
 from vsync.node.values import calls
 from vsync.sim.scenario import FACTS, STEPS
@@ -51,13 +49,21 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
     )
 
 
-def test_each_part_of_the_paper_has_a_name() -> None:
-    """The names and the modules of the specification exist."""
-    rows = re.findall(r"^\|[^|]+\| `(.+)` \| (\w*) ?\|$", page("reference/paper.md").text, re.MULTILINE)
-    assert len(rows) == 6 + 13 + 6  # the facilities for groups, the tools, and the system facilities
-    for names, module in rows:
-        assert all(resolve_name(n if n.startswith("vsync.") else f"vsync.tools.{n}") for n in names.split("`, `"))
-        assert not module or spec_file(f"{module}.tla").exists()
+def test_the_map_of_the_paper_leads_to_code_and_tests_for_each_section() -> None:
+    """Each name is defined in the file that it links to, and each word selects a test of its file."""
+    text = page("reference/paper.md").text.partition("## Departures")[0]
+    sections = ["2.1", "2.4", *(f"3.{k}" for k in range(1, 12)), "4.1", "5", "6", "7", *(f"Figure {k}" for k in "123")]
+    assert [each for each in sections if not re.search(rf"[|#,] {each}[ ,:]", text)] == []
+    rows = [line.split("|")[1:-1] for line in text.splitlines() if line.startswith("| ") and "| Python |" not in line]
+    for part, _, *cells in rows:
+        code, tests, guides = (re.findall(r"\[`?([^]`]+)`?\]\(([^)]+)\)", cell) for cell in cells)
+        assert all((code, tests, guides)), part
+        for name, path in code:
+            source = (DOCS / "reference" / path).read_text(encoding="utf-8")
+            assert all(re.search(rf"(?m)(def |class |^){each}\b", source) for each in name.split(".")), (name, path)
+        for word, path in tests:
+            source = (DOCS / "reference" / path).read_text(encoding="utf-8")
+            assert word in path.rpartition("/")[2] or re.search(rf"def test_\w*{word}", source), (word, path)
 
 
 def test_troubleshooting_quotes_real_messages() -> None:

@@ -55,7 +55,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("demo", nargs="?", choices=tuple(OPTIONS), default="cars", help="the demo (default: cars)")
     parser.add_argument("-o", "--output", type=Path, metavar="FILE", help="cars: save the trace, for vsync show")
     parser.add_argument(
-        "--step", type=int, choices=range(1, 8), metavar="N", help="twenty: the version to run, 1 to 7 (default: 7); without --live, first show the problem that it solves"
+        "--step",
+        type=int,
+        choices=range(1, 8),
+        metavar="N",
+        help="twenty: the version to run, 1 to 7 (default: 7); without --live, first show the problem that it solves",
     )
     parser.add_argument("--ask", metavar="QUESTION", help="twenty: ask one question about cars instead of playing")
     parser.add_argument(
