@@ -22,7 +22,7 @@ async def test_ranks_go_by_age_and_all_members_monitor_the_same_views(live: Live
     await until(lambda: b.rank == 0)
     async with a.node.spawn() as node:
         d = serving(node, build)
-        await until(lambda: d.is_open and len(b.members) == len(c.members) == 3)
+        await until(lambda: d.tool and len(b.members) == len(c.members) == 3)
         assert b.tool[-3:] == c.tool == [first, first[1:], (b.me, c.me, d.me)]
         assert (b.rank, c.rank, d.rank) == (0, 1, 2)
 

@@ -72,7 +72,9 @@ def _result_of(task: Task) -> StageResult:
         return _build(task)
     test = ASSIGNMENTS[task.assignment].stages[task.stage - 1].test
     if isinstance(test, StoreRuns):
-        with tools_used(test.without, Path.cwd()) as uses:
+        from vsync import tools
+
+        with tools_used([getattr(tools, name) for name in test.without], Path.cwd()) as uses:
             result = _store(task, test)
         return StageResult("failed", uses[0], f"{uses[0]}.") if uses else result
     if use := next(protocols_used(task.words, Path.cwd()), None):

@@ -51,13 +51,11 @@ def _modules_in(file: Path) -> Iterator[tuple[int, str]]:
 
 
 @contextlib.contextmanager
-def tools_used(names: Sequence[str], folder: Path) -> Iterator[list[str]]:
-    """Collect a sentence for each of these tools that the code in a folder creates during the block.
+def tools_used(tools: Sequence[Any], folder: Path) -> Iterator[list[str]]:
+    """Collect a sentence for each instance of these classes that the code in a folder creates during the block.
 
     A tool that vsync creates for its own purposes, such as the session of an election, does not count.
     """
-    from vsync import tools
-
     sentences: list[str] = []
 
     def watched(name: str, create: Callable[..., None]) -> Callable[..., None]:
@@ -74,9 +72,8 @@ def tools_used(names: Sequence[str], folder: Path) -> Iterator[list[str]]:
 
     planting = Planting()
     try:
-        for name in names:
-            tool = getattr(tools, name)
-            planting.setattr(tool, "__init__", watched(name, tool.__init__))
+        for tool in tools:
+            planting.setattr(tool, "__init__", watched(tool.__name__, tool.__init__))
         yield sentences
     finally:
         planting.undo()

@@ -79,8 +79,8 @@ def _lost_packets(one: Multicast) -> Iterator[Scenario]:
     for peer, other in permutations(("n2", "n3")):
         yield _run(3, Lose("n1", peer, 1), one)  # no later packet reveals the gap
         yield _run(3, Lose("n1", peer, 1), Duplicate(other, "n1", 1), one)  # two answers come, but from one node
-    for link, skip in product(permutations(("n1", "n2")), range(3)):  # each packet of the protocol in turn
-        yield _run(2, Drop(*link, skip), one)
+    for (a, b), skip in product(permutations(("n1", "n2")), range(3)):  # each packet of the protocol in turn
+        yield _run(2, Drop(a, b, skip), one)
     yield _run(2, one, Wait(500), Lose("n1", "n2", 1), one)  # the timers have come to rest
     yield _run(2, Duplicate("n2", "n1", 300), one, Wait(290), Lose("n1", "n2", 150), one)  # an outdated answer
     yield _run(2, Lose("n1", "n2", 1), one, Wait(1), one)  # a later one is acknowledged first
@@ -238,7 +238,7 @@ FAILURES_UNDER_FAULTS: Final = (
     *CAUSES_UNDER_FAULTS,
     _run(3, Lose("n2", "n3", 30), *_ONLY_N2_HAS_IT),  # the flush is lost
     _run(3, Duplicate("n2", "n3", 20), *_ONLY_N2_HAS_IT),
-    *(_run(3, Drop(*link, skip), *_ONLY_N2_HAS_IT) for link in permutations(("n2", "n3")) for skip in range(4)),
+    *(_run(3, Drop(a, b, skip), *_ONLY_N2_HAS_IT) for a, b in permutations(("n2", "n3")) for skip in range(4)),
     _run(3, Lose("n2", "n3", 1), _C2, Wait(1), Crash("n1")),  # a survivor's message is lost before its flush
     _run(3, Duplicate("n2", "n3", 200), _C2, Wait(5), Crash("n1"), Wait(300), _C2),  # a copy from the view before
 )

@@ -5,6 +5,7 @@ import runpy
 import pytest
 
 from support.solutions import write_solution
+from vsync import tools
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.handouts import handout_text
 from vsync.learn.course.ready_made import PROTOCOLS, protocols_used, tools_used
@@ -40,7 +41,7 @@ def test_only_what_a_program_imports_counts(files, places, tmp_path):
 ])  # fmt: skip
 def test_a_tool_counts_only_if_the_student_creates_it(code, count, tmp_path):
     (path := tmp_path / "store.py").write_text(f"from vsync import tools\nasync def main(node):\n    {code}")
-    with tools_used(["Map", "Session"], tmp_path) as uses:
+    with tools_used([tools.Map, tools.Session], tmp_path) as uses:
         simulate(runpy.run_path(str(path))["main"], nodes=1)
     assert len(uses) == count
 

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 import vsync
-from vsync.tools import ALL, Client, EntryFailed, Unanswered
+from vsync.tools import ALL, Client, EntryFailed, Unanswered, Wants
 
 from .relation import CATEGORIES, NAME, Query
 from .step1 import Answer
@@ -12,7 +12,7 @@ from .step1 import Answer
 
 async def ask_once(node: vsync.Node, query: Query) -> list[Answer]:
     """The answers to one multicast, in the order of the shares. Some may be missing."""
-    wants = ALL if query.is_horizontal else 1
+    wants: Wants = ALL if query.is_horizontal else 1
     try:
         replies = await Client(node, NAME).ask("query", query, wants=wants, returns=list[Answer])
     except Unanswered:
