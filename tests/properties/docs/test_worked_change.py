@@ -13,12 +13,15 @@ from support.paths import ROOT
 
 PAGE = (ROOT / "docs" / "contributing" / "index.md").read_text(encoding="utf-8")
 DIFFS = re.findall(r"^```diff\n--- (\S+)\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
+TRACES = "pytest -n0 tests/models/test_system.py -k follows_the_specification -x"
+SHOWN = PAGE.partition("```text\n")[2].partition("```")[0]
+FAILURE = [line.strip(" .0123456789") for line in SHOWN.splitlines() if line != "..."]
 
 
-def edited_files(steps: int) -> dict[str, str]:
-    """The texts of the files after the first few diffs."""
+def edited_files(steps: list[int]) -> dict[str, str]:
+    """The texts of the files after these diffs."""
     texts: dict[str, str] = {}
-    for name, diff in DIFFS[:steps]:
+    for name, diff in (DIFFS[step] for step in steps):
         text = texts.get(name) or (ROOT / name).read_text(encoding="utf-8")
         old, new = ("".join(line[1:] for line in diff.splitlines(True) if line[0] == sign) for sign in "-+")
         assert text.count(old) == 1, f"{name} has changed: correct the page"
@@ -27,21 +30,23 @@ def edited_files(steps: int) -> dict[str, str]:
 
 
 def test_the_diffs_apply() -> None:
-    assert len(edited_files(3)) == 2
+    assert len(edited_files([0, 1, 2])) == 2
 
 
 @pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
-    ("steps", "command", "exit_code", "words"),
+    ("steps", "command", "exit_code", "phrases"),
     [
-        (1, "vsync verify --spec-directory spec", 1, "violates NothingWaitsInv"),
-        (2, "vsync verify --spec-directory spec", 1, "No model has refuted the edit"),
-        (3, "pytest -n0 tests/models/test_system.py -k test_the_system", 0, "passed"),
+        ([0], "vsync verify --spec-directory spec", 1, ["the edit is refuted"]),
+        ([0, 1], "vsync models MCAbcastServiceExcluded --spec-directory spec", 1, ["holds", "changes the counts"]),
+        ([0, 1], TRACES, 1, FAILURE),
+        ([2], TRACES, 1, [FAILURE[0], FAILURE[-1]]),
+        ([0, 1, 2], TRACES, 0, ["passed"]),
     ],
-    ids=["refuted", "repaired", "implemented"],
+    ids=["refuted", "repaired", "without_python", "without_specification", "implemented"],
 )
-def test_each_step_has_its_result(steps: int, command: str, exit_code: int, words: str, tmp_path: Path) -> None:
+def test_each_step_has_its_result(steps, command, exit_code, phrases, tmp_path: Path) -> None:
     assert f"`{command}`" in PAGE
     for folder in ("src", "spec", "tests", "traces", "docs"):
         shutil.copytree(ROOT / folder, tmp_path / folder)
@@ -52,5 +57,4 @@ def test_each_step_has_its_result(steps: int, command: str, exit_code: int, word
     words_of_command = [sys.executable, "-m", *command.split()]
     done = subprocess.run(words_of_command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == exit_code, done.stdout + done.stderr
-    assert words in " ".join(done.stdout.split())
-    assert ("NOT VERIFIED" if exit_code else "passed") in done.stdout.splitlines()[-1]
+    assert [phrase for phrase in phrases if phrase not in " ".join(done.stdout.split())] == [], done.stdout
