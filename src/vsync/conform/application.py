@@ -19,7 +19,10 @@ from vsync.conform.levels import Settings
 from vsync.conform.protocol import RUN_EVENTS_MAX, Deliver, Install, Left, Misbehaviour, MulticastOk, Safe, View
 
 RULES: Final = {
-    "MulticastLiveness": "Once the faults have ended, every multicast of a running member is delivered to all.",
+    "MulticastLiveness": (
+        "Once the faults have ended, all deliver every multicast of a running member. In a fixed group, they also "
+        "deliver what one of them has delivered, even if its sender has crashed."
+    ),
     "MembershipPrecision": "Once the faults have ended, all install a view that lists exactly the running members.",
     "SafeLiveness": "Once the faults have ended, the multicasts before a flush are reported as safe.",
     "MembershipAccuracy": "Views are as given, or exclude only nodes that were suspected or asked to leave.",
@@ -35,6 +38,8 @@ class Breach:
 
     rule: str
     sentence: str
+    needs_relay: bool = False
+    """Whether a message is missing that its sender can no longer repeat."""
 
 
 @attrs.define
@@ -156,6 +161,20 @@ class Application:
         once_in = {name for view in self._installed.values() for name in view.members}
         gone = (self.members[name] for name in self.running() if name in once_in and name not in latest.members)
         return [member.name for member in gone if member.is_doubted and not member.has_left]
+
+    def outcomes(self) -> Iterator[tuple[str, str]]:
+        """Yield the kind and the outcome of each request. A multicast is "ok" if any node has delivered it."""
+        members = self.members.values()
+        delivered = {message for member in members for message in member.delivered}
+        for message, primitive in self._primitives.items():
+            yield primitive, "ok" if message in delivered else "undelivered"
+        for member in members:
+            if member.contacts:
+                yield "join", "ok" if member.view else "unanswered"
+            if member.is_leaving:
+                yield "leave", "ok" if member.has_left else "unanswered"
+            for message in member.flushed:
+                yield "flushed multicast", "ok" if message in member.safe else "unanswered"
 
     # -- What the nodes say ---------------------------------------------------------------------
 
@@ -314,20 +333,24 @@ class Application:
             for message in sender.requested if is_bound else ():
                 yield Breach("MulticastLiveness", f"{sender.name} never begins to multicast {message} (multicast_ok)")
             for message in order(sender.sent):
-                if (is_bound and message not in sender.in_doubt) or self._has_spread(message):
+                is_repeated = is_bound and message not in sender.in_doubt
+                witness = "" if is_repeated else self._witness(message)
+                if is_repeated or witness:
                     for member in group:
                         if message not in member.delivered and self._is_receiver(member, sender, sender.sent[message]):
                             sentence = f"{member.name} never delivers {message} of {sender.name}"
-                            yield Breach("MulticastLiveness", sentence)
+                            sentence += f", which {witness} has delivered" if witness else ""
+                            yield Breach("MulticastLiveness", sentence, needs_relay=bool(witness))
             for message in sorted(sender.flushed - sender.safe) if sender.is_running and not sender.has_left else ():
                 yield Breach("SafeLiveness", f"{sender.name} never reports {message} as safe")
 
-    def _has_spread(self, message: str) -> bool:
-        """Whether a fixed group must deliver a message although its sender has crashed. Elsewhere, views decide."""
+    def _witness(self, message: str) -> str:
+        """Return a node whose delivery binds a fixed group although the sender has crashed. Elsewhere, views decide."""
         if self._settings.reaches("views"):
-            return False
+            return ""
         is_uniform = self._primitives[message] == "uniform"
-        return any(message in m.delivered and (m.is_running or is_uniform) for m in self.members.values())
+        binding = (member for member in self.members.values() if member.is_running or is_uniform)
+        return next((member.name for member in binding if message in member.delivered), "")
 
     def _is_receiver(self, member: Member, sender: Member, view: int) -> bool:
         if self._settings.profile == PRIMARY or member is sender:

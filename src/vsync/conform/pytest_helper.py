@@ -13,7 +13,7 @@ from vsync.conform.evidence import explained, save, told_moves
 from vsync.conform.given_runs import words_of
 from vsync.conform.levels import Settings
 from vsync.conform.repeatability import RUNS_VARY
-from vsync.conform.search import ProgramTest, Report
+from vsync.conform.search import OUT_OF_BUDGET, ProgramTest, Report
 from vsync.shell import command as shell_command
 
 
@@ -78,6 +78,7 @@ def _message(report: Report, folder: Path, program: Sequence[str]) -> str:
     lines += [f"The run, with {failed.scenario.nodes} nodes:", *told_moves(failed)]
     lines += [each.short for each in explained(failed)[:1]]
     lines += [f"It fails again in {report.recurrences} of {report.repeats} repeats."] if report.repeats else []
+    lines += [OUT_OF_BUDGET] if report.is_out_of_budget else []
     lines += [RUNS_VARY] if report.nondeterminism else []
     lines.append(f"The picture: {files['picture']}")
     if not failed.failure.needs_earlier_runs:

@@ -9,7 +9,8 @@ import math
 import re
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
 from itertools import combinations
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -98,6 +99,8 @@ class RunResult:
         steps_left_out: How many more steps were played. A report has only those on which its failure depends.
         varies: Whether the program is known not to repeat its runs exactly.
         seconds: About how long it takes to play it again, without the overtime of a log that makes no progress.
+        steps_played: How many steps it took to reach the verdict, including those that `steps` leaves out.
+        requests: For each kind of request and each outcome, how many there were.
     """
 
     settings: Settings
@@ -117,12 +120,18 @@ class RunResult:
     extent: Extent = attrs.field(factory=Extent)
     varies: bool = False
     seconds: float = attrs.field(default=0.0, eq=False)
+    steps_played: int = attrs.field(default=0, eq=False)
+    requests: Mapping[tuple[str, str], int] = attrs.field(factory=dict, eq=False)
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
         more: dict[str, object] = {"failure": self.failure.rule} if self.failure else {}
         more |= {"varies": True} if self.varies else {}
         return _trace(self.settings, self.scenario, self.features, self.events, more)
+
+
+class TooLong(Exception):
+    """A run was abandoned, because it had more steps than its caller allows."""
 
 
 def play(
@@ -133,6 +142,7 @@ def play(
     *,
     has_overtime: bool = True,
     wait_steps: float = math.inf,
+    steps_max: float = math.inf,
     before_step: Callable[[], object] = lambda: None,
 ) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset.
@@ -140,12 +150,18 @@ def play(
     `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
     Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over,
     or after `wait_steps` steps.
-    `before_step` may raise an exception to abandon the run.
+    `before_step` may raise an exception to abandon the run. After `steps_max` steps, `TooLong` does.
     """
+
+    def check_step() -> None:
+        before_step()
+        if len(run.steps) > steps_max:
+            raise TooLong
+
     is_real = settings.real_time and isinstance(nodes, Processes)
     in_virtual_time, in_real_time = (LogRun, RealTimeLogRun) if settings.level == LOG else (Run, RealTimeRun)
     run: Run | LogRun = (in_real_time if is_real else in_virtual_time)(nodes, settings, scenario)  # type: ignore[arg-type]
-    run.before_step = before_step
+    run.before_step = check_step
     if isinstance(run, LogRun):
         run.has_overtime, run.wait_steps = has_overtime, wait_steps
     bad, broken, began = None, "", time.monotonic()
@@ -190,6 +206,8 @@ def play(
         packets=run.packets,
         delays=run.delays,
         seconds=seconds,
+        steps_played=steps_played,
+        requests=Counter(run.outcomes() if isinstance(run, LogRun) else run.application.outcomes()),
     )
 
 

@@ -6,7 +6,7 @@ moves, and then to few steps.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import combinations, groupby, permutations
 from typing import Final, NamedTuple
@@ -98,7 +98,7 @@ def _moves_first(result: RunResult) -> tuple[int, ...]:
     """Return the number of moves, of nodes, of messages and of unusual kinds of moves, and the sum of the times."""
     moves = applied(result).moves
     is_log = result.settings.level == LOG
-    unusual = sum(len([*_plainer(move, is_log=is_log)]) + isinstance(move, Until | Settle) for move in moves)
+    unusual = sum(len([*_plainer(move, is_log=is_log)]) + isinstance(move, Settle) for move in moves)
     unusual += result.scenario.seed != 0
     messages = sum(move.count for move in moves if isinstance(move, Burst))
     ms = sum(getattr(move, "ms", 0) for move in moves)
@@ -145,7 +145,7 @@ def _with_link_held(result: RunResult) -> Iterator[Scenario]:
     """Packets and suspicions that do not matter, such as acknowledgements, can arrive after the failure."""
     scenario = applied(result)
     moves, names = scenario.moves, node_names(scenario.nodes + scenario.moves.count(Join()))
-    for place in (0, *(n + 1 for n, move in enumerate(moves) if isinstance(move, Wait))):
+    for place in (0, *(n + 1 for n, move in enumerate(moves) if isinstance(move, Wait | Until))):
         for source, dest in (*permutations(names, 2), *((HARNESS, name) for name in names)):
             yield replace(scenario, moves=(*moves[:place], Delay(source, dest, HELD_MS), *moves[place:]))
 
@@ -168,8 +168,19 @@ def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
     """Drop so many moves in a row, the last first. Timers make some runs depend on the time that these have taken."""
     for start in reversed(range(0, len(result.made), max(length // 2, 1))):
         yield _spliced(result, start, length)
+        aim = _last_aim(result.made[start : start + length])
         if length > 1 and (ms := _duration_ms(result, start, length)):
-            yield _spliced(result, start, length, Wait(ms))
+            yield _spliced(result, start, length, aim or Wait(ms))
+
+
+def _last_aim(made: Sequence[Made]) -> Until | None:
+    """Return the `Until` with which the time of these moves ends, if there is one.
+
+    The next move is aimed at its step. A `Wait` must not replace it, since that would miss the step as soon as the
+    program's timing changes, and the saved run would pass with its bug.
+    """
+    waits = [each.move for each in made if isinstance(each.move, Wait | Until | Settle | Commit)]
+    return waits[-1] if waits and isinstance(waits[-1], Until) else None
 
 
 def _duration_ms(result: RunResult, start: int, length: int) -> int:
@@ -274,7 +285,7 @@ def _with_fewer_nodes(result: RunResult) -> Iterator[Scenario]:
 def _with_plainer_moves(result: RunResult) -> Iterator[Scenario]:
     for place, move in enumerate(applied(result).moves):
         options = [*_plainer(move, is_log=result.settings.level == LOG)]
-        if isinstance(move, Until | Settle):
+        if isinstance(move, Settle):
             took_ms = _duration_ms(result, place, 1)
             options += [Wait(ms) for ms in (took_ms - 1, took_ms) if ms > 0]
         elif isinstance(move, Burst):

@@ -31,6 +31,11 @@ _GROUP_CAUSES: Final = {
     ),
     "SafeLiveness": "an acknowledgement is lost and never sent again, or the sender waits for a node that has failed",
 }
+_NO_RELAY: Final = (
+    "the sender has crashed before all had the message, and no other node relays it; or a uniform message is "
+    "delivered before a majority has it"
+)
+_WITHOUT_RETRANSMISSION: Final = ("delay", "partition", "crash", "suspicion")
 
 
 @attrs.define
@@ -153,4 +158,7 @@ def stall_of_group(run: Run) -> Iterator[str]:
         yield node
         yield from Activity(run, node).rows()
     yield ""
-    yield f"Usual causes: {_GROUP_CAUSES[run.stuck.rule]}."
+    yield f"Usual causes: {_NO_RELAY if run.stuck.needs_relay else _GROUP_CAUSES[run.stuck.rule]}."
+    if "loss" in run.extent().faults and not run.stuck.needs_relay:
+        faults = [name for name in run.settings.possible_faults(run.features) if name in _WITHOUT_RETRANSMISSION]
+        yield f"If the program relies on a reliable transport, test it with --faults {','.join(faults) or 'none'}."

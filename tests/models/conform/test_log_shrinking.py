@@ -8,7 +8,7 @@ import pytest
 from vsync.conform import Scenario, Settings
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Commit, Compact, Drop, Partition, Propose, Wait
+from vsync.conform.moves import Commit, Compact, Drop, Partition, Propose, Until, Wait
 from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 
@@ -127,3 +127,43 @@ def test_a_stall_that_passes_a_few_times_by_chance_is_still_shrunk_without_the_o
     shrunk(Node, Scenario(3, (Wait(1), Wait(2))), attrs.evolve(SAFETY, without=()))
     assert next(full_runs) > 5
     assert max(ends_of_tries) < 20
+
+
+def test_a_shrunk_run_still_hits_its_step_after_a_timer_has_changed():
+    class Node(Toy):
+        timeout_ms, elected_ms = 7, None
+
+        def on_compact(self, source, body):
+            if self.now_ms == self.elected_ms:
+                self.misbehave()
+            self.tell("set_timer", timer="election", after_ms=self.timeout_ms)
+
+        def on_timer(self, source, body):
+            self.elected_ms = self.now_ms
+            self.send("n2", "elected")
+
+    smallest = shrunk(Node, Scenario(3, (Compact("n1"), Wait(1), Until("n1", "elected"), Compact("n1"))))
+    Node.timeout_ms = 9
+    assert len(smallest.moves) == 3
+    assert play(ReferenceNodes(Node), SAFETY, smallest).failure
+
+
+def test_tries_that_end_in_a_livelock_are_cut_short_and_the_shrinking_goes_on():
+    lengths = []
+
+    class Node(Toy):
+        """Without the compaction, the first proposal sets off an avalanche."""
+
+        steps = 0
+
+        def on_compact(self, source, body):
+            self.misbehave()
+
+        def on_propose(self, source, body):
+            self.steps += 1
+            lengths.append(self.steps)
+            self.send(self.name, "propose")
+            self.send(self.name, "propose")
+
+    assert shrunk(Node, Scenario(3, (*[Wait(1)] * 20, Compact("n1")))).moves == (Compact("n1"),)
+    assert 100 < max(lengths) <= 500

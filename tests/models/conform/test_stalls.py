@@ -109,7 +109,7 @@ def test_the_report_of_a_group_shows_who_is_silent():
     text = report(play(ReferenceNodes(gossip_node("relays nothing", ())), settings, Scenario(3, moves)))
     assert "The last fault ended at 5 ms." in text
     assert "from 5 ms to 105 ms: n2 sent" in text
-    assert "Usual causes: a lost packet is never sent again" in text
+    assert "and no other node relays it" in text
 
 
 class Sleeps(LogNode):

@@ -14,6 +14,8 @@ import pytest
 from support.command_line import unwrapped
 from support.programs import require_program
 from vsync.conform import Scenario, Settings, assert_conforms, check_program, run_scenario
+from vsync.conform.batches import Batch
+from vsync.conform.moves import Crash, Drop, Multicast
 from vsync.conform.search import _search_elsewhere
 from vsync.conform.starters import STARTERS
 from vsync.errors import InputError
@@ -294,3 +296,33 @@ def test_a_pass_names_what_was_turned_off(vsync, program):
     options = "--level", "fifo", "--runs", "1", "--without", "FIFO", "--primitives", "cbcast"
     assert vsync("conform", *options, "--", *program()) == 0
     assert "Turned off: FIFO, abcast, uniform, gbcast" in unwrapped(vsync.out)
+
+
+def test_a_message_of_a_crashed_sender_is_owed_because_another_node_has_it(program):
+    halfway = Scenario(3, (Crash("n1", "send", ("n2",)), Multicast("n1")))
+    failure = run_scenario(program(), Settings(level="fifo", faults=["crash"], patience_ms=100), halfway).failure
+    assert "n3 never delivers m1 of n1, which n2 has delivered" in failure.sentence
+    assert "no other node relays it" in failure.details[-1]
+
+
+def test_a_program_that_never_retransmits_is_told_which_faults_suit_it(program):
+    command, lost = program(("self.links.resend()", "pass")), Scenario(2, (Drop("n1", "n2"), Multicast("n1")))
+    failure = run_scenario(command, Settings(level="fifo"), lost).failure
+    assert failure.details[-1].endswith("--faults delay,partition.")
+
+
+def test_the_seed_that_a_pass_names_repeats_no_batch(vsync, program, monkeypatch):
+    seeds, search = [], Batch.search
+    monkeypatch.setattr("vsync.conform.search.BATCH_RUNS", 2)
+    monkeypatch.setattr(Batch, "search", lambda batch, seed, runs: seeds.append(seed) or search(batch, seed, 0))
+    assert vsync("conform", "--level", "fifo", "--runs", "9", "--seed", "3", "--", *program()) == 0
+    assert int(re.search(r"For new runs: +--seed (\d+)", vsync.out)[1]) > max(seeds) > 4
+    assert re.search(r"Requests: +cbcast \(\d+ ok\)", vsync.out)
+
+
+@pytest.mark.parametrize("budget", [1, 1000])
+def test_the_report_says_whether_the_shrinking_has_finished(budget, vsync, program, monkeypatch):
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", budget)
+    command = program(("sender=sender)", "sender=self.me)"))
+    assert vsync("conform", "--level", "fifo", "--", *command) == 1
+    assert ("used up its budget" in vsync.out) == (budget == 1)

@@ -200,3 +200,17 @@ def test_a_log_is_tested_in_real_time_too():
 def test_a_move_that_cannot_be_made_is_refused(move, message):
     with pytest.raises(InputError, match=message):
         run_scenario(log_program("connections"), LOG, Scenario(2, (move,)))
+
+
+def test_a_pass_says_that_all_requests_of_a_kind_were_refused(vsync):
+    """A longer search would not help, so they do not count as untried."""
+    assert vsync("conform", "--init", "python", "--level", "log") == 0
+    timer, source = '    elif kind == "timer":\n', Path("adapter.py").read_text()
+    refusal = '    elif kind.endswith("_node"):\n        tell("refused", id=body["id"], reason="not yet")\n'
+    source = source.replace(timer, refusal + timer).replace('"read"]', '"read", "membership"]')
+    Path("adapter.py").write_text(source.replace('("init", "timer"):', '("init", "timer") and me <= "n3":'))
+    assert vsync("conform", "--level", "log", "--nodes", "3", "--runs", "12", "--", sys.executable, "adapter.py") == 0
+    report = unwrapped(vsync.out)
+    refused = re.findall(r'Never successful: (add|remove)_node \(\d+ refused\). The last reason was "not yet"', report)
+    assert refused
+    assert not any(re.search(f"{verb}e?d node", report) for verb in refused)

@@ -6,6 +6,8 @@ With `--init`, only `file` (the one to edit) and `files`.
   `step` (at which it breaks, from 1; null for progress), `nodes`, `moves`, `steps` (how many it depends on),
   `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`, `shrink_runs`, `repeats` (of the shrunk run),
   `recurrences` (how many of them broke the same rule) and `files` (`trace`, `picture`, `steps`, and by node its log).
+  Its `out_of_budget` says whether the shrinking has left smaller runs untried for that reason.
+- `requests` counts each kind by outcome, and `refusals` has the last reason for each. `next_seed` gives new runs.
 - `stopped_by` is null, or what ended the search early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP".
 - `exercised` says for each guarantee and rule in how many runs it was, and `seldom_exercised` names those with under a
   tenth. `longest_fault_ms`, `most_messages` and `most_nodes` are maxima. `tried` counts runs by fault and situation.

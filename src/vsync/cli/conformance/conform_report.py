@@ -24,10 +24,11 @@ from vsync.conform.levels import ALL_LEVELS, LOG, LOG_RULES
 from vsync.conform.protocol import shown
 from vsync.conform.repeatability import RUNS_VARY
 from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE, RunResult
-from vsync.conform.search import Report
+from vsync.conform.search import OUT_OF_BUDGET, Report
 from vsync.traces.format import PRIMITIVES
 
 EVENTS_SHOWN_MAX = 24
+_REQUEST_FOR = {"added node": "add_node", "removed node": "remove_node"}
 _LABEL = re.compile(r"( +(\w+  +)?)?")
 """What a line of details begins with, and its continuation lines are indented by."""
 
@@ -46,6 +47,8 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
         if report.stopped_by:
             terminal.show(Text(f"The shrinking was ended by {report.stopped_by}, so a smaller run may fail too."))
+        elif report.is_out_of_budget:
+            terminal.show(Text(OUT_OF_BUDGET))
         if report.repeats:
             terminal.show(Text(f"It fails again in {report.recurrences} of {counted(report.repeats, 'repeat')}."))
         elif report.stopped_by:
@@ -61,7 +64,7 @@ def show_report(report: Report, terminal: Terminal) -> None:
         if report.stopped_by:
             tried = f"{report.runs:,} of {report.runs_planned:,} runs"
             terminal.show(Text(f"The search was ended by {report.stopped_by}, after {tried}.", style="yellow"))
-        terminal.show(Text())
+        terminal.show(*(Text(sentence, style="yellow") for sentence in _never_successful(report)), Text())
         terminal.show(*_coverage(report, terminal.columns))
         if report.settings.level != LOG:
             terminal.show(Text(), _costs(report))
@@ -125,6 +128,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
     settings, failure = report.settings, None
     if report.failed:
         search = {"moves_found": report.moves_found, "shrink_runs": report.shrink_runs}
+        search |= {"out_of_budget": report.is_out_of_budget}
         search |= {"repeats": report.repeats, "recurrences": report.recurrences}
         failure = failure_as_json(report.failed) | search | {"files": {kind: str(p) for kind, p in files.items()}}
     return {
@@ -140,6 +144,9 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "exercised": dict(report.exercised),
         "seldom_exercised": () if report.failed else report.seldom_exercised,
         "tried": dict(report.tried),
+        "requests": report.requests,
+        "refusals": report.refusals,
+        "next_seed": report.next_seed,
         "longest_fault_ms": report.extent.fault_ms,
         "most_messages": report.extent.messages,
         "most_nodes": report.extent.nodes,
@@ -197,6 +204,10 @@ def _coverage(report: Report, columns: int) -> Iterator[Text]:
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
         "Tried (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.tried.items()],
         "Not tried": _not_tried(report),
+        "Requests": [
+            _outcomes(kind, counts).replace(" ", "\N{NO-BREAK SPACE}") for kind, counts in report.requests.items()
+        ],
+        "For new runs": [f"--seed {report.next_seed}"],
         "Turned off": [*report.settings.without, *(p for p in PRIMITIVES if p not in report.settings.primitives)],
     }
     for heading, names in parts.items():
@@ -204,6 +215,18 @@ def _coverage(report: Report, columns: int) -> Iterator[Text]:
             ", ".join(names), columns, initial_indent=f"{heading + ':':18}", subsequent_indent=" " * 18
         )
         yield from (Text(line.replace("\N{NO-BREAK SPACE}", " ")) for line in lines)
+
+
+def _outcomes(kind: str, counts: Mapping[str, int]) -> str:
+    return f"{kind} ({', '.join(f'{count:,} {outcome}' for outcome, count in counts.items())})"
+
+
+def _never_successful(report: Report) -> Iterator[str]:
+    """A node may refuse any request, so an adapter that refuses all of one kind passes without being tested."""
+    for kind, counts in report.requests.items():
+        if "ok" not in counts:
+            reason = f' The last reason was "{report.refusals[kind]}".' if kind in report.refusals else ""
+            yield f"Never successful: {_outcomes(kind, counts)}.{reason}"
 
 
 def _not_tried(report: Report) -> list[str]:
@@ -215,7 +238,8 @@ def _not_tried(report: Report) -> list[str]:
         return [*longer, *more, *extent.absent_faults]
     absent = [name for name in extent.absent_faults if name != "suspicion"]
     absent += [] if "read" in report.features else ["reads"]
-    return [*longer, *more, *absent, *(name for name in SITUATIONS if name not in extent.situations)]
+    tried = extent.situations | {name for name, kind in _REQUEST_FOR.items() if kind in report.requests}
+    return [*longer, *more, *absent, *(name for name in SITUATIONS if name not in tried)]
 
 
 def _costs(report: Report) -> Table:

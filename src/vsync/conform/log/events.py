@@ -34,6 +34,12 @@ def predicate(each: Event) -> str:
     return str(each["label"]["does"])
 
 
+def refusals_in(events: Sequence[Event]) -> dict[str, str]:
+    """Return, for each kind of request, the last reason that a node has given for a refusal."""
+    kinds = {each["id"]: each["log"] for each in reversed(events) if "id" in each}  # a request precedes its answer
+    return {kinds[each["id"]]: each["reason"] for each in events if "reason" in each}
+
+
 def listed(entries: Sequence[str]) -> str:
     """Return a list of entries as text. Of a long one, only the end is shown."""
     if len(entries) <= LISTED_MAX:

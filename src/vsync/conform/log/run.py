@@ -128,6 +128,10 @@ class LogRun(Engine):
         if self.was_progress_due:
             yield "Progress"
 
+    def outcomes(self) -> Iterator[tuple[str, str]]:
+        """Yield the kind and the outcome of each request."""
+        return ((request.kind, request.answer or "unanswered") for request in self.requests.values())
+
     def _begin(self) -> None:
         self.nodes |= self._copies.start(self._founders)
         for name in self._founders:
