@@ -5,16 +5,11 @@ from __future__ import annotations
 import contextlib
 import os
 import threading
-import warnings
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Final
 from unittest import mock
 
-import hypothesis
-from hypothesis import configuration
-
-_CONSTANTS_SINCE: Final = (6, 131, 1)
-"""The first version of Hypothesis that draws local constants."""
+from vsync.jobs.hypothesis_internals import PROVIDERS, has, private
 
 
 @contextlib.contextmanager
@@ -22,37 +17,24 @@ def without_local_constants() -> Iterator[None]:
     """Keep Hypothesis from drawing the literals that it finds in the imported modules of the caller's project.
 
     With them, a seed would give other runs after each import, and in each worker. There is no setting for this, so
-    the function that collects them is replaced. Its name is private, so a warning says if it is gone.
+    the function that collects them is replaced.
     """
     with contextlib.ExitStack() as replaced:
-        try:
-            from hypothesis.internal.cache import LRUCache
-            from hypothesis.internal.conjecture import providers
-            from hypothesis.internal.constants_ast import Constants
-
-            empty: dict[str, Any] = {"_get_local_constants": Constants, "CONSTANTS_CACHE": LRUCache(1024)}
-            replaced.enter_context(mock.patch.multiple(providers, **empty))
-        except (ImportError, AttributeError) as error:
-            if hypothesis.__version_info__ >= _CONSTANTS_SINCE:
-                warnings.warn(
-                    f"a seed may give other runs each time, because vsync does not know Hypothesis "
-                    f"{hypothesis.__version__} ({error}). Saved runs still replay. Upgrade vsync, or install an older "
-                    "Hypothesis",
-                    RuntimeWarning,
-                    stacklevel=1,
-                )
+        if has("_get_local_constants", "CONSTANTS_CACHE", "Constants", "LRUCache"):
+            empty = {"_get_local_constants": private("Constants"), "CONSTANTS_CACHE": private("LRUCache")(1024)}
+            replaced.enter_context(mock.patch.multiple(PROVIDERS, **empty))
         yield
 
 
 @contextlib.contextmanager
 def _without_storage() -> Iterator[None]:
     """Keep Hypothesis from leaving a cache in the current directory. It does without one that it cannot write."""
-    before: Any = configuration.storage_directory(intent_to_write=False)
-    configuration.set_hypothesis_home_dir(os.devnull)
-    try:
+    with contextlib.ExitStack() as undo:
+        if has("storage_directory", "set_hypothesis_home_dir"):
+            before, set_home = private("storage_directory")(intent_to_write=False), private("set_hypothesis_home_dir")
+            undo.callback(set_home, getattr(before, "path", before))  # older versions give the path
+            set_home(os.devnull)
         yield
-    finally:
-        configuration.set_hypothesis_home_dir(getattr(before, "path", before))  # older versions give the path
 
 
 class _Isolation:

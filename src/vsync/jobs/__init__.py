@@ -12,7 +12,8 @@ one of two modules, each of which yields results as they arrive:
   fails there might pass here. This has nothing to do with a cluster of vsync nodes.
 
 ``progress`` accompanies a search for a failing run: it shows the status, keeps the time limit, and lets the search
-report what it has found before Ctrl-C or SIGTERM takes effect.
+report what it has found before Ctrl-C or SIGTERM takes effect. ``hypothesis_internals`` finds the private names of
+Hypothesis that searches use.
 
 The other modules stop work:
 

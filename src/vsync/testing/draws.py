@@ -5,7 +5,7 @@ amount may be one that the test could never draw, and with which correct code fa
 whether a strategy has a value. But it makes each value from *choices*, such as an index into a list, and can be given
 those. So a shrunk run draws all its values from their strategies, and looks for choices that give the recorded ones.
 
-Hypothesis has no public interface for choices, so this module uses its internals.
+Hypothesis has no public interface for choices, so this module uses its internals, if `can_redraw` finds them.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from typing import Any, Final
 
 from hypothesis import currently_in_test_context
 from hypothesis import strategies as st
-from hypothesis.control import BuildContext, current_build_context
-from hypothesis.errors import HypothesisException, StopTest
-from hypothesis.internal.conjecture.data import ConjectureData
+from hypothesis.errors import HypothesisException
 from hypothesis.stateful import RuleBasedStateMachine
+
+from vsync.jobs.hypothesis_internals import has, private
 
 Choices = tuple[Any, ...]
 
@@ -33,17 +33,32 @@ class NotAllowed(BaseException):
     """Hypothesis would not have made this call. An Exception would be reported as a failure of the run."""
 
 
+def can_record() -> bool:
+    """Return whether this version of Hypothesis shows the rules of a machine."""
+    return has("RuleBasedStateMachine.setup_state")
+
+
+def can_redraw() -> bool:
+    """Return whether it also has what it takes to make their calls again."""
+    return can_record() and has(
+        "current_build_context", "ConjectureData", "StopTest", "RuleBasedStateMachine._add_results_to_targets"
+    )
+
+
 class ChoiceLog:
     """Notes the choices behind each value that Hypothesis draws in the current run."""
 
     def __init__(self) -> None:
-        self._data = current_build_context().data
-        self._draw = self._data.draw
         self._drawn: list[tuple[object, object, slice]] = []
-        vars(self._data).update(draw=self._noting)
+        if can_redraw():
+            self._data = private("current_build_context")().data
+            self._draw = self._data.draw
+            vars(self._data).update(draw=self._noting)
 
     def behind(self, value: object, strategy: object) -> Choices:
         """Return the choices of the latest draw that fits best. A rule does not always get the very object drawn."""
+        if not self._drawn:
+            return ()
         _, _, span = max(reversed(self._drawn), key=lambda each: (each[0] is strategy, each[1] is value))
         return tuple(node.value for node in self._data.nodes[span])
 
@@ -67,12 +82,12 @@ class Redrawing:
         candidates = chain([choices], islice(_with_a_lower_index(choices), TRIES), repeat((), TRIES))
         first = None
         for seed, prefix in enumerate(candidates):
-            data = ConjectureData(random=Random(seed), prefix=prefix)
+            data = private("ConjectureData")(random=Random(seed), prefix=prefix)
             data.hypothesis_runner = self._state
             # A draw changes both of these, which must last only if its value is taken.
             self._state.bundles = {name: [*bundle] for name, bundle in bundles.items()}
             self._shared = data._shared_strategy_draws = dict(shared)
-            with contextlib.suppress(StopTest, HypothesisException):  # a filter rejects it, or a bundle is empty
+            with contextlib.suppress(private("StopTest"), HypothesisException):  # from a filter, or an empty bundle
                 value = _drawn_from(data, strategy)
                 if are_equal(value, wanted):
                     return value
@@ -87,9 +102,9 @@ class Redrawing:
         self._state._add_results_to_targets(names, values)  # type: ignore[no-untyped-call]
 
 
-def _drawn_from(data: ConjectureData, strategy: st.SearchStrategy[Any]) -> Any:
+def _drawn_from(data: Any, strategy: st.SearchStrategy[Any]) -> Any:
     """Some strategies take choices from the current test, whatever they are given: a list takes its length there."""
-    context = current_build_context()
+    context = private("current_build_context")()
     of_test, context.data = context.data, data
     try:
         return data.draw(strategy)
@@ -117,6 +132,8 @@ def are_equal(drawn: object, wanted: object) -> bool:
 
 def as_in_a_test() -> contextlib.AbstractContextManager[object]:
     """Return a context in which rules can call Hypothesis's ``note``, ``event`` and ``assume``."""
-    if currently_in_test_context():
+    if currently_in_test_context() or not has("BuildContext", "ConjectureData"):
         return contextlib.nullcontext()
-    return BuildContext(ConjectureData.for_choices([]), wrapped_test=as_in_a_test)
+    data = private("ConjectureData").for_choices([])
+    context: contextlib.AbstractContextManager[object] = private("BuildContext")(data, wrapped_test=as_in_a_test)
+    return context

@@ -1,0 +1,60 @@
+"""The names that vsync takes from outside the public interface of Hypothesis, and what is lost without each.
+
+Any release of Hypothesis may move them. So no other module imports one: it asks `private`, and has a way to go on if
+that returns None.
+"""
+
+from __future__ import annotations
+
+import pkgutil
+import warnings
+from typing import Any, Final
+
+_UNSTABLE_SEEDS: Final = "a seed may give other runs each time, though saved runs still replay"
+_OTHER_RUNS: Final = "the models make other runs than usual"
+_CACHE: Final = "a search may leave a folder .hypothesis"
+_NOT_SHRUNK: Final = "the failing runs of a NodesMachine are not shrunk"
+_NOISE: Final = "a NodesMachine may print a seed that does not repeat its run"
+
+PROVIDERS: Final = "hypothesis.internal.conjecture.providers"
+
+NAMES: Final = {
+    "_get_local_constants": (PROVIDERS, _UNSTABLE_SEEDS),
+    "CONSTANTS_CACHE": (PROVIDERS, _UNSTABLE_SEEDS),
+    "Constants": ("hypothesis.internal.constants_ast", _UNSTABLE_SEEDS),
+    "LRUCache": ("hypothesis.internal.cache", _UNSTABLE_SEEDS),
+    "AVAILABLE_PROVIDERS": (PROVIDERS, _OTHER_RUNS),
+    "PrimitiveProvider": (PROVIDERS, _OTHER_RUNS),
+    "storage_directory": ("hypothesis.configuration", _CACHE),
+    "set_hypothesis_home_dir": ("hypothesis.configuration", _CACHE),
+    "ConjectureData": ("hypothesis.internal.conjecture.data", _NOT_SHRUNK),
+    "StopTest": ("hypothesis.errors", _NOT_SHRUNK),
+    "current_build_context": ("hypothesis.control", _NOT_SHRUNK),
+    "RuleBasedStateMachine._add_results_to_targets": ("hypothesis.stateful", _NOT_SHRUNK),
+    "RuleBasedStateMachine.setup_state": ("hypothesis.stateful", f"{_NOT_SHRUNK}, nor printed as programs"),
+    "BuildContext": ("hypothesis.control", "outside a search, rules cannot call note(), event() or assume()"),
+    "current_reporter": ("hypothesis.reporting", _NOISE),
+    "with_reporter": ("hypothesis.reporting", _NOISE),
+    "pretty": ("hypothesis.vendor.pretty", "the arguments of rules are printed with repr()"),
+}
+"""For each name: its module, and the consequence if it is gone."""
+
+_noticed: set[str] = set()  # Hypothesis resets the memory by which Python shows a warning only once
+
+
+def private(name: str) -> Any:
+    """Return what Hypothesis has under one of the `NAMES`; or None if it is gone, with one warning."""
+    module, consequence = NAMES[name]
+    try:
+        return pkgutil.resolve_name(f"{module}:{name}")
+    except (ImportError, AttributeError):
+        if consequence not in _noticed:
+            _noticed.add(consequence)
+            notice = f"{consequence}, because this version of Hypothesis has no {module}.{name}"
+            warnings.warn(f"{notice}. Upgrade vsync, or install an older Hypothesis", RuntimeWarning, stacklevel=2)
+        return None
+
+
+def has(*names: str) -> bool:
+    """Return whether Hypothesis has all these names."""
+    return all(private(name) is not None for name in names)
