@@ -17,6 +17,7 @@
 (*     are incarnations of one host, store their votes or are evicted, and  *)
 (*     the names of the groups;                                             *)
 (*   - those of SiteViewsNodes, so that the list of nodes may change;       *)
+(*   - the size of a large view, which a simulated run may have lowered;    *)
 (*   - NoCauses for CausalPast, which only fills a field of the histories;  *)
 (*   - those of TraceSystemHistory, for operators that read whole           *)
 (*     histories;                                                           *)
@@ -70,6 +71,7 @@ WrittenOffHere   == facts.writtenOff
 NodeOfHere(s)    == facts.nodeOf[s - BeforeSites]
 FirstViewHere    == facts.first
 NamedHere(g)     == IF g - BeforeGroups \in DOMAIN facts.names THEN facts.names[g - BeforeGroups] ELSE g
+LargeHere(s)     == Len(Casts!CurrentView(s).members) > IF facts.few = 0 THEN Casts!Few ELSE facts.few
 
 VotersHere(view)                   == OfViews!RecordedVoters(view)
 MayRelistHere(view, c)             == OfViews!RecordedMayRelist(view, c)

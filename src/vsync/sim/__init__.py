@@ -22,6 +22,8 @@ The separation is what makes a failure reproducible. Suppose that seed 7 finds a
 draw to the simulator. Seed 7 now gives another run, and the bug seems to be gone. But the trace has the moves, and the
 world uses neither a clock nor random numbers, so the trace still reproduces it.
 
+`thresholds` lets a small run reach the code for large cases.
+
 `mutants/` plants bugs in the protocols, to show that the tests catch them. `generated_traces` regenerates the sample
 traces of a checkout when the code has changed. docs/guides/protocol-simulator.md is the manual. The names that
 `vsync.public` lists are stable; the rest of this package is internal.

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from vsync.protocols.failure_detector import Pace
+from vsync.sim import thresholds
 from vsync.sim.configuration import limits_of
 from vsync.sim.environment.application import Applications
 from vsync.sim.world import Line, World
@@ -39,6 +40,7 @@ def world_of(
         records_errors=bool(configuration.get("nodes")),  # `simulate --nodes` of version 0.1.0
     )
     world.late_states = bool(configuration.get("late_states"))
+    world.thresholds = thresholds.checked(configuration.get("thresholds") or {})
     if window := int(configuration.get("link_window", 0)):
         world.link_up = partial(LinkedSite, window=window, queue_max=2 * window)
     return world

@@ -49,6 +49,7 @@ from vsync.sim.environment.moves import ImpossibleMove, Move, acting_site, move_
 from vsync.sim.environment.network import Channel, DatagramNetwork, Network
 from vsync.sim.environment.processes import Membership, Processes
 from vsync.sim.environment.wrong_calls import call_wrongly, wrong_call
+from vsync.sim.thresholds import lowered
 from vsync.site import Site
 from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.traces.calls import GETS_REPLY, reply_digest, steps_of_call
@@ -149,6 +150,7 @@ class World:
         self.gone: set[Address] = set()  # sites and processes that have crashed or shut down
         self.witnesses: dict[Address, WitnessMachine] = {}  # of the sites that have crashed between two steps
         self.late_states = False  # whether a process hands over its state only by a move
+        self.thresholds: dict[str, int] = {}  # those that are lowered
         self.owed_states: list[tuple[TakeState, Blocks]] = []  # the states that wait for that move, oldest first
         self.interrupted: Counter[str] = Counter()  # the operations that crashes have interrupted
         self._processes = Processes(
@@ -218,9 +220,16 @@ class World:
             raise ImpossibleMove(f"site {site} is paused, and cannot act until it resumes")
         if self.recording:
             times = {name: ms for name, ms in (("at_ms", at_ms), ("clock_ms", clock_ms)) if ms is not None}
+            if self.thresholds and isinstance(move, moves.Bootstrap):
+                notes["thresholds"] = self.thresholds  # TLC needs them, and gets no header
             self._record(move_as_json(move) | times | notes)
+        make = _FREQUENT_MOVES.get(type(move), World._make_rare)
         try:
-            _FREQUENT_MOVES.get(type(move), World._make_rare)(self, move)
+            if self.thresholds:
+                with lowered(self.thresholds):
+                    make(self, move)
+            else:
+                make(self, move)
         except (LocalProtocolError, RemoteProtocolError) as error:
             if not self.records_errors:
                 raise

@@ -12,17 +12,20 @@ from random import Random
 from typing import Any, ClassVar
 
 from attrs import frozen
-from hypothesis import HealthCheck, Phase, settings
-from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS, PrimitiveProvider
+from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
+from vsync.jobs.hypothesis_internals import has, private
 from vsync_dev.machines.oracle import Broken
 from vsync_dev.machines.state_machine import Search
 
-BACKEND = "numbered runs"
+IS_NUMBERED = has("PrimitiveProvider", "AVAILABLE_PROVIDERS")
+"""If not, Hypothesis draws the runs in its own way, and the first number is only its seed."""
+BACKEND = "numbered runs" if IS_NUMBERED else "hypothesis"
+_Provider: Any = private("PrimitiveProvider") or object
 
 
-class NumberedRuns(PrimitiveProvider):
+class NumberedRuns(_Provider):  # type: ignore[misc]
     """The source of all choices that Hypothesis makes.  ``number`` is that of the next run."""
 
     number: ClassVar[int] = 0
@@ -66,7 +69,8 @@ class NumberedRuns(PrimitiveProvider):
         raise NotImplementedError("no state machine draws floats")
 
 
-AVAILABLE_PROVIDERS[BACKEND] = f"{__name__}.{NumberedRuns.__name__}"  # Hypothesis 6.140 takes no class here
+if IS_NUMBERED:
+    private("AVAILABLE_PROVIDERS")[BACKEND] = f"{__name__}.{NumberedRuns.__name__}"  # 6.140 takes no class here
 
 
 @frozen(kw_only=True)
@@ -77,22 +81,22 @@ class Kill:
     broken: Broken
 
 
-def run_numbered(search: type[Search], *, first: int, runs: int, steps: int, shrink: bool = False) -> None:
+def run_numbered(search: type[Search], *, first: int, runs: int, steps: int) -> None:
     """Make these runs of a state machine, and raise what the first failing one raises."""
     options = settings(
         backend=BACKEND,
-        derandomize=True,
+        derandomize=IS_NUMBERED,
         database=None,
         deadline=None,
         max_examples=runs,
         stateful_step_count=steps,
-        phases=(Phase.generate, Phase.shrink) if shrink else (Phase.generate,),
+        phases=(Phase.generate,),
         report_multiple_bugs=False,
         print_blob=False,
         suppress_health_check=list(HealthCheck),
     )
     NumberedRuns.number = first
-    run_state_machine_as_test(search, settings=options)
+    run_state_machine_as_test(search if IS_NUMBERED else seed(first)(search), settings=options)
 
 
 def first_kill(search: type[Search], killer: str, *, first: int, runs: int, steps: int) -> Kill | None:

@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from attrs import Factory, define
+from attrs import Factory, define, frozen
 
 from vsync import effects
 from vsync.check.live import LiveChecker
 from vsync.sim.environment import moves
 from vsync.sim.initial_world import world_of
-from vsync.sim.replaying.replay import MODEL_CHOICES
+from vsync.sim.replaying.replay import MODEL_CHECKS
 from vsync.sim.world import Line, Pending, World
 from vsync.site.linked_site import LinkedEffect
 from vsync.traces.format import PROMISED, Header
@@ -29,6 +29,21 @@ from vsync_dev.machines.system.situations import Situation, Situations
 from vsync_dev.machines.system.views_oracle import StatesOracle, ViewsOracle
 
 _OF_THE_NETWORK = (moves.Arrive, moves.ArriveDatagram, moves.Fire)  # no oracle sees these
+CHECKS_VERSION = 1
+
+
+@frozen(kw_only=True)
+class Experiment:
+    """One of `system.experiments` with its arguments and its seed, which begins ``after`` so many moves."""
+
+    name: str
+    member: Address
+    group: Address
+    seed: int
+    after: int = 0
+
+    def as_json(self) -> list[object]:
+        return [self.name, str(self.member), str(self.group), self.seed, self.after]
 
 
 @define(kw_only=True, eq=False)
@@ -38,13 +53,22 @@ class Run:
     configuration: Mapping[str, Any]
     made: list[tuple[int, moves.Move]] = Factory(list)
     situations: set[Situation] = Factory(set)
-    choices: str = ""  # of Hypothesis, if the run has failed
+    rests: list[int] = Factory(list)  # after how many moves the system has settled, and was checked
+    experiment: Experiment | None = None  # the one that has not ended
+
+    @property
+    def after_setup(self) -> list[tuple[int, moves.Move]]:
+        """The moves since the groups were set up; all, if the run has not got so far."""
+        return self.made[self.rests[0] :] if self.rests else self.made
 
     def write(self, path: Path, *, has_failed: bool = False) -> Path:
         """Make the moves again, and write a trace with all protocol steps, for TLC and `vsync replay`."""
         path.parent.mkdir(parents=True, exist_ok=True)
-        choices = {MODEL_CHOICES: self.choices} if self.choices else {}
-        header = Header(source="hypothesis", configuration={**self.configuration, **choices}, promises=PROMISED)
+        configuration = dict(self.configuration)
+        if has_failed:
+            experiment = self.experiment and self.experiment.as_json()
+            configuration[MODEL_CHECKS] = {"version": CHECKS_VERSION, "rests": self.rests, "experiment": experiment}
+        header = Header(source="hypothesis", configuration=configuration, promises=PROMISED)
         with TraceWriter(path, header) as writer:
 
             def write(line: Line) -> None:

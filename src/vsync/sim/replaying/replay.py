@@ -32,8 +32,10 @@ from vsync.traces.calls import CALL_ACTIONS, START, as_before_contents, records_
 from vsync.traces.format import FORMAT, PROMISED, PROTOCOLS, Header, TraceReader
 from vsync.version import __version__
 
-MODEL_CHOICES = "choices of the model"
+MODEL_CHECKS = "checks of the model"
 """The key in the configuration of a header that marks a failing run of the system's Hypothesis model."""
+MODEL_KEYS = frozenset({MODEL_CHECKS, "choices of the model"})
+"""With the key that such runs have up to 0.6.0."""
 _ON_DATAGRAMS = (moves.ArriveDatagram, moves.LoseDatagram, moves.DuplicateDatagram, moves.DamageDatagram)
 
 
@@ -230,7 +232,7 @@ class Replay:
                 self._produced.clear()
                 return str(raised), ""
             return "", describe_error(raised)
-        if MODEL_CHOICES in self._reader.header.configuration:
+        if not MODEL_KEYS.isdisjoint(self._reader.header.configuration):
             self.made.append((self.world.now_ms, move))
         return "", ""
 

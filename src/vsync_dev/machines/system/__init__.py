@@ -17,5 +17,6 @@ A stateful model has four parts, and passes too easily if one of them is weak.
 
 3. **Situations** are the hard cases that the runs must reach (`situations`). A run without a delivery breaks no rule.
 4. The **loop** makes the runs, and has TLC check some of them against the specification, step by step (`loop`).
+   A failing run is made small (`shrinking`, `schedules`), and then goes to TLC too.
    `campaign` lets `vsync verify` do the same on several cores, and `saved_runs` repeats a run that has failed.
 """

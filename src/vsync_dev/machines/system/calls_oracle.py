@@ -46,6 +46,7 @@ class CallsOracle(SystemOracle):
         self.credentials: dict[Address, set[str]] = {}  # by group: those with which it may have been created
         self.begun: Counter[Address] = Counter()  # how many multicasts of each process have begun
         self.corrected: dict[Address, dict[Address, int]] = defaultdict(dict)  # for the next multicast of a process
+        self.settings_told: Counter[tuple[Address, effects.Reconfigure]] = Counter()
         self.members_ever: set[tuple[Address, Address]] = set()
         self.doomed: dict[tuple[Address, Address], set[Address]] = {}  # by killer and group: who has to stop
 
@@ -174,12 +175,17 @@ class CallsOracle(SystemOracle):
         return any((c.other, c.group) == (p, group) and (c.process, group) in self.members_ever for c in adding)
 
     def _reconfigured(self, p: Address, told: effects.Reconfigure) -> None:
+        self.settings_told[p, told] += 1
         setting = told.group, told.key, told.value
         calls = [c for c in self.made if isinstance(c, moves.ConfigureGroup) and (c.group, c.key, c.value) == setting]
         if not any((call.process, told.group) in self.members_ever for call in calls):
             self.broken("NothingInvented", f"{p} is told {told}, which no member has asked for")
-        elif calls[0].process == p:
+        elif self.settings_told[p, told] > len(calls):
+            self.broken("NoDuplication", f"{p} is told {told} more often than that was asked for")
+        elif all(call.process == p for call in calls):
             self._answer(p, "CallOrder", told, lambda call: call in calls)
+        elif first := next((call for call in self.calls[p] if not call.is_fulfilled), None):
+            first.is_fulfilled = first.move in calls  # it may also be the equal call of another process
 
     def _killed(self, p: Address, group: Address) -> None:
         kills = [call for call in self.made if isinstance(call, moves.KillGroup) and call.group == group]

@@ -17,7 +17,7 @@ from vsync_dev.machines.system.loop import one_run
 from vsync_dev.machines.system.saved_runs import described
 from vsync_dev.machines.system.situations import Situation
 
-_KEYS = (*attrs.fields_dict(Configuration), "link_window", "late_states", "state_bytes", "own_cuts")
+_KEYS = (*attrs.fields_dict(Configuration), "link_window", "late_states", "state_bytes", "own_cuts", "thresholds")
 Drawn = attrs.make_class("Drawn", {key: attrs.field(default=None) for key in _KEYS}, frozen=True, kw_only=True)
 """What was drawn for a run's world. Its JSON keeps the keys of a seeded run, with null for those that were not."""
 

@@ -10,8 +10,8 @@ Paper: Birman and Joseph 1987, sections 2.4, 3.1 and 3.4.
 
 from __future__ import annotations
 
+import itertools
 from collections import Counter, defaultdict
-from itertools import combinations
 
 from attrs import Factory, define
 
@@ -73,7 +73,10 @@ class DeliveryOracle(SystemOracle):
             case effects.InstallView(group=Address() as group) | effects.Leave(group=group):
                 if view := self.seen.view_of[who].get(group):
                     self.completed.add((who, group, view.id))
-        if isinstance(effect, effects.InstallView | effects.Reconfigure):
+        if isinstance(effect, effects.Reconfigure):  # equal ones are told apart by their view, and their place in it
+            events = ((effect, self.seen.view_of[who].get(effect.group), n) for n in itertools.count())
+            self.history[who][next(event for event in events if event not in self.history[who])] = "gbcast"
+        elif isinstance(effect, effects.InstallView):
             if effect in self.history[who]:
                 self.broken("NoDuplication", f"{who} is told {effect} twice")
             self.history[who][effect] = "gbcast"
@@ -141,7 +144,7 @@ class DeliveryOracle(SystemOracle):
         for m, sent in self.sent.items():
             if self._is_owed(sent) and (lacking := self._addressees(sent) - sent.receivers):
                 self.broken("Atomicity", f"{sorted(lacking)} never deliver the {sent.message.kind} {m}")
-        for p, q in combinations(sorted(self.history), 2):
+        for p, q in itertools.combinations(sorted(self.history), 2):
             self._same_order(p, q, "StrongTotalOrder", {"uniform"})
             if self._survives(p) and self._survives(q):
                 self._same_order(p, q, "ABCASTOrder", {"abcast", "uniform"})
@@ -188,34 +191,35 @@ class DeliveryOracle(SystemOracle):
 
 
 class RepliesOracle(SystemOracle):
-    """Checks direct replies. Their texts must differ."""
+    """Checks direct replies. Equal ones must be sent in a row."""
 
     def __init__(self, seen: Observed) -> None:
         super().__init__(seen)
-        # By sender, receiver and text: the view that the sender's site knew.
-        self.in_flight: dict[tuple[Address, Address, bytes], SiteView] = {}
+        # By sender, receiver and text: for each copy, the view that the sender's site knew.
+        self.in_flight: dict[tuple[Address, Address, bytes], list[SiteView]] = defaultdict(list)
         self.sites_since: dict[Address, int] = {}  # the first view that is known to contain each site
 
     def asked(self, move: moves.Move) -> None:
         if isinstance(move, moves.Reply) and (view := self.seen.sites[move.process.at].agreed_view()):
-            self.in_flight[move.process, move.other, move.value.encode()] = view
+            self.in_flight[move.process, move.other, move.value.encode()].append(view)
 
     def told(self, who: Address, effect: effects.Effect) -> None:
         if isinstance(effect, effects.RecordSiteView):
             self.sites_since = dict.fromkeys(effect.view.members, effect.view.id) | self.sites_since
         if not isinstance(effect, effects.DeliverReply):
             return
-        view = self.in_flight.pop((effect.sender, who, effect.data), None)
-        if view is None:
+        copies = self.in_flight[effect.sender, who, effect.data]
+        if not copies:
             self.broken("Replies", f"{who} gets {effect}, which was not sent to it, or has arrived before")
             return
+        view = copies.pop(0)
         failed = {site for site, since in self.sites_since.items() if since < view.id and site not in view.sites}
         believed = {p.at for of_group in self.seen.view_of[who].values() for p in of_group.members}
         if failed & believed or self.seen.sites[who.at].installed_view().id < view.id:
             self.broken("Replies", f"{who} gets {effect} before the news of site view {view.id}")
 
     def at_rest(self) -> None:
-        for (sender, to, text), view in self.in_flight.items():
-            if sender.at in self.seen.sites and to in self.seen.running and to.at in view.sites:
+        for (sender, to, text), copies in self.in_flight.items():
+            if copies and sender.at in self.seen.sites and to in self.seen.running and to.at in copies[0].sites:
                 self.broken("Replies", f"the reply {text!r} of {sender} never reaches {to}")
         self.in_flight.clear()

@@ -8,7 +8,7 @@ need one that lags behind. These choices come from one seed, which Hypothesis dr
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from random import Random
 from typing import Any, Final
@@ -19,7 +19,7 @@ from vsync.sim.environment import moves
 from vsync.sim.environment.network import Channel
 from vsync.sim.initial_world import world_of
 from vsync.sim.quiescence import links_are_busy
-from vsync.sim.world import TimerSet
+from vsync.sim.world import Pending, TimerSet
 from vsync.site.linked_site import of_link
 from vsync.types import Address, SiteView
 from vsync_dev.machines.oracle import Broken
@@ -54,12 +54,31 @@ class Environment:
         if gone and (moves.acting_site(move) in gone or getattr(move, "process", None) in gone):
             return
         self.run.made.append((self.now_ms, move))
-        for pending in self.world.make(move, at_ms=self.now_ms):
+        for pending in self._carry_out(move):
             if isinstance(pending, TimerSet):
                 timer = pending.timer
                 self._due_ms[pending.owner, timer.timer].append(
                     self.now_ms + self.chance.randint(timer.min_ms, timer.max_ms)
                 )
+
+    def make_again(self, move: moves.Move) -> None:
+        """Make a recorded move, so that the run can go on from it."""
+        if isinstance(move, moves.Fire) and (move.owner, move.timer) in self._due_ms:
+            self._take_timer(move.owner, move.timer)
+        elif isinstance(move, moves.StartProcess):
+            self._processes[move.process.at] = move.process.number
+        self.make(move)
+
+    def repeat(self, made: Sequence[tuple[int, moves.Move]], rests: Collection[int]) -> None:
+        """Make the moves of a run again, and check the system wherever it was at rest."""
+        for count, (at_ms, move) in enumerate(made, 1):
+            self.now_ms = at_ms
+            self.make_again(move)
+            if count in rests:
+                self.settle()
+
+    def _carry_out(self, move: moves.Move) -> list[Pending]:
+        return self.world.make(move, at_ms=self.now_ms)
 
     # -- Sites and processes --------------------------------------------------------------------
 
@@ -193,10 +212,14 @@ class Environment:
         self.now_ms = to_ms
         for (owner, timer), times in list(self._due_ms.items()):
             if min(times) <= to_ms:
-                times.remove(min(times))
-                if not times:
-                    del self._due_ms[owner, timer]
+                self._take_timer(owner, timer)
                 self.make(moves.Fire(owner=owner, timer=timer))
+
+    def _take_timer(self, owner: Address, timer: str) -> None:
+        times = self._due_ms[owner, timer]
+        times.remove(min(times))
+        if not times:
+            del self._due_ms[owner, timer]
 
     # -- Progress -------------------------------------------------------------------------------
 
@@ -237,12 +260,14 @@ class Environment:
         if not self.keeps_majority():
             return False
         self.world.at_rest()
+        self.run.rests.append(len(self.run.made))
         return True
 
     def _is_at_rest(self) -> bool:
         """Whether no timer can bring anything about. Those of heartbeats, links and joiners may run forever."""
         world, views = self.world, self.views()
-        if links_are_busy(world) or any(timer not in (BEAT, JOIN) and not of_link(timer) for _, timer in self._due_ms):
+        timers = [timer for owner, timer in self._due_ms if owner not in world.gone]
+        if links_are_busy(world) or any(timer not in (BEAT, JOIN) and not of_link(timer) for timer in timers):
             return False
         if not self.keeps_majority():
             return True

@@ -7,16 +7,27 @@ whatever state the run has left it, and states its own expectation. It gets a me
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Final
+
+from attrs import evolve
 
 from vsync.protocols.cbcast_lists import UNSTABLE_MAX
 from vsync.sim.environment import moves
+from vsync.sim.thresholds import lowered
 from vsync.types import Address
 from vsync.wire.sizes import CALL_BYTES_MAX
+from vsync_dev.machines.recording import Experiment
 from vsync_dev.machines.system.environment import Environment
 
-Experiment = Callable[[Environment, Address, Address], None]
+
+def conduct(environment: Environment, experiment: Experiment) -> None:
+    """Conduct an experiment, if its member is there. It has a seed of its own, so that a replay can repeat it."""
+    if (experiment.member, experiment.group) in environment.world.member_views:
+        environment.run.experiment = evolve(experiment, after=len(environment.run.made))
+        environment.chance.seed(experiment.seed)
+        environment.speeds.clear()
+        BY_NAME[experiment.name](environment, experiment.member, experiment.group)
+        environment.run.experiment = None
 
 
 def last_words(environment: Environment, member: Address, group: Address) -> None:
@@ -41,9 +52,11 @@ def flood(environment: Environment, member: Address, group: Address) -> None:
     """A process multicasts faster than the others acknowledge. Its site signals that, and loses nothing."""
     world = environment.world
     if remote := [p for p in world.member_views[member, group].members if p.at != member.at]:
-        _multicast(environment, member, remote[0], "cbcast", times=UNSTABLE_MAX)
-        if world.sites[member.at].may_multicast:
-            world.calls.broken("Backpressure", f"{member.at} still invites multicasts, after {UNSTABLE_MAX} in a row")
+        limit = world.thresholds.get("UNSTABLE_MAX", UNSTABLE_MAX)
+        _multicast(environment, member, remote[0], "cbcast", times=limit)
+        with lowered(world.thresholds):
+            if world.sites[member.at].may_multicast:
+                world.calls.broken("Backpressure", f"{member.at} still invites multicasts, after {limit} in a row")
         _multicast(environment, member, group, "cbcast", times=3)
         # Those wait. If the group gets a member meanwhile, they must reach it too.
         newcomer = environment.start_process(environment.chance.choice(world.operational()))
@@ -52,6 +65,8 @@ def flood(environment: Environment, member: Address, group: Address) -> None:
 
 def large_messages(environment: Environment, member: Address, group: Address) -> None:
     """A process overfills a batch, or sends more than a link takes in one piece."""
+    if "PART_BYTES" in environment.world.thresholds:  # small messages have parts there, and these would have thousands
+        return
     times, size = environment.chance.choice(((40, 8000), (1, CALL_BYTES_MAX - 20)))
     _multicast(environment, member, group, "abcast", times=times, size=size)
 
@@ -136,3 +151,4 @@ EXPERIMENTS: Final = (
     lost_majority,
 )
 """Those with several variants are listed twice."""
+BY_NAME: Final = {each.__name__: each for each in EXPERIMENTS}

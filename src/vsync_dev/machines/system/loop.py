@@ -11,29 +11,36 @@ so a brief search would see only a few kinds of network and mixes of rules.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import shutil
 import sys
 import tempfile
+import traceback
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
-from unittest.mock import patch
 
 from attrs import frozen
 
 from vsync.conform.isolation import without_local_constants
+from vsync.errors import VsyncError
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.shell import command
 from vsync.sim.environment import moves
-from vsync_dev.machines.mutant_search import NumberedRuns, run_numbered
+from vsync.sim.replaying.move_words import describe_move
+from vsync_dev.machines.mutant_search import run_numbered
+from vsync_dev.machines.oracle import Broken
 from vsync_dev.machines.recording import Run
 from vsync_dev.machines.site_model import STEPS, SystemSearch
+from vsync_dev.machines.system import shrinking
 from vsync_dev.machines.system.environment import Environment
-from vsync_dev.machines.system.situations import Situation
+from vsync_dev.machines.system.saved_runs import described
+from vsync_dev.machines.system.situations import AT_THREE_SITES, Situation
 
-SHRINKING_SECONDS: Final = 15
-"""Hypothesis would otherwise spend five minutes on shrinking a run of this length."""
+ESSENTIALS: Final = frozenset({*AT_THREE_SITES.values(), "join_group", "crash_site"})
+"""What the runs for TLC should have between them, after their groups are set up."""
+MOVES_SHOWN: Final = 80
 TLC_PAYLOAD_MAX: Final = 100_000
 """A run with more bytes of messages than this does not go to TLC, since its trace repeats them in many steps."""
 
@@ -51,24 +58,50 @@ class Validation:
         return sum(each.protocol.steps for each in self.results if each.protocol)
 
 
+class Counterexample(AssertionError):
+    """The report on a failing run."""
+
+
 def search(first: int, count: int, folder: Path, *, shrink: bool = True) -> list[Run]:
-    """Make runs from this number on, and return them. If one fails, save it in the folder, and raise its error."""
-    runs: list[Run] = []
+    """Make runs from this number on, and return them.
 
-    class System(SystemSearch):
-        failed_run = folder / f"system-{first}.jsonl"
-
-        def teardown(self) -> None:
-            super().teardown()
-            if self.steps == STEPS:  # Hypothesis abandons a run in which it has turned all possible rules off
-                runs.append(self.environment.run)
-
-    # At that limit, the engine would report five minutes of shrinking as a bug of its own.
-    engine = "hypothesis.internal.conjecture.engine"
-    brief_shrinking = patch.multiple(engine, MAX_SHRINKING_SECONDS=SHRINKING_SECONDS, report=lambda _: None)
-    with without_local_constants(), brief_shrinking:
-        run_numbered(System, first=first, runs=count, steps=STEPS, shrink=shrink)
+    If one fails, it is saved in the folder. With ``shrink``, a ``Counterexample`` is raised, and else its own error.
+    """
+    __tracebackhide__ = True
+    runs = []
+    for number in range(first, first + count):
+        environment, error = one_run(number)
+        if error:
+            path = environment.run.write(folder.absolute() / f"system-{number}.jsonl", has_failed=True)
+            if shrink:
+                error = Counterexample(report(environment.run, error, path))
+            error.add_note(f"To repeat the run: vsync replay {command(path)}")
+            raise error
+        runs.append(environment.run)
     return runs
+
+
+def report(found: Run, error: Exception, path: Path) -> str:
+    """Shrink a failing run, save it, and describe it. The first wrong step is often long before the harm."""
+    run, error, is_finished = shrinking.shrink(found, error)
+    run.write(path, has_failed=True)
+    try:
+        verdict = _objection(check_by_spec([path], cores=1)[0]) or "TLC finds no wrong step in this run."
+    except VsyncError as obstacle:
+        verdict = f"TLC has not checked this run: {obstacle}"
+    made = run.after_setup
+    lines = [verdict, "", f"The run fails with {described(error)}", ""]
+    lines += [] if isinstance(error, Broken) else [*map(str.rstrip, traceback.format_tb(error.__traceback__, -4)), ""]
+    lines += [] if is_finished else ["The shrinking has not finished, so a smaller run may fail too."]
+    lines += [f"Configuration: {dict(run.configuration)}"] if run.configuration else []
+    setup = [move for _, move in run.made[: len(run.made) - len(made)]]
+    lines += [
+        "Setup:",
+        *(f"  {describe_move(move)}" for move in setup if isinstance(move, moves.Bootstrap | moves.JoinGroup)),
+    ]
+    lines += [f"Then {len(made)} moves, shrunk from {len(found.after_setup)}:", *["  ..."] * (len(made) > MOVES_SHOWN)]
+    lines += [f"  {describe_move(move):.200}" for _, move in made[-MOVES_SHOWN:]]
+    return "\n".join(lines)
 
 
 class _Finished(BaseException):
@@ -79,12 +112,13 @@ def one_run(number: int) -> tuple[Environment, Exception | None]:
     """Make the run with this number. Return its environment, and the error if it has failed."""
     environments: list[Environment] = []
     errors: list[Exception] = []
+    begun = itertools.count()
 
     class System(SystemSearch):
         def __init__(self) -> None:
             super().__init__()
             # Hypothesis begins each search with its simplest run, which takes no number.
-            self.over = NumberedRuns.number == number
+            self.over = self.is_simplest = next(begun) == 0
 
         def explain(self, error: Exception) -> None:
             errors.append(error)
@@ -94,11 +128,9 @@ def one_run(number: int) -> tuple[Environment, Exception | None]:
                 errors.append(raised)  # from a precondition
             elif isinstance(raised, KeyboardInterrupt):
                 return
-            if NumberedRuns.number > number:
+            if not self.is_simplest and self.steps:
                 with contextlib.suppress(Exception):  # `explain` has noted it
                     super().teardown()
-                if errors:
-                    self.keep_choices()
                 environments.append(self.environment)
                 raise _Finished
 
@@ -113,15 +145,25 @@ def reached(runs: Sequence[Run]) -> Counter[Situation]:
 
 
 def most_varied(runs: Sequence[Run], count: int) -> list[Run]:
-    """Choose runs one by one, each time that which adds the most of what is still rare, for its cost."""
+    """Choose runs one by one, each time that which adds the most essentials, and then most of what is rare."""
     traits = {run: _traits(run) for run in runs if _payload_bytes(run) <= TLC_PAYLOAD_MAX}
     had: Counter[str] = Counter()
     chosen: list[Run] = []
+
+    def worth(run: Run) -> tuple[int, float]:
+        added = ESSENTIALS.intersection(traits[run]) - had.keys()
+        return len(added), sum(1 / (1 + had[x]) ** 3 for x in traits[run]) / _cost(run)
+
     while traits and len(chosen) < count:
-        best = max(traits, key=lambda run: sum(1 / (1 + had[x]) ** 3 for x in traits[run]) / _cost(run))
+        best = max(traits, key=worth)
         had.update(traits.pop(best))
         chosen.append(best)
     return chosen
+
+
+def lacking(runs: Sequence[Run]) -> frozenset[str]:
+    """Return the essentials that none of these runs has."""
+    return ESSENTIALS.difference(*map(_traits, runs))
 
 
 def validate(runs: Sequence[Run], folder: Path, *, cores: int | None = 1) -> Validation:
@@ -151,7 +193,7 @@ def _objection(result: SpecCheckResult) -> str:
 
 
 def _traits(run: Run) -> list[str]:
-    kinds = {move.kind if isinstance(move, moves.Multicast) else moves.move_name(move) for _, move in run.made}
+    kinds = {move.kind if isinstance(move, moves.Multicast) else moves.move_name(move) for _, move in run.after_setup}
     return sorted({*run.situations, *kinds, *(f"{key} {value}" for key, value in run.configuration.items())})
 
 

@@ -20,6 +20,10 @@ class Situation(enum.StrEnum):
     """What a run may reach."""
 
     TWO_SITES = "a message is delivered at two sites"
+    CBCAST = "a CBCAST is delivered at three sites"
+    ABCAST = "an ABCAST is delivered at three sites"
+    UNIFORM = "a uniform ABCAST is delivered at three sites"
+    GBCAST = "a GBCAST is delivered at three sites"
     OVERLAP = "a process delivers a message to two of its groups"
     MIXED_KINDS = "multicasts of different kinds wait at one process"
     BATCH = "several multicasts are sent as one"
@@ -42,6 +46,9 @@ class Situation(enum.StrEnum):
     DATAGRAM_LOST = "a datagram is lost"
 
 
+AT_THREE_SITES = {kind: Situation[kind.upper()] for kind in ("cbcast", "abcast", "uniform", "gbcast")}
+"""With only two, a majority is all of them, and many wrong rules act like the right one."""
+
 _BY_TYPE: dict[type, Situation] = {
     effects.GiveState: Situation.STATE,
     effects.StateLost: Situation.STATE_LOST,
@@ -63,7 +70,7 @@ class Situations(SystemOracle):
         super().__init__(seen)
         self.reached: set[Situation] = set()
         self._cut = cut
-        self._first_site: dict[MessageId, Address] = {}
+        self._sites: dict[MessageId, set[Address]] = defaultdict(set)  # at which each message was delivered
         self._waiting: dict[Address, list[str]] = defaultdict(list)  # the kinds of each process's queued multicasts
 
     def _note(self, situation: Situation, holds: object) -> None:
@@ -100,7 +107,9 @@ class Situations(SystemOracle):
     def told(self, who: Address, effect: effects.Effect) -> None:
         match effect:
             case effects.Deliver(message=ProcessMessage() as m):
-                self._note(Situation.TWO_SITES, self._first_site.setdefault(m.id, who.at) != who.at)
+                self._sites[m.id].add(who.at)
+                self._note(Situation.TWO_SITES, len(self._sites[m.id]) == 2)
+                self._note(AT_THREE_SITES[m.kind], len(self._sites[m.id]) == 3)
                 self._note(Situation.OVERLAP, len(self.seen.view_of[who].keys() & m.to) > 1)
             case effects.RecordMulticast() | effects.LackDestinations():
                 del self._waiting[who][:1]

@@ -32,7 +32,7 @@ class Workload(Search):
         self.data, self.kinds, self.load = data, kinds, load
         self.environment, self.world, self.chance = environment, environment.world, environment.chance
         self.make, self.flow = environment.make, environment.flow
-        self.counts: Counter[object] = Counter()  # makes payloads and tickets unique, and limits costly rules
+        self.counts: Counter[object] = Counter()  # numbers payloads and tickets, and limits costly rules
 
     # -- What there is to choose from -----------------------------------------------------------
 
@@ -76,14 +76,15 @@ class Workload(Search):
         if process in self.world.seen.running:
             groups = [each for each in to if each.kind is Kind.GROUP and self.chance.random() < 0.25]
             cached = tuple((group, self.world.look_up(process, group)) for group in groups)
-            payload, kind = f"m{self.next_number('text')}".ljust(size, "."), kind or self.chance.choice(self.kinds)
+            text = "again" if self.chance.random() < 0.3 else f"m{self.next_number('text')}"
+            payload, kind = text.ljust(size, "."), kind or self.chance.choice(self.kinds)
             self.make(moves.Multicast(process=process, to=to, payload=payload, kind=kind, cached=cached, more=more))
 
     def join(self, process: Address, name: str) -> None:
         self.make(moves.JoinGroup(process=process, name=name, credentials=SECRET, with_state=True))
 
     def configure(self, process: Address, group: Address, key: str) -> None:
-        self.make(moves.ConfigureGroup(process=process, group=group, key=key, value=f"v{self.next_number('text')}"))
+        self.make(moves.ConfigureGroup(process=process, group=group, key=key, value=self.chance.choice(("on", "off"))))
 
     def flush(self, process: Address) -> None:
         self.make(moves.CallFlush(process=process, ticket=self.next_number(process)))
@@ -97,7 +98,9 @@ class Workload(Search):
                 if self.chance.random() < 0.15:
                     self.flush(process)
                 if self.chance.random() < 0.25 and process.at in self.sites():
-                    self.make(moves.Reply(process=process, other=other, value=f"r{self.next_number('text')}"))
+                    reply = moves.Reply(process=process, other=other, value=f"r{self.next_number('text')}")
+                    for _ in range(self.chance.choice((1, 1, 2))):
+                        self.make(reply)
 
     def under_load(self, rounds: int, until: Callable[[], object] = bool) -> None:
         """Some rounds pass, with a multicast in every third."""

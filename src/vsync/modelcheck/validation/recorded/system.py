@@ -86,12 +86,20 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
     steps = Packed(_with_shortening((number, step) for number, written in _each(run.write, lines) for step in written))
     names = run.names
     return Steps(
-        prologue=f"{site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
+        prologue=f"few |-> {_few(trace)}, {site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
         names=names.numbers(),
         initial=[*map(names.sites, initial)],
         steps=steps,
         lacks=("the requests of processes, and the returns of flush",) if boundary.lacks_calls(trace) else (),
     )
+
+
+def _few(trace: Sequence[Line]) -> int:
+    """The most sites of a view that is not large, if a simulated run has lowered that; else 0."""
+    match next((line for line in trace if "move" in line), None):
+        case {"thresholds": {"ACKNOWLEDGE_SITES": int(few)}}:
+            return few
+    return 0
 
 
 def _is_of_boundary(line: Line) -> bool:
@@ -231,6 +239,7 @@ TRACE_SYSTEM: Final = Writer(
         "Named": "[Groups] NamedHere",
         "CausalPast": "[VSProperties] NoCauses",
         "InTurn": "[Gbcast] InTurnByPlace",
+        "Large": "[CbcastLists] LargeHere",
         **OF_SHORT_HISTORIES,
     },
     view="Position",
