@@ -21,7 +21,7 @@ from vsync.testing.virtual_network import Plug
 
 
 class Change(NamedTuple):
-    commands: str  # "replace", or some of "add", "add-non-voter" and "remove"
+    commands: str  # "replace", or some of "add", "add-non-voter", "force-quorum" and "remove"
     application: str = "never"  # or "now", or "late": after the next change
     age: int = 0  # which node goes: 0 is the oldest, and -1 the youngest
 
@@ -64,6 +64,11 @@ class ReplacingOperator(Operator):
 
     async def _make(self, cluster: Cluster, command: str, old: int, application: str) -> str | None:
         """Run one command, and return the address of the new host, once that has its role."""
+        if command == "force-quorum":  # at node 1, after the loss of all others
+            cluster.crash(*cluster.numbers[1:])
+            await asyncio.sleep(2)
+            assert await cluster.force_quorum(1)
+            return None
         if command == "remove":
             await self._remove(cluster, old, None)
             return None
@@ -122,7 +127,7 @@ class ReplacingOperator(Operator):
         return bool(admin.warning)
 
     def _admin(self, cluster: Cluster) -> _Admin:
-        contact = cluster._address(cluster.chance.choice(cluster.numbers))
+        contact = cluster._address(cluster.chance.choice(sorted(cluster.sites)))
         return _Admin(contact, timeout_seconds=5, network=Plug(cluster._wires, "operator"))
 
     def _keep(self, cluster: Cluster, number: int) -> None:

@@ -108,7 +108,7 @@ class Membership:
             # A report is never withdrawn, so one from well before the present trouble says nothing about it.
             earliest_ms = detector.now_ms - trouble_ms - timeout_ms
             is_confirmed = voter in self._reported_ms and self._reported_ms[voter] >= earliest_ms
-            # The wait has an end, because sites that miss half of the view report no broken links.
+            # The wait has an end, because sites that hear no majority report no broken links.
             if not is_confirmed and trouble_ms < PATIENCE * timeout_ms:
                 unconfirmed.add(voter)
         return unconfirmed

@@ -69,6 +69,12 @@ CHANGES = {
     "nodes= has the new hosts": (Plan(), [REPLACE] * 2, (1, 2, 3, 4, 5), "silent warned"),
     "nodes= lacks the new host": (Plan(holders=2), [REPLACE], (1, 2), "silent"),
     "a voter without a log goes": (ONE, [ADD, ADD, Change("remove", age=-1)], (), "silent silent silent"),
+    "after a forced quorum": (
+        Plan(nodes=2, holders=2),
+        [Change("force-quorum"), Change("remove add", age=1)],
+        (),
+        "silent warned",
+    ),
     "a non-voter takes no place": (Plan(nodes=2, holders=2), [Change("add-non-voter remove")], (), "silent"),
 }
 

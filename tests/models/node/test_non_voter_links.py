@@ -81,3 +81,15 @@ def test_a_non_voter_excludes_a_voter_that_is_gone_as_quickly_as_any_coordinator
         stepped.step(lambda cluster: cluster.stop(3) if is_clean else cluster.crash(3, power=False))
         stepped.wait(seconds)
         assert working_nodes(stepped.cluster) == [1, 2, 4]
+
+
+def test_two_voters_go_on_if_the_third_stops_while_a_non_voter_misses_one_of_them() -> None:
+    """Voter 3 then hears only half of the view, but a majority of the voters."""
+    with SteppedCluster(idle, directories=True, trust_refusals=False) as stepped:
+        add_non_voter_at(stepped, 0)
+        voter = stepped.cluster.sites[3].status()["site"]
+        stepped.step(lambda cluster: cluster.cut_link(4, 3))
+        stepped.wait(1.5)
+        stepped.step(lambda cluster: cluster.crash(2))
+        stepped.wait(3)
+        assert (working_nodes(stepped.cluster), stepped.cluster.sites[3].status()["site"]) == ([1, 3], voter)

@@ -1,4 +1,4 @@
-"""A session's first call waits for a service that its node has reached before, and for no other."""
+"""A session's first call waits for a service that its client has reached before, and for no other."""
 
 import asyncio
 
@@ -14,7 +14,7 @@ async def lock(client, session):
 
 
 CALLS = {
-    "write": (lambda client, session: tools.Counter(client, "sales").add(2), 7),
+    "write": (lambda client, session: tools.Counter(client, "sales").add(2), 9),
     "read": (lambda client, session: tools.Counter(client, "sales").get(), 5),
     "lock": (lock, "held"),
 }
@@ -22,7 +22,7 @@ CALLS = {
 
 @pytest.mark.parametrize("kind", CALLS)
 def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
-    """The earlier call was made outside any session, by another client. A replay waits, too."""
+    """The earlier call was made in another session. A replay waits, too."""
     call, expected = CALLS[kind]
 
     async def main(node):
@@ -32,11 +32,13 @@ def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
             tools.Recovery(service, nodes=[node.address])
             await service.serve()
         await tools.Counter(tools.Client(node, "shop", wait=True), "sales").add(5)
+        async with tools.Session(node) as session:
+            await call(client := tools.Client(node, "shop"), session)
         await asyncio.sleep(2)
         async with tools.Session(node) as session:
             with pytest.raises(tools.Unanswered):
-                await call(tools.Client(node, "misspelt"), session)
-            return await call(tools.Client(node, "shop"), session)
+                await call(tools.Client(node, "shop"), session)
+            return await call(client, session)
 
     async def restart(cluster):
         await asyncio.sleep(2)

@@ -2,12 +2,14 @@
 
 import json
 import runpy
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from models.node.v0_2_0 import mail
 from support.releases import FOLDER, unpack_files
+from vsync import tools
 from vsync.testing import Diverged, replay, simulate
 from vsync.testing.players.other_release import INTRODUCED
 from vsync.tools.members.upgrades import Upgrade, UpgradedMembers
@@ -19,6 +21,7 @@ CHANGES = {
     "an argument": ("mail.put(takings)", "mail.put(takings, attempts=2)"),
     "a call is gone": ('await stock.put("takings", takings)', "pass"),
     "one more call": ("await mail.put(takings)", 'await mail.put(takings); await stock.delete("takings")'),
+    "a last call": ('await stock.get("takings")]', 'await stock.get("takings"), await stock.put("last", 1)]'),
     "the session": ("Session(node)", "Session(node, timeout=5)"),
 }
 
@@ -63,6 +66,26 @@ def test_a_changed_application_is_noticed_at_a_member_and_at_a_client(files, cha
     change_program(*CHANGES[change])
     for journal in ("n.journal", "n.3.journal"):
         assert vsync("replay", f"shop/journals/{journal}", "--main", "program.py:shop") == 1, vsync.out
+
+
+@pytest.mark.parametrize("changed", [{"prefix": "b"}, {"linearizable": False}])
+def test_a_changed_read_is_noticed(changed, tmp_path, monkeypatch, caplog):
+    """The requests of both are hidden from the list of steps."""
+
+    async def main(node, prefix="a", linearizable=True):
+        tools.Map(service := tools.Service(node, "shop"), "stock", int)
+        async with service:
+            stock = tools.Map(tools.Client(node, "shop"), "stock", int)
+            await stock.put("apples", 1)
+            await anext(stock.watch(prefix, after=0))
+            await stock.get("apples", linearizable=linearizable)
+
+    monkeypatch.setattr("vsync.node.client.journal.__version__", "0.6.0")
+    simulate(main, nodes=1, journal=tmp_path / "journal")
+    replay(main, tmp_path / "journal")
+    assert not caplog.records
+    replay(partial(main, **changed), tmp_path / "journal")
+    assert "a call differs" in caplog.text
 
 
 def test_a_request_that_nothing_answers_ends_the_replay(files):

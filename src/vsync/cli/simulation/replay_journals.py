@@ -408,7 +408,7 @@ class _Run(Observer):
             time = self._contents.time_of(player.disturbance)
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
         if self._replay.reader.renumbering and not has_differed:
-            yield Text(f"The journal is of vsync {opened.release}, whose tools may have taken other steps.")
+            yield Text(f"The code has changed, or the tools of vsync {opened.release} took other steps.")
         elif advice := self._replay.advice_on_versions():
             yield Text(advice)
         elif player.disturbance is None:

@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 from collections.abc import Collection, Mapping, Sequence
 from itertools import cycle
-from typing import Final
+from typing import Any, Final
 
 from attrs import frozen
 
@@ -89,9 +89,12 @@ async def note_whether_holder(node: str, contact: str, network: Network) -> None
     """Before a node is removed, tell the cluster if it is no holder, so that no new voter will count in its place."""
     with contextlib.suppress(InputError, TimeoutError):
         async with asyncio.timeout(SETTLE_SECONDS):
-            services, watermarks = await _survey(contact, network)
+            services, status = await _survey(contact, network)
+            watermarks = status["watermarks"]
             # Only a running member can say that a node is no holder.
             is_holder = any(node in each.holders or not each.latest for each in services.values())
+            if status.get("era"):  # a forced quorum has turned the lost holders into learners
+                is_holder |= any((each["address"], each["role"]) == (node, "learner") for each in status["nodes"])
             earlier = watermarks.get(REMOVED_NODE + node)
             if is_holder and earlier == HAS_HELD_NOTHING:
                 await answer_of(contact, network, RaiseWatermark(REMOVED_NODE + node, HAS_HELD_AGAIN))
@@ -99,11 +102,11 @@ async def note_whether_holder(node: str, contact: str, network: Network) -> None
                 await answer_of(contact, network, RaiseWatermark(REMOVED_NODE + node, HAS_HELD_NOTHING))
 
 
-def _shortage(services: Mapping[str, ServiceNodes], watermarks: Mapping[str, int]) -> str:
+def _shortage(services: Mapping[str, ServiceNodes], status: Mapping[str, Any]) -> str:
     """Name the services that may depend on the disk of a removed node, each with the nodes that lack its log."""
     short = []
     for name, nodes in services.items():
-        places = successors(nodes.new, watermarks)
+        places = successors(nodes.new, status["watermarks"])
         if not has_enough_copies(len(nodes.latest & nodes.holders), len(nodes.holders) + places):
             lacking = sorted((nodes.holders | nodes.new if places else nodes.holders) - nodes.latest)
             short.append(f"{name!r} (no member has it at {', '.join(lacking)})" if lacking else repr(name))
@@ -111,8 +114,8 @@ def _shortage(services: Mapping[str, ServiceNodes], watermarks: Mapping[str, int
     return names and f"no majority of the remaining nodes is known to have the latest log of {names}"
 
 
-async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNodes], dict[str, int]]:
-    """Return the nodes of each logged service, and the watermarks. Raises ``InputError`` if a node does not answer."""
+async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNodes], dict[str, Any]]:
+    """Return the nodes of each logged service, and the status. Raises ``InputError`` if a node does not answer."""
     status = await status_with_watermarks(address, network)
     answer = (await answer_of(address, network, Nodes())).answer
     assert answer is not None
@@ -127,7 +130,7 @@ async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNode
         reported = statuses[latest[0]] if latest else {}
         holders, named = reported.get("holders", {}).get(name, ()), reported.get("named_nodes", {}).get(name, ())
         services[name] = _service_nodes(answer.nodes, latest, holders, named)
-    return services, status["watermarks"]
+    return services, status
 
 
 def _service_nodes(

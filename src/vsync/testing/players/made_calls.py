@@ -16,6 +16,7 @@ import attrs
 from msgspec.structs import astuple
 
 from vsync.node.values import calls
+from vsync.node.values.bodies import encoded
 from vsync.tools.request_text import (
     CHARACTERS_MAX,
     Call,
@@ -28,10 +29,11 @@ from vsync.tools.request_text import (
     value_text,
     without_session,
 )
-from vsync.tools.rpc.envelopes import Answer, Ask
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, Answer, Ask
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
+_BARRIERS: Final = ((LOGGED, encoded(None)), (ENTRIES, encoded(True)))
 _LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ")
 _STANDARD_LIBRARY: Final = f"{sysconfig.get_path('stdlib')}{os.sep}"
 
@@ -95,7 +97,15 @@ class MadeCall:
         """Whether the application has asked for it, or it is the reply to a request of an application."""
         if self.answer:
             return self.request is not None and not describe_request(self.request).is_internal
-        return not self.is_internal
+        ask = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
+        is_watch = isinstance(ask, Ask) and ask.entry.startswith("read map ")
+        return is_watch or not self.is_internal
+
+    @property
+    def is_barrier(self) -> bool:
+        """Whether it is the request that makes a read linearizable. A journal has no other trace of that argument."""
+        ask = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
+        return isinstance(ask, Ask) and (ask.entry, bytes(ask.body)) in _BARRIERS
 
     def meaning(self, *, with_encoding: bool) -> object:
         """Return what is compared across releases: the call, without the envelope in which a tool sends it.

@@ -91,6 +91,7 @@ class Reader:
             self._other_names = names_used(entries_of(journal))
         self.renumbering: Renumbering | None = None
         self.is_exact = True
+        self._last_call_seconds = 0.0  # when the journal has had its latest call
         self.error: InputError | None = None
         self.head = self._next()
         self.seconds, self.step = 0.0, 0  # of the last entry that was taken
@@ -137,6 +138,7 @@ class Reader:
             for call in self.made_calls(what, entry.spawn, entry.seconds, []):
                 self.observer.call_made(call)
         elif isinstance(what, calls.Call):
+            self._last_call_seconds = entry.seconds
             self._compare(self._expected, what, entry.spawn, entry.seconds, [])
         return entry
 
@@ -185,13 +187,23 @@ class Reader:
         found += [Difference(waiting[0], None) for waiting in self._expected.values()]
         is_complete = self.closed and self.closed.by_application  # a killed process might have made more calls
         for subject, waiting in self._actual.items():
-            if is_complete or (subject and waiting[0].seconds < self.seconds - REPLY_SECONDS):
+            # The recorded process has lived to make a call of the tools, which is not compared, in place of this one.
+            has_gone_on = self._other_names and not self.is_exact and waiting[0].seconds <= self._last_call_seconds
+            if (
+                is_complete
+                or (has_gone_on and not subject)
+                or (subject and waiting[0].seconds < self.seconds - REPLY_SECONDS)
+            ):
                 found.append(Difference(None, waiting[0]))
         self.difference = min(found, key=lambda each: each.seconds, default=None)
 
     def _reply(self, multicast: MadeCall, answer: Answer) -> MadeCall:
         request = self._requests.get((answer.caller, answer.number))
         return attrs.evolve(multicast, call=replace(multicast.call, bodies=encoded(answer)), request=request)
+
+    def _is_compared(self, made: MadeCall) -> bool:
+        """In 0.4.0, the tools had barriers in other places."""
+        return not self._other_names or made.is_of_application or (made.is_barrier and self.release != "0.4.0")
 
     def _are_same(self, expected: MadeCall, actual: MadeCall) -> bool:
         if expected == actual or not self._other_names:
@@ -232,7 +244,7 @@ class Reader:
                 self.pairs[spawn].add(made, is_recorded=waiting is self._expected)
             if self.renumbering and waiting is self._actual and made.answer:
                 made = self._reply(made, self.renumbering.as_recorded(made.answer))
-            if self._other_names and not made.is_of_application:
+            if not self._is_compared(made):
                 continue
             answer = made.answer
             subject = (spawn, answer.caller, answer.number) if answer else None

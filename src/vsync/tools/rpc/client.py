@@ -51,6 +51,7 @@ class Client:
         if not isinstance(wait, bool):
             raise Refused(f"wait={wait!r} is invalid: pass True or False, and limit a call with a timeout")
         self._waits_for_members = wait
+        self._has_reached = False  # whether the service has had members at an earlier call
         self.node = node
         self.name = name
 
@@ -141,9 +142,9 @@ class Client:
         await self.ask(SIGNAL + name)
 
     def _expects_members(self) -> bool:
-        """Whether a call in a session waits for members: it was told to, or this node has seen the service run."""
+        """Whether a call in a session waits for members: this client was told to, or has seen the service run."""
         # As a sample, this is false in the replay of a journal whose release did not wait.
-        has_run = sampled("service has run", lambda: self.name in self.node._reached_services, False)
+        has_run = sampled("service has run", lambda: self._has_reached, False)
         return self._waits_for_members or has_run
 
     def _until_lost(self) -> contextlib.AbstractAsyncContextManager[None]:
@@ -170,12 +171,12 @@ class Client:
                 if entry not in watch.entries:
                     (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
                     watch.entries |= reply.body
-                    self.node._reached_services.add(self.name)
                 break
             except Unanswered:
                 if not self._waits_for_members:
                     raise
             await asyncio.sleep(RETRY_SECONDS)
+        self._has_reached = True
         kind = by or watch.entries.get(entry) or "cbcast"
         if reason := mismatch(watch.entries, entry, kind):
             raise Refused(f"{self.name!r}: {reason}")
