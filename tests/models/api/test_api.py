@@ -203,15 +203,10 @@ class PublicApi(RuleBasedStateMachine):
     # -- What must hold -------------------------------------------------------------------------
 
     @invariant()
-    def nothing_is_invented(self):
+    def is_safe(self):
+        """One invariant has all checks, because a printed program calls each invariant after each rule."""
         oracle.check_integrity(self.history)
-
-    @invariant()
-    def causes_come_first(self):
         oracle.check_causal_order(self.history)
-
-    @invariant()
-    def members_agree(self):
         oracle.check_views(self.history)
         oracle.check_virtual_synchrony(self.history)
 
@@ -219,9 +214,7 @@ class PublicApi(RuleBasedStateMachine):
     def rest(self):
         """Let the faults end and all catch up. Nothing that was promised may then be missing."""
         self.system.settle()
-        self.nothing_is_invented()
-        self.causes_come_first()
-        self.members_agree()
+        self.is_safe()
         oracle.check_at_rest(self.history)
         self.system.check_queries()
         self.history.note_rest()

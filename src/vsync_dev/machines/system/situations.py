@@ -22,7 +22,7 @@ class Situation(enum.StrEnum):
     TWO_SITES = "a message is delivered at two sites"
     CBCAST = "a CBCAST is delivered at three sites"
     ABCAST = "an ABCAST is delivered at three sites"
-    UNIFORM = "a uniform ABCAST is delivered at three sites"
+    UNIFORM = "a uniform ABCAST is released to three sites"  # a flush would deliver it without that phase
     GBCAST = "a GBCAST is delivered at three sites"
     OVERLAP = "a process delivers a message to two of its groups"
     MIXED_KINDS = "multicasts of different kinds wait at one process"
@@ -109,7 +109,7 @@ class Situations(SystemOracle):
             case effects.Deliver(message=ProcessMessage() as m):
                 self._sites[m.id].add(who.at)
                 self._note(Situation.TWO_SITES, len(self._sites[m.id]) == 2)
-                self._note(AT_THREE_SITES[m.kind], len(self._sites[m.id]) == 3)
+                self._note(AT_THREE_SITES[m.kind], len(self._sites[m.id]) == 3 and m.kind != "uniform")
                 self._note(Situation.OVERLAP, len(self.seen.view_of[who].keys() & m.to) > 1)
             case effects.RecordMulticast() | effects.LackDestinations():
                 del self._waiting[who][:1]
@@ -122,6 +122,9 @@ class Situations(SystemOracle):
                 self.reached.add(_BY_TYPE[type(effect)])
 
     def stepped(self, site: Site) -> None:
+        if Situation.UNIFORM not in self.reached and (released := site.multicasts.released):
+            held = site.multicasts.received.values()
+            self._note(Situation.UNIFORM, any(m.id in released and len(m.to) > 2 for m in held))
         if Situation.JOIN_UNDER_LOAD not in self.reached:
             joiners = [member.who for member in site.transfers.members.values() if member.waits]
             self._note(Situation.JOIN_UNDER_LOAD, any(map(site.held_deliveries, joiners)))
