@@ -7,10 +7,12 @@ import json
 
 import pytest
 
+from vsync.check.file_check import FileCheck
+from vsync.check.profiles import CheckOptions
 from vsync.locate import traces_directory
 from vsync.modelcheck.tla.values import read_value
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
-from vsync.modelcheck.validation import protocol, scope
+from vsync.modelcheck.validation import parts, protocol, scope
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.pieces import Replayer
 from vsync.modelcheck.validation.recorded import system
@@ -105,6 +107,18 @@ def test_stored_traces_get_as_far_in_small_scopes(jvm, monkeypatch) -> None:
     monkeypatch.setattr(system, "SHORTEN_EVERY", 7)
     for writer in (TRACE_SYSTEM, TRACE_STATE_TRANSFER):
         assert rejected_lines(writer, 1) == rejected_lines(writer, 10**9)
+
+
+@pytest.mark.parametrize("what", ["joins", "groups", "processes"])
+def test_the_guarantees_are_sampled_if_many_come_and_go(what, tmp_path, monkeypatch) -> None:
+    """Each sample is a small part of the run, and is itself correct."""
+    for limit in ("VIEWS_MAX", "WHOLE_GROUPS_MAX", "PART_GROUPS", "WHOLE_MESSAGES_MAX", "PART_MESSAGES"):
+        monkeypatch.setattr(parts, limit, 2)
+    (tmp_path / "run.jsonl").write_bytes(RUNS[what][0](20))
+    sampled = parts.parts_of(FileCheck(tmp_path / "run.jsonl", CheckOptions()))
+    assert not sampled.is_whole
+    assert 0 < max(map(len, sampled.sequences)) < 20
+    assert sampled.python_result().accepted
 
 
 def test_a_new_name_gets_the_values_of_the_spare_one() -> None:

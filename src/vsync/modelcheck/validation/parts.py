@@ -11,7 +11,7 @@ Spec: TraceService.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Final
 
@@ -27,6 +27,8 @@ from vsync.traces.merge import merge
 WHOLE_MESSAGES_MAX: Final = 100
 PART_MESSAGES: Final = 20
 MEMBERSHIP_EVENTS_MAX: Final = 1500
+VIEWS_MAX: Final = 120
+"""A part ends when one group has had so many views, because some formulas compare each with all others."""
 WHOLE_GROUPS_MAX: Final = 60
 PART_GROUPS: Final = 20
 EVENTS_MAX: Final = 12_000
@@ -92,7 +94,8 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
         present = {m for line, m in normalized.compact.mentions() if line in beginning}
     groups = named_groups(membership)
     has_few_groups = len(groups) <= WHOLE_GROUPS_MAX
-    if len(present) <= WHOLE_MESSAGES_MAX and len(membership) <= MEMBERSHIP_EVENTS_MAX and has_few_groups:
+    is_long = len(membership) > MEMBERSHIP_EVENTS_MAX or len([*_first_views(membership)]) < len(membership)
+    if len(present) <= WHOLE_MESSAGES_MAX and not is_long and has_few_groups:
         return whole_of(checked, lines)
     found = (*checked.check_result.violations, *checked.check_result.conflicts)
     named = {line for each in found for line in each.lines}
@@ -117,9 +120,22 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
         own = [event for m in some for event in about[m]]
         further = groups if has_few_groups else (*violated, *groups[place :: len(sets)][:PART_GROUPS])
         merged = merge(sorted([*_concerned(membership, own, further), *own], key=lambda event: event.line))
-        sequences.append([*islice(merged, MEMBERSHIP_EVENTS_MAX + len(own))])
-    ending = _ending(checked, is_cut=beginning is not None or len(membership) > MEMBERSHIP_EVENTS_MAX)
+        sequence = [*islice(_first_views(merged), MEMBERSHIP_EVENTS_MAX + len(own))]
+        if sequence not in sequences:
+            sequences.append(sequence)
+    ending = _ending(checked, is_cut=beginning is not None or is_long)
     return Parts(sequences, normalized.excluded, is_whole=False, ending=ending)
+
+
+def _first_views(events: Iterable[ServiceEvent]) -> Iterator[ServiceEvent]:
+    """Yields the events until a group has more than `VIEWS_MAX` views."""
+    views: defaultdict[str, set[int]] = defaultdict(set)
+    for event in events:
+        if isinstance(event, Installed):
+            views[event.group].add(event.view.id)
+            if len(views[event.group]) > VIEWS_MAX:
+                return
+        yield event
 
 
 def _concerned(
