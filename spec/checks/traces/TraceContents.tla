@@ -27,9 +27,9 @@ VARIABLES
     settings,      \* the configurations that it has asked for, and that have not begun
     replies,       \* the direct replies that are on their way to it
     released,      \* the events that have left its site, and have not reached it
-    abandoned      \* the groups of which it has missed an event since it joined
+    followed       \* the groups whose events it reads
 
-queues == <<settings, replies, released, abandoned>>
+queues == <<settings, replies, released, followed>>
 
 From(list, i) == SubSeq(list, i, Len(list))
 First(S)      == {i \in S : \A j \in S : i <= j}
@@ -39,27 +39,27 @@ First(S)      == {i \in S : \A j \in S : i <= j}
 (****************************************************************************)
 
 (* The process asks to set a key of a group's configuration.                *)
-CallConfigure(setting) == settings' = Append(settings, setting) /\ UNCHANGED <<replies, released, abandoned>>
+CallConfigure(setting) == settings' = Append(settings, setting) /\ UNCHANGED <<replies, released, followed>>
 
 (* Its site proposes just that, having refused any earlier ones. Boundary   *)
 (* checks that each member is then told this setting.                       *)
 Configure(setting) ==
     /\ setting \in Range(settings)
     /\ \E i \in First({j \in DOMAIN settings : settings[j] = setting}) : settings' = From(settings, i + 1)
-    /\ UNCHANGED <<replies, released, abandoned>>
+    /\ UNCHANGED <<replies, released, followed>>
 
 (* The site releases an event: a message, or a view or setting of a         *)
 (* `group`. Only a node records how it hands them on.                       *)
 Release(event) ==
     /\ released' = IF Traces[trace].isHanded THEN Append(released, event) ELSE released
-    /\ UNCHANGED <<settings, abandoned>>
+    /\ UNCHANGED <<settings, followed>>
 
 (* A multicast is delivered as it was sent.                                 *)
 Deliver(event, sent) == event.digest = sent /\ Release(event) /\ UNCHANGED replies
 
 (* Somebody replies to the process. That `mayBeLost` if the process is not  *)
 (* running yet, or is outside the sender's view.                            *)
-CallReply(reply) == replies' = Append(replies, reply) /\ UNCHANGED <<settings, released, abandoned>>
+CallReply(reply) == replies' = Append(replies, reply) /\ UNCHANGED <<settings, released, followed>>
 
 (* The replies of one sender arrive once, unchanged, and in order.          *)
 DeliverReply(event, sender) ==
@@ -74,22 +74,35 @@ DeliverReply(event, sender) ==
 (* What the process gets                                                    *)
 (****************************************************************************)
 
-(* The process is handed the next event that was released. It never misses  *)
-(* a message. It misses other events once it gives up their group, and then *)
-(* gets none of that group until it `joins` again.                          *)
-Hand(got, joins) ==
-    LET candidates == {j \in DOMAIN released : released[j] = got \/ released[j].group = "" \/ j = Len(released)}
-    IN  /\ released # <<>>
-        /\ \E i \in First(candidates) : \E missed \in {abandoned \cup {released[j].group : j \in 1..(i - 1)}} :
-            /\ got = released[i]
-            /\ joins \/ got.group \notin missed
-            /\ abandoned' = missed \ {got.group}
-            /\ released' = From(released, i + 1)
-        /\ UNCHANGED <<settings, replies>>
+(* The process may miss the events of a group that it has not joined yet,   *)
+(* or has given up.                                                         *)
+IsOwed(event) == event.group = "" \/ event.group \in followed
+
+(* It is handed the next event that was released, and then follows these    *)
+(* groups.                                                                  *)
+Hand(got, groups) ==
+    /\ released # <<>>
+    /\ \E i \in First({j \in DOMAIN released : released[j] = got \/ IsOwed(released[j]) \/ j = Len(released)}) :
+        \E next \in {released[i]} : got = next /\ released' = From(released, i + 1)
+    /\ followed' = groups
+    /\ UNCHANGED <<settings, replies>>
 
 (* With its first view, a joiner gets the configuration of the group in     *)
 (* that view.                                                               *)
-Join(view, got, configuration) == got = configuration /\ Hand(view, TRUE)
+Join(view, got, configuration) == got = configuration /\ Hand(view, followed \cup {view.group})
+
+(* It stops reading a group, or its join fails.                             *)
+GiveUp(group) == followed' = followed \ {group} /\ UNCHANGED <<settings, replies, released>>
+
+(* It is asked to save its state for the joiners of a view: after all       *)
+(* messages before that view, and before all in it.                         *)
+AskToSave(group, view) ==
+    /\ \E ahead \in {SelectSeq(released, LAMBDA x : x.group = "" \/ (x.group = group /\ x.what = view))} :
+        ahead # <<>> /\ ahead[1].what = view
+    /\ UNCHANGED queues
+
+(* Its node holds nothing back for it, so it has got all that it is owed.   *)
+CatchUp == SelectSeq(released, IsOwed) = <<>> /\ UNCHANGED queues
 
 (* The node of a donor gets the state that the donor has saved.             *)
 SaveState(got, saved) == got = saved /\ UNCHANGED queues
@@ -105,14 +118,17 @@ Step(e) ==
       [] e.action = "Deliver"       -> Deliver(e.got, e.sent)
       [] e.action = "CallReply"     -> CallReply(e.reply)
       [] e.action = "DeliverReply"  -> DeliverReply(e.got, e.sender)
-      [] e.action = "Hand"          -> Hand(e.got, FALSE)
+      [] e.action = "Hand"          -> Hand(e.got, IF e.got.what = "leave" THEN followed \ {e.got.group} ELSE followed)
+      [] e.action = "GiveUp"        -> GiveUp(e.group)
+      [] e.action = "AskToSave"     -> AskToSave(e.group, e.view)
+      [] e.action = "CatchUp"       -> CatchUp
       [] e.action = "Join"          -> Join(e.view, e.got, e.sent)
       [] e.action = "SaveState"     -> SaveState(e.got, e.sent)
       [] e.action = "LoadState"     -> LoadState(e.got, e.sent)
 
 TraceInit ==
     /\ trace \in DOMAIN Traces /\ line = 0
-    /\ settings = <<>> /\ replies = <<>> /\ released = <<>> /\ abandoned = {}
+    /\ settings = <<>> /\ replies = <<>> /\ released = <<>> /\ followed = {}
 
 TraceNext ==
     /\ line < Lengths[trace] /\ line' = line + 1 /\ UNCHANGED trace

@@ -33,6 +33,10 @@ CALL_ACTIONS: Final = BOUNDARY_CALLS | {REPLY, CONFIGURE}
 HAND: Final = "TraceContents!Hand"
 SAVE_STATE: Final = "TraceContents!SaveState"
 LOAD_STATE: Final = "TraceContents!LoadState"
+GIVE_UP: Final = "TraceContents!GiveUp"
+ASK_TO_SAVE: Final = "TraceContents!AskToSave"
+CATCH_UP: Final = "TraceContents!CatchUp"
+HAND_OVER: Final = frozenset({HAND, SAVE_STATE, LOAD_STATE, GIVE_UP, ASK_TO_SAVE, CATCH_UP})
 
 #: The labels of the marks with which a trace records the answers to calls.
 FLUSH_RETURNS: Final = "flush returns"

@@ -145,7 +145,7 @@ def test_the_steps_before_a_log_is_lacking_are_credited(kept, cause, reason, tmp
             Path(f"{site}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in [first, found, *own]))
     assert main(["check", "--spec", "."]) == 2
     report = " ".join(capsys.readouterr().out.split())
-    assert all(words in report for words in ("TLC accepts", reason, f"--allow {cause}."))
+    assert all(words in report for words in ("TLC accepts", "TLC cannot check", reason, f"--allow {cause}."))
     assert "does not allow" not in report
     assert main(["check", "--spec", ".", "--allow", cause]) == 0
     assert reason in capsys.readouterr().out

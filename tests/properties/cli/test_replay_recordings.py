@@ -18,7 +18,7 @@ from vsync.node.site.replay import ClusterReplay
 from vsync.node.storage.append_file import _append
 from vsync.protocols.flush import FlushMachine
 from vsync.testing import simulate
-from vsync.traces.calls import HAND, LOAD_STATE, SAVE_STATE
+from vsync.traces.calls import HAND_OVER
 from vsync.traces.format import open_trace
 from vsync.types import Address
 
@@ -89,7 +89,7 @@ def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None
         sorted(
             json.dumps(line | {"payload": None}, sort_keys=True)  # only --bodies gives an event its payload
             for line in map(json.loads, filter(None, text.splitlines()[1:]))
-            if "clock" in line and line.get("action") not in (HAND, SAVE_STATE, LOAD_STATE)  # these pass no site
+            if "clock" in line and line.get("action") not in HAND_OVER  # these pass no site
         )
         for text in (derived.read_bytes(), run.traces[0])
     )

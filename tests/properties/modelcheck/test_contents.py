@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
+import random
 
 import pytest
 from msgspec.structs import replace
 
-from vsync import Message, tools
+from vsync import Message, Refused, tools
 from vsync.modelcheck.validation import protocol
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.omissions import not_compared
@@ -46,7 +48,7 @@ async def account(node):
             await group.cbcast("end")
         async for event in group:
             if isinstance(event, Message) and event.body == "end":
-                return
+                await group.leave()
 
 
 async def question(node):
@@ -62,7 +64,7 @@ async def question(node):
 
 
 def lines_of(main=account, **options):
-    trace = simulate(main, nodes=2, steps=True, **options).traces[0]
+    trace = simulate(main, nodes=2, steps=True, seconds=2, **options).traces[0]
     return [line for _, line in as_one_run([*enumerate(json.loads(each) for each in trace.splitlines()[1:] if each)])]
 
 
@@ -105,6 +107,12 @@ def test_what_is_received_is_what_was_sent() -> None:
     def other_reply(right, self, reply):
         return right(self, replace(reply, data=reply.data.replace(b"\x91\x01", b"\x91\x09")))  # the results [1] and [9]
 
+    saves = []
+
+    def behind_its_view(notice):
+        saves.insert(0, notice)
+        return [saves.pop(0) for _ in list(saves)] if isinstance(notice, calls.View) else []
+
     correct = {"embedded": lines_of(), "attached": lines_of(daemons=True), "replies": lines_of(question)}
     wrong = {
         "body": with_bug(actions, "Deliver", other_body),
@@ -115,6 +123,8 @@ def test_what_is_received_is_what_was_sent() -> None:
         "value": with_notices(calls.Configured, lambda notice: [replace(notice, value="")]),
         "no setting": with_notices(calls.Configured, lambda notice: []),
         "at the join": with_notices(calls.Joined, lambda notice: [replace(notice, configuration={})]),
+        "no end": with_notices(calls.Left, lambda notice: []),
+        "late save": with_notices(calls.Save | calls.View, behind_its_view),
         "asked": with_bug(Site, "configure", lambda right, *given: right(*given[:-1], "999")),
         "reply": with_bug(DirectReplies, "received", other_reply, question),
         "reply twice": with_bug(DirectReplies, "received", lambda right, *given: 2 * right(*given), question),
@@ -158,3 +168,29 @@ def test_the_verdict_names_what_is_not_compared() -> None:
     kept = [line for line in lines if not (line.get("site") == "2.1" and line["action"].startswith("Lease!"))]
     assert "the leases of 2.1, whose steps are missing" in not_compared(kept)
     assert next(not_compared([*filter(None, map(as_before_contents, lines))])).startswith("bodies, replies")
+
+
+async def restless(node):
+    """Two processes of each node keep joining groups with states, and leave them in all ways."""
+    chance = random.Random(node.number + asyncio.get_running_loop().time())
+
+    async def visit(process, name):
+        with contextlib.suppress(TimeoutError, Refused):
+            async with asyncio.timeout(chance.random() / 4), process.join(name, state=Account()) as group:
+                await group.cbcast("here")
+                await group.configure("last", str(chance.randrange(3)))
+                async for _ in group:
+                    if chance.random() < 0.1:
+                        await group.leave()
+
+    async with node.spawn() as other:
+        for _ in range(3):
+            await asyncio.gather(*(visit(process, name) for process in (node, other) for name in "gh"))
+
+
+@pytest.mark.java
+@pytest.mark.long
+def test_members_that_come_and_go_get_all_that_they_are_owed() -> None:
+    """Also those that join together, or give up amid a join."""
+    runs = {seed: lines_of(restless, seed=seed, daemons=seed % 2 == 1) for seed in range(12)}
+    assert accepted(TRACE_CONTENTS, runs) == runs.keys()

@@ -260,6 +260,9 @@ def _check_protocol(
             return [(others, MissingLog(f"{paths[0]}: {problem}"))]
         if len(paths) == 1 and isinstance(problem, MissingSite):
             ((before, reason),) = _check_protocol(paths, stop, on_evaluated, cores, problem.before, on_steps)
+            if before:
+                rest = Counter(before.not_checked) + problem.rest
+                before = attrs.evolve(before, unchecked=rest.total(), not_checked=rest)
             return [(before, reason or problem)]
         if len(paths) == 1:
             return [(None, f"{paths[0]}: {_missing_argument(paths[0]) or problem}")]

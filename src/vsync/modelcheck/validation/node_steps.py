@@ -8,6 +8,7 @@ Spec: SiteViews (Crash).
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
@@ -23,11 +24,15 @@ _ASSUMED: Final = "assumed"
 
 
 class MissingSite(InputError):
-    """A site has received from one whose log is missing. `before` is how many lines of the run come before that."""
+    """A site has received from one whose log is missing.
 
-    def __init__(self, whose: str, before: int) -> None:
+    `before` is how many lines of the run come before that, and `rest` counts the later steps by their modules.
+    """
+
+    def __init__(self, whose: str, lines: Sequence[Line], before: int) -> None:
         super().__init__(f"the log of {whose} is missing")
         self.before = before
+        self.rest = Counter(str(line["action"]).partition("!")[0] for line in lines[before:] if "action" in line)
 
 
 def as_one_run(lines: Sequence[Numbered], prefix: int | None = None) -> list[Numbered]:
@@ -99,9 +104,9 @@ def _require_senders(lines: Sequence[Line]) -> None:
         elif (
             q and q not in sites and q not in summoned and action not in ("Dismiss", "TellStability")
         ):  # these two send to q
-            raise MissingSite(q, place)
+            raise MissingSite(q, lines, place)
         elif q in summoned - witnesses and action in ("ReceiveResponse", "ReceiveAcknowledgement"):
-            raise MissingSite(f"the witness of {q}", place)
+            raise MissingSite(f"the witness of {q}", lines, place)
 
 
 def _stops(lines: list[Line]) -> dict[int, list[Line]]:

@@ -17,7 +17,7 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
     starts = [line for line in trace if line.get("action") == calls.START]
     if not all(map(calls.records_contents, starts)) or (deliveries and not starts):
         yield "bodies, replies, configurations, states and recipients, which releases before 0.7.0 do not record"
-    elif is_of_nodes and starts and calls.HAND not in actions:
+    elif is_of_nodes and calls.HAND not in actions and any(line.get("event") == "install" for line in trace):
         yield "states, and what nodes hand to their processes, which only the setting steps records"
     if batched := {line["message"] for line in deliveries if "+" in str(line.get("message"))}:
         batches = {name.partition("+")[0] for name in batched}
@@ -26,6 +26,7 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
     if calls.REPLY in actions:
         yield "whether the last replies arrive"
     if is_of_nodes:
+        yield "when a node answers calls, and what it says of its lease and of backpressure"
         yield "the packets of leases, lifecycles, watermarks and flush()"
         yield "what a process makes of its events, such as the results of tools"
         if sites := _without_leases(trace):

@@ -60,6 +60,11 @@ OTHER_METHODS: Final = {
         "vsync.node.server.process_proxy.ProcessProxy.handle",
         "vsync.node.site.notices.Notices.emit",
     ),
+    "TraceContents!CatchUp": (
+        "vsync.node.server.memberships.Memberships.handle",
+        "vsync.node.site.notices.Notices.emit",
+    ),
+    "TraceContents!AskToSave": ("vsync.node.server.memberships.Memberships.handle",),
     "TraceContents!Join": ("vsync.node.server.memberships.Memberships.note_groups",),
     "TraceContents!SaveState": ("vsync.node.client.state.Sender.finish",),
     "TraceContents!LoadState": ("vsync.node.site.transfers.Upload.give", "vsync.node.client.state.Receiver.load"),

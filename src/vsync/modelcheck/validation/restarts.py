@@ -11,9 +11,9 @@ them. If nothing has to wait, the order of the clocks stands. A *place* is the i
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from vsync.modelcheck.validation.recorded.lifecycle import hellos_in
 from vsync.modelcheck.validation.recorded.writing import Line, site_of_line
@@ -22,6 +22,12 @@ from vsync.types import Address
 
 _Start = tuple[str, int]
 """The address of a node, and its wall clock at the start."""
+
+
+class _Disk(NamedTuple):
+    system: str
+    view: int
+    promised: int
 
 
 def order_across_restarts(lines: Sequence[Line]) -> Iterable[int]:
@@ -112,35 +118,50 @@ def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
 
 def _add_starts(logs: _Logs, lines: Sequence[Line]) -> list[_Start]:
     """Each start of a node follows the end of the one before. Returns them all."""
-    stored: defaultdict[_Start, dict[str, list[int]]] = defaultdict(dict)  # the views on its disk, by their system
+    stored: defaultdict[_Start, list[_Disk]] = defaultdict(list)
     for place, line in enumerate(lines):
         if "node" in line:
             start = line["node"], line["start"]
             logs.places[start].append(place)
-            systems = stored[start]
+            disks = stored[start]
             if _is_of_lifecycle(line):
                 disk = line["variables"]["disk"]
-                systems.setdefault(disk["system"], []).extend([disk["view"]["id"]] if disk["view"] else [])
+                disks.append(_Disk(disk["system"], disk["view"]["id"] if disk["view"] else 0, disk["promised"]))
     for node in {node for node, _ in stored}:
-        left, order = sorted(start for start in stored if start[0] == node), []
-        while left:  # a wall clock may have been set back, so it decides only where the disks do not
-            firsts = (one for one in left if not any(_is_behind(stored[other], stored[one]) for other in left))
-            order.append(next(firsts, left[0]))
-            left.remove(order[-1])
+        order = _in_order({start: disks for start, disks in stored.items() if start[0] == node})
         for before, start in pairwise(order):
             logs.after[logs.places[start][0]].append(logs.places[before][-1])
     return [*stored]
 
 
-def _is_behind(one: dict[str, list[int]], other: dict[str, list[int]]) -> bool:
-    """Whether one start of a node has come less far than another, in a system in which both have been."""
+def _in_order(stored: Mapping[_Start, Sequence[_Disk]]) -> Iterator[_Start]:
+    """Yields the starts of one node. Its wall clock may have been set back, so that decides only where disks do not."""
+    progress = {start: _progress(disks) for start, disks in stored.items()}
+    left, promised = sorted(stored), {0}
 
-    def progress(systems: dict[str, list[int]], system: str) -> tuple[int, bool, int, bool]:
-        names, views = [*systems], systems[system]
-        begins_in_it, leaves_it = system == names[0], system != names[-1]
-        return views[0], begins_in_it, views[-1], leaves_it
+    def may_be_next(start: _Start) -> bool:
+        own = progress[start]
+        is_ahead = any(own[system] > progress[other].get(system, own[system]) for other in left for system in own)
+        return not is_ahead and all(disk.promised in promised for disk in stored[start][:1])
 
-    return any(progress(one, system) < progress(other, system) for system in one if one[system] and other.get(system))
+    while left:
+        start = next(filter(may_be_next, left), left[0])
+        left.remove(start)
+        promised.update(disk.promised for disk in stored[start])
+        yield start
+
+
+def _progress(disks: Sequence[_Disk]) -> dict[str, tuple[_Disk, bool, bool]]:
+    """For each system: the first disk that a start has had in it, and whether that was left by an earlier start.
+
+    Of two starts with the same disk, the one that has changed it is the later. A crash may have undone a last change.
+    """
+    has_stored = any(disk != disks[0] for disk in disks[:-1])
+    first = {disk.system: disk for disk in reversed(disks) if disk.view}
+    progress = {name: (disk, name == disks[0].system, has_stored) for name, disk in first.items()}
+    if disks and disks[0].promised and not disks[0].view:  # it has taken part in a first start that has failed
+        progress[f"promise {disks[0].promised}"] = disks[0], True, disks[-1] != disks[0]
+    return progress
 
 
 def _add_contacts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) -> None:

@@ -15,7 +15,17 @@ from vsync.actions import ActionTaken, as_json
 from vsync.node.site.recording import SiteRecorder
 from vsync.node.values import calls
 from vsync.symbol_table import SymbolTable
-from vsync.traces.calls import HAND, LOAD_STATE, SAVE_STATE, StateDigest, digest_of, message_digest
+from vsync.traces.calls import (
+    ASK_TO_SAVE,
+    CATCH_UP,
+    GIVE_UP,
+    HAND,
+    LOAD_STATE,
+    SAVE_STATE,
+    StateDigest,
+    digest_of,
+    message_digest,
+)
 from vsync.types import Address
 
 
@@ -25,16 +35,20 @@ class HandOverRecorder:
     def __init__(self, process: Address, listener: calls.NoticeListener, recorder: SiteRecorder) -> None:
         self.congested, self.unread = listener.congested, listener.unread
         self._process, self._listener, self._recorder = process, listener, recorder
+        self._is_active = False  # whether it has had a notice since it last caught up
         self._joined: dict[str, calls.Joined] = {}  # by the name of the group, as are the others
+        self._joins: dict[str, calls.Join | None] = {}  # None if the process has given the group up since
         self._first_views: dict[str, int] = {}
         self._received: dict[str, StateDigest] = {}
         self._given: defaultdict[tuple[str, int, Address], StateDigest] = defaultdict(StateDigest)
 
     def notify(self, notice: calls.Notice) -> None:
         """Record a notice, and pass it on."""
+        self._is_active = True
         match notice:
             case calls.Messages(to, kind, sender, bodies):
-                self._record(HAND, digest=message_digest(sender, kind, to, SymbolTable.of_bytes(bodies).as_json()))
+                digest = message_digest(sender, kind, to, SymbolTable.of_bytes(bodies).as_json())
+                self._record(HAND, sender=sender, kind=kind, to=to, digest=digest)
             case calls.Joined(group=group):
                 self._joined[group], self._received[group] = notice, StateDigest()
                 self._first_views.pop(group, None)
@@ -42,6 +56,14 @@ class HandOverRecorder:
                 self._hand_view(notice)
             case calls.Configured(group, key, value):
                 self._record(HAND, g=self._address_of(group), key=key, value=value)
+            case calls.Save(group, view):
+                self._record(ASK_TO_SAVE, g=self._address_of(group), view=view)
+            case calls.Left(group):
+                join = self._joins.get(group)
+                may_be_early = not join or join.timeout is not None  # a timeout is told before the site knows of it
+                self._record(GIVE_UP if may_be_early else HAND, g=self._address_of(group))
+            case calls.Received(group, None):
+                self._record(GIVE_UP, g=self._address_of(group))
             case calls.Received(group, calls.Piece() as piece):
                 self._received[group].add(*piece.chunks)
                 if piece.last:
@@ -49,14 +71,25 @@ class HandOverRecorder:
         self._listener.notify(notice)
 
     def submitted(self, call: calls.Call) -> None:
-        """Record the state that a call gives away, if it does."""
+        """Record a call that gives a state away, or gives a group up."""
         match call:
+            case calls.Join(group):
+                self._joins[group] = call
+            case calls.Leave(group, reads_on=False):
+                self._joins[group] = None
+                self._record(GIVE_UP, g=self._address_of(group))
             case calls.State(group, view, data):
                 self.saved(group, view, None, StateDigest(data))
             case calls.Give(group, view, joiner, calls.Piece() as piece):
                 self._given[group, view, joiner].add(*piece.chunks)
                 if piece.last:
                     self.saved(group, view, joiner, self._given.pop((group, view, joiner)))
+
+    def caught_up(self, *, unless_idle: bool) -> None:
+        """Record that the node holds no notice for the process."""
+        if self._is_active or not unless_idle:
+            self._record(CATCH_UP)
+        self._is_active = False
 
     def saved(self, group: str, view: int, joiner: Address | None, digest: StateDigest) -> None:
         """Record the state that the process has saved for a joiner, or for all of a view."""
@@ -76,6 +109,9 @@ class HandOverRecorder:
             return
         self._first_views[group] = notice.number
         self._record(HAND, g=joined.address, view=view, configuration=digest_of(joined.configuration))
+        join = self._joins.setdefault(group, calls.Join(group))  # without a call, a member has added the process
+        if not join or join.id != joined.id:
+            self._record(GIVE_UP, g=joined.address)
         if joined.state is not None:
             self.loaded(group, StateDigest(joined.state))
 

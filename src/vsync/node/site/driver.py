@@ -167,6 +167,11 @@ class Driver:
         view = self.site.agreed_view()
         return bool(view and self.has_majority and len({*view.voters} - {*self.site.suspects()}) >= self.voters_min)
 
+    @property
+    def has_effects_left(self) -> bool:
+        """Whether some effects of the site may not have reached their processes."""
+        return self._is_stepping or bool(self.ended)
+
     def has_to_send(self) -> bool:
         """Whether a request is queued, or an unsuspected site has not acknowledged all that was sent to it."""
         if self.ended or not self.has_majority or not (view := self.site.agreed_view()):

@@ -22,6 +22,11 @@ class Notices:
         self._held: deque[calls.Notice | Slot] = deque()
         self._is_closed = False
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether no notice waits."""
+        return not self._held
+
     def emit(self, notice: calls.Notice) -> None:
         """Pass a notice on, or queue it.
 

@@ -6,7 +6,7 @@ Spec: TraceContents.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from vsync.errors import InputError
@@ -38,7 +38,7 @@ class _Run:
 
     def __init__(self) -> None:
         self.handed: set[str] = set()  # the processes whose nodes record what they hand them
-        self._messages: dict[str, str] = {}  # the digest of each, by its name
+        self._messages: dict[str, tuple[str, str]] = {}  # the description and the digest of each, by its name
         self._states: dict[tuple[str, int, str, str], str] = {}  # by group, view, donor and joiner
         self._configurations = Configurations()
         self._started: set[str] = set()  # the processes so far whose contents are recorded
@@ -52,12 +52,13 @@ class _Run:
             case "Groups!Multicast":
                 sent = line["arguments"]
                 for name, payload in zip(sent["ids"], sent["payloads"], strict=False):
-                    self._messages[name] = message_digest(name.rpartition(":")[0], sent["kind"], sent["to"], payload)
+                    envelope = name.rpartition(":")[0], sent["kind"], sent["to"]
+                    self._messages[name] = _described(*envelope), message_digest(*envelope, payload)
             case calls.SAVE_STATE:
                 saved = line["arguments"]
                 key = saved["g"], saved["view"], line["process"], saved["joiner"]
                 self._states.setdefault(key, saved["digest"])
-            case calls.HAND:
+            case calls.HAND | calls.CATCH_UP:
                 self.handed.add(line["process"])
 
     def steps_of(self, line: Line) -> Iterator[tuple[str, str, dict[str, Any]]]:
@@ -83,6 +84,13 @@ class _Run:
                 yield to, "CallReply", {"reply": reply}
             case calls.HAND:
                 yield p, *self._handed(line["arguments"])
+            case calls.GIVE_UP:
+                yield p, "GiveUp", {"group": quoted(line["arguments"]["g"])}
+            case calls.ASK_TO_SAVE:
+                asked = line["arguments"]
+                yield p, "AskToSave", {"group": quoted(asked["g"]), "view": quoted(f"view {asked['view']}")}
+            case calls.CATCH_UP:
+                yield p, "CatchUp", {}
             case calls.SAVE_STATE:
                 yield from self._state(p, "SaveState", line["arguments"], p, line["arguments"]["joiner"])
             case calls.LOAD_STATE:
@@ -92,22 +100,27 @@ class _Run:
         """Yields the step of a service event, if it has one."""
         match line.get("label") or line.get("event"):
             case "deliver" if "digest" in line:
-                sent = quoted(self._messages.get(line["message"], "nothing"))
-                yield "Deliver", {"got": _event("message", "", line["digest"]), "sent": sent}
+                what, sent = self._messages.get(line["message"], ("message", "nothing"))
+                yield "Deliver", {"got": _event(what, "", line["digest"]), "sent": quoted(sent)}
             case calls.GETS_REPLY:
                 # A node of an earlier release does not record its replies.
                 action = "DeliverReply" if _site_of(line["of"]) in self._sites else "Release"
-                yield action, {"got": _event("message", "", line["digest"]), "sender": quoted(line["of"])}
+                what = _described(line["of"], "cbcast", [line["process"]])
+                yield action, {"got": _event(what, "", line["digest"]), "sender": quoted(line["of"])}
             case "install" if line["process"] in self.handed:
                 yield "Release", {"got": _view(line["group"], line["view"])}
+            case "leave" if line["process"] in self.handed:
+                yield "Release", {"got": _event("leave", line["group"], "")}
             case calls.IS_CONFIGURED if line["process"] in self.handed:
                 yield "Release", {"got": _setting(line["of"], line)}
 
     def _handed(self, got: Line) -> tuple[str, dict[str, Any]]:
         if "digest" in got:
-            return "Hand", {"got": _event("message", "", got["digest"])}
+            return "Hand", {"got": _event(_described(got["sender"], got["kind"], got["to"]), "", got["digest"])}
         if "key" in got:
             return "Hand", {"got": _setting(got["g"], got)}
+        if "view" not in got:
+            return "Hand", {"got": _event("leave", got["g"], "")}
         view = _view(got["g"], got["view"])
         if "configuration" not in got:
             return "Hand", {"got": view}
@@ -125,11 +138,15 @@ class _Run:
 
 
 def _event(what: str, group: str, digest: str) -> str:
-    return record({"what": f'"{what}"', "group": quoted(group), "digest": quoted(digest)})
+    return record({"what": quoted(what), "group": quoted(group), "digest": quoted(digest)})
+
+
+def _described(sender: str, kind: str, to: Iterable[str]) -> str:
+    return f"{kind} of {sender} to {' '.join(sorted(to))}"
 
 
 def _view(group: str, view: Line) -> str:
-    return _event("view", group, f"{int(view['id'])}: {' '.join(view['members'])}")
+    return _event(f"view {view['id']}", group, " ".join(view["members"]))
 
 
 def _setting(group: str, fields: Line) -> str:
