@@ -12,6 +12,7 @@ from vsync import tools
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.testing.simulation import Simulation
+from vsync_dev.machines.lifecycle_steps import without_site_steps
 
 
 async def shop(node):
@@ -110,5 +111,6 @@ def random_faults(seed):
 @pytest.mark.long
 def test_runs_with_random_restarts_and_clocks_are_accepted() -> None:
     """Each start of a node has a new skew."""
-    runs = [in_order(lines) for seed in range(8) for lines in logs_of(random_faults(seed), seed)]
+    with without_site_steps():
+        runs = [in_order(logs_of(random_faults(seed), seed)[0]) for seed in range(24)]
     assert [result for result in check_protocol_with_tlc(runs) if not result.accepted] == []

@@ -119,6 +119,7 @@ def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
 def _add_starts(logs: _Logs, lines: Sequence[Line]) -> list[_Start]:
     """Each start of a node follows the end of the one before. Returns them all."""
     stored: defaultdict[_Start, list[_Disk]] = defaultdict(list)
+    attempts: dict[_Start, str] = {}  # the first of each
     for place, line in enumerate(lines):
         if "node" in line:
             start = line["node"], line["start"]
@@ -126,17 +127,18 @@ def _add_starts(logs: _Logs, lines: Sequence[Line]) -> list[_Start]:
             disks = stored[start]
             if _is_of_lifecycle(line):
                 disk = line["variables"]["disk"]
+                attempts.setdefault(start, line["variables"]["attempt"]["name"])
                 disks.append(_Disk(disk["system"], disk["view"]["id"] if disk["view"] else 0, disk["promised"]))
     for node in {node for node, _ in stored}:
-        order = _in_order({start: disks for start, disks in stored.items() if start[0] == node})
+        order = _in_order({start: disks for start, disks in stored.items() if start[0] == node}, attempts)
         for before, start in pairwise(order):
             logs.after[logs.places[start][0]].append(logs.places[before][-1])
     return [*stored]
 
 
-def _in_order(stored: Mapping[_Start, Sequence[_Disk]]) -> Iterator[_Start]:
+def _in_order(stored: Mapping[_Start, Sequence[_Disk]], attempts: Mapping[_Start, str]) -> Iterator[_Start]:
     """Yields the starts of one node. Its wall clock may have been set back, so that decides only where disks do not."""
-    progress = {start: _progress(disks) for start, disks in stored.items()}
+    progress = {start: _progress(disks, attempts.get(start, "")) for start, disks in stored.items()}
     left, promised = sorted(stored), {0}
 
     def may_be_next(start: _Start) -> bool:
@@ -151,7 +153,7 @@ def _in_order(stored: Mapping[_Start, Sequence[_Disk]]) -> Iterator[_Start]:
         yield start
 
 
-def _progress(disks: Sequence[_Disk]) -> dict[str, tuple[_Disk, bool, bool]]:
+def _progress(disks: Sequence[_Disk], attempt: str) -> dict[str, tuple[_Disk, bool, bool]]:
     """For each system: the first disk that a start has had in it, and whether that was left by an earlier start.
 
     Of two starts with the same disk, the one that has changed it is the later. A crash may have undone a last change.
@@ -159,8 +161,8 @@ def _progress(disks: Sequence[_Disk]) -> dict[str, tuple[_Disk, bool, bool]]:
     has_stored = any(disk != disks[0] for disk in disks[:-1])
     first = {disk.system: disk for disk in reversed(disks) if disk.view}
     progress = {name: (disk, name == disks[0].system, has_stored) for name, disk in first.items()}
-    if disks and disks[0].promised and not disks[0].view:  # it has taken part in a first start that has failed
-        progress[f"promise {disks[0].promised}"] = disks[0], True, disks[-1] != disks[0]
+    if disks and not disks[0].view:  # before its first view, a promise or its attempt shows that the disk is not new
+        progress[f"promise {disks[0].promised}" if disks[0].promised else attempt] = disks[0], True, len({*disks}) > 1
     return progress
 
 
