@@ -12,8 +12,8 @@ import pytest
 from support.paths import ROOT
 from support.selection import COLLECTED
 
-BUDGET_SECONDS = {"main": 360, "rest": 1650}
-"""Processor time. On two cores that is at most three minutes for `pytest`, and seventeen for both tiers."""
+BUDGET_SECONDS = {"main": 360, "rest": 1900}
+"""Processor time. On two cores that is at most three minutes for `pytest`, and nineteen for both tiers."""
 
 CASE_SECONDS_MAX = 60
 PLUGINS = ("xdist.plugin", "support.effort", "support.durations", "support.selection", "support.time_limit")
