@@ -58,15 +58,16 @@ Follows(v, w) == \/ w = v
                         IF v = NoView THEN Len(w.members) = 1
                         ELSE w.members = <<>> \/ Members(v) \cap Members(w) # {}
 (* Only excluded processes are dropped, and from all their groups at once.  *)
-(* A join that was in flight may still list one later; it receives nothing. *)
 DropsCleanly(gone, next) == gone \subseteq excluded /\ \A g \in Group : gone \cap Members(next.views[g]) = {}
+(* A dropped process joins no group, where it would be seen to fail again.  *)
+ListsNoDropped(last, next) == \A g \in Group : Members(next.views[g]) \ Members(last.views[g]) \subseteq next.processes
 
 (* The sites agree on the next directory of groups, which has the views     *)
 (* `next.views`.                                                            *)
 Agree(next) == LET last == directories[Len(directories)] IN
     /\ directories' = Append(directories, next)
     /\ \A g \in Group : Follows(last.views[g], next.views[g])
-    /\ DropsCleanly(last.processes \ next.processes, next)
+    /\ DropsCleanly(last.processes \ next.processes, next) /\ ListsNoDropped(last, next)
     /\ \A d \in Range(directories) : d.processes \cap next.processes \subseteq last.processes
     /\ UNCHANGED <<excluded, installed, sent, delivered, view, lapsed, stable, states>>
 

@@ -25,7 +25,9 @@
 (* sites wait as well.                                                      *)
 (*                                                                          *)
 (* Left out: the packets by which a site finds out that a call of `flush`   *)
-(* may return. ReturnFlush states what they have to establish.              *)
+(* may return. ReturnFlush states what they have to establish. And the      *)
+(* entry of a crash lacks a leave that is announced but not yet handed up,  *)
+(* so FailureOrder needs the logs as MCSystemAllCalls completes them.       *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.4, 3.1 and 3.2.               *)
 (* Python: src/vsync/site/layers.py                                         *)
@@ -39,7 +41,7 @@ CONSTANTS
 (* The variables of Groups, except `agreed` and `crashed`. The instances    *)
 (* below say which are renamed.                                             *)
 VARIABLES
-    applied, failedProcesses, siteView, directory, unwelcomed, waiting, informed,
+    applied, failedProcesses, siteView, directory, unwelcomed, departed, waiting, informed,
     joinRequests, keptRequests, proposed, inflight, log, history
 
 VARIABLES
@@ -48,7 +50,7 @@ VARIABLES
     contents,      \* what each multicast of each site carries, by its number
     handed         \* (for the formulas only) the multicasts that each site has delivered
 
-directoryVars == <<applied, failedProcesses, siteView, directory, unwelcomed, waiting, informed,
+directoryVars == <<applied, failedProcesses, siteView, directory, unwelcomed, departed, waiting, informed,
                    joinRequests, keptRequests, log, history>>
 groupVars     == <<directoryVars, proposed, inflight, agreedAt, effects, contents, handed>>
 
@@ -122,9 +124,8 @@ ChangesOf(s, ids) ==
     IN  upTo[Len(ids)]
 
 (* A site may announce these changes: all that it has proposed, in order.   *)
-(* Only failures may be announced later, or never: a killed process stops   *)
-(* when it has read what came before, and nobody needs to hear of a process *)
-(* that was in no group.                                                    *)
+(* Only failures may be announced later, or never: nobody needs to hear of  *)
+(* a process that was in no group.                                          *)
 MayAnnounce(s, changes) ==
     LET isCall(c) == c.change # "fail"
     IN  /\ Range(changes) \subseteq Range(proposed[s])
@@ -311,9 +312,13 @@ ProcessFails(s, p) ==
     /\ \/ InGroups(At(s)!ProcessFails(s, p), <<>>)
        \/ /\ applied[s] = 0 /\ s \notin crashed /\ p \in Groups!Local(s) \ failedProcesses
           /\ failedProcesses' = failedProcesses \cup {p}
-          /\ UNCHANGED <<applied, siteView, directory, unwelcomed, waiting, informed>>
+          /\ UNCHANGED <<applied, siteView, directory, unwelcomed, departed, waiting, informed>>
           /\ UNCHANGED <<joinRequests, keptRequests, log, history>>
           /\ UNCHANGED <<siteVars, proposed, inflight, agreedAt, effects, contents, handed>>
+
+(* The killed process p stops. That may be amid the effects of the step     *)
+(* that has released its last events.                                       *)
+StopKilled(s, p) == (~ Idle => effects[1].site = s) /\ InGroups(At(s)!Stop(s, p), effects)
 
 (* This action stops the lower layers of s, and its processes stop with     *)
 (* them.                                                                    *)
@@ -361,7 +366,7 @@ GroupsNext ==
         \/ Dispatch(s) \/ React(s) \/ Below(SiteStep(s))
         \/ \E changes \in Seq(Range(proposed[s])) : Announce(s, changes)
         \/ \E to \in SUBSET Site : Hint(s, to)
-        \/ \E p \in Groups!Local(s) : Call(s, p) \/ ProcessFails(s, p)
+        \/ \E p \in Groups!Local(s) : Call(s, p) \/ ProcessFails(s, p) \/ StopKilled(s, p)
         \/ Stopping(s, Crash(s) \/ \E q \in Site : Cease(s, q))
 
 (****************************************************************************)

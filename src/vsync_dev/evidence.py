@@ -1,7 +1,7 @@
 """Derives the evidence for each behaviour of the shipped system, as the table of `docs/concepts/verification.md`.
 
 `spec/checks/behaviours.toml` only says where to look. What is found there comes from the lists of models, the trace
-modules, `spec/checks/traces/coverage.toml` and the proofs.
+modules, `spec/checks/traces/coverage.toml`, the proofs, and for the core modules the steps that TLC has recorded.
 """
 
 import re
@@ -19,6 +19,7 @@ from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
+from vsync_dev.taken_steps import NEXT, taken_steps
 
 COMPOSED: Final = "System"
 """The module that composes the others."""
@@ -42,6 +43,7 @@ class Behaviour:
     name: str
     module: str = ""
     actions: Sequence[str] = ()
+    steps: Sequence[str] = ()
     traced: str = ""
     models: str = ""
     proofs: Sequence[str] = ()
@@ -73,6 +75,12 @@ class Evidence:
             holding = [model for model in self._models_of(each, each.module) if model.verdict == "holds"]
             refining = [model for model in holding if model.kind == "refinement"]
             composed = [model for model in self._models_of(each, COMPOSED) if model.verdict == "holds"]
+            if each.module in NEXT:
+                takers = self._taking(each, each.module)
+                refining = [*refining, *takers] if takers else []
+            if each.module == "Groups":  # its calls are actions of the composed system, too
+                takers = self._taking(each, COMPOSED)
+                composed = [*composed, *takers] if takers else []
             refined = dict.fromkeys(name for model in refining for name in self._refined_by(model))
             module = f"[`{each.module}`](../../spec/{self._file_of(each).relative_to(self._directory).as_posix()})"
             yield (
@@ -105,6 +113,15 @@ class Evidence:
             and (checks == behaviour.module or behaviour.module in self._modules(model.module))
             and re.search(behaviour.models, f"{model.name} {model.note} {model.config_text}")
         ]
+
+    def _taking(self, behaviour: Behaviour, module: str) -> list[Model]:
+        """Returns the models that take the steps of a behaviour in `module`; none unless each step is taken."""
+        takers = [self._taken.get((module, step), []) for step in behaviour.steps or behaviour.actions]
+        return [model for models in takers for model in models] if all(takers) else []
+
+    @cached_property
+    def _taken(self) -> dict[tuple[str, str], list[Model]]:
+        return taken_steps(self._directory, self.models)
 
     def _refined_by(self, model: Model) -> Iterator[str]:
         """Yields the modules of whose instances the properties of a model speak."""

@@ -14,6 +14,7 @@ class Directory:
 
     def __init__(self):
         self.groups, self.before, self.unwelcomed, self.never_joined = {}, {}, set(), set()
+        self.joined_in = {}  # by group and process: the view of its last join
 
     def members(self, g):
         return self.groups[g].view.members if g in self.groups else ()
@@ -57,5 +58,6 @@ class Directory:
                 )
         self.before, self.groups = self.groups, {g: group for g, group in after.items() if group.view.members}
         self.never_joined = {(g, p) for g, p in waited if p not in self.members(g)}
+        self.joined_in |= {(g, p): after[g].view.id for g, p in joined}
         self.unwelcomed = joined | (waited - self.never_joined)
         return [after[g] for g in sorted(after) if g not in self.before or after[g].view != self.before[g].view]

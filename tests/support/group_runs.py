@@ -183,8 +183,9 @@ class GroupRun:
             return
         said = [each.content for each in taken if isinstance(each, effects.MulticastToSites)]
         assert not was_idle
-        assert had_to or [*map(type, said)] in ([messages.DirectoryShown], [messages.WelcomeLeft])
-        assert site.is_informed or [*map(type, said)] == [messages.DirectoryShown], "a new site waits for that"
+        informs = len(said) == 1 and isinstance(said[0], messages.DirectoryShown)
+        assert had_to or informs or [*map(type, said)] == [messages.WelcomeLeft]
+        assert site.is_informed or informs, "a new site waits for that"
         self.able_before = self.able(s)
         self.may_welcome = {g for g, _ in site.unwelcomed if self.has_turn(s, g) or self.leaves(s, g)}
         for welcome in [each for each in said if isinstance(each, messages.Welcome)]:
@@ -407,7 +408,8 @@ class GroupRun:
         waiting, members = self.sites[s].unwelcomed, self.directory.members
         seen = [(g, q, process.views.get(g, NO_VIEW)) for q, process in self.processes.items() for g, _ in waiting]
         older = [(g, view) for g, q, view in seen if q.at == s and q in members(g) and (g, q) not in waiting]
-        return {(g, p) for g, view in older for p in view.members} & waiting
+        joined_in = self.directory.joined_in
+        return {(g, p) for g, view in older for p in view.members if view.id >= joined_in.get((g, p), 0)} & waiting
 
     def has_turn(self, s, g):
         """Whether all sites of older members than those here have left the welcome to others."""

@@ -108,17 +108,11 @@ Tell(p, told) ==
     /\ boundary' = [boundary EXCEPT ![p].due = Tail(@)]
 
 (* p is killed, and has not been told yet.                                  *)
-IsKilled(p) == p \in failedProcesses /\ ~ boundary[p].stopped
+IsKilled(p) == (Groups!IsKilled(p) \/ p \in failedProcesses) /\ ~ boundary[p].stopped
 
-(* Groups stops a killed process at once, and forgets what was held for its *)
-(* welcome. Its site tells it of the kill only behind those events. So it   *)
-(* may still get them, in order, except those of a join that is undone.     *)
-TellKilled(p, told) ==
-    \E i \in DOMAIN boundary[p].due :
-        /\ told = boundary[p].due[i]
-        /\ \A j \in 1..(i - 1) : boundary[p].due[j] \in boundary[p].held
-        /\ \A j \in 1..(i - 1) : boundary[p].due[j] # told
-        /\ boundary' = [boundary EXCEPT ![p].due = SubSeq(@, i + 1, Len(@))]
+(* The killed process p has been told all events before its kill, or has    *)
+(* crashed.                                                                 *)
+HasToEnd(p) == boundary[p].stopped \/ (Groups!MayStop(p) /\ boundary[p].due = <<>>)
 
 (* p gets the state of g, or learns that it is lost. (TraceStateTransfer    *)
 (* checks when it may.)                                                     *)
@@ -152,8 +146,7 @@ ProcessStep(s, e) ==
       [] e.action = "Boundary!GetState"         -> GetState(e.p, e.g)
       [] e.action = "Boundary!EndInput"         -> EndInput(s)
       [] e.action = "Boundary!EndProcess"       -> EndProcess(e.p)
-      [] e.action = "Boundary!Tell" ->
-            IF IsKilled(e.p) THEN TellKilled(e.p, e.told) ELSE Tell(e.p, e.told)
+      [] e.action = "Boundary!Tell"             -> Tell(e.p, e.told)
 
 (****************************************************************************)
 (* What a step of Groups does to the queues                                 *)
@@ -194,7 +187,7 @@ Appended(p) == SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p]))
 (* comes with them.                                                         *)
 SettingsFor(p, settings) ==
     LET viewOf(x) == directory[SiteOf[p]][x.group]
-        own       == SelectSeq(settings, LAMBDA x : p \in Members(viewOf(x)))
+        own       == SelectSeq(settings, LAMBDA x : ~ Groups!IsKilled(p) /\ p \in Members(viewOf(x)))
     IN  [i \in DOMAIN own |-> Configured(own[i].group, viewOf(own[i]).id, own[i].digest)]
 
 (* These events without the `lost` ones, and without the settings in the    *)
@@ -202,6 +195,11 @@ SettingsFor(p, settings) ==
 Undone(due, lost) ==
     LET isIn(x, y) == x.event = "is configured" /\ y.event = "install" /\ y.group = x.what.of /\ y.what.id = x.what.view
     IN  SelectSeq(due, LAMBDA x : \A y \in lost : x # y /\ ~ isIn(x, y))
+
+(* Those of these entries that come before a kill.                          *)
+BeforeKill(entries) ==
+    LET kills == {i \in DOMAIN entries : entries[i].entry.event = "kill"}
+    IN  IF kills = {} THEN entries ELSE SubSeq(entries, 1, Max(kills) - 1)
 
 (* The queues b after a step that leaves the events `held` waiting for a    *)
 (* welcome, and has put `logged` into the log. Those that were not held     *)
@@ -218,7 +216,7 @@ QueueEvents(s, joiners, settings) ==
         IF SiteOf[p] # s \/ p \in failedProcesses' \/ boundary[p].stopped THEN boundary[p] ELSE
         CHOOSE b \in {[Queued(boundary[p], SettingsFor(p, settings), logged, held)
                             EXCEPT !.awaited = @ \cup {g \in Groups!Group : <<g, p>> \in joiners}] :
-                      logged \in {NoticesIn(Appended(p))}, held \in {NoticesIn(waiting'[p])}} : TRUE]
+                      logged \in {NoticesIn(Appended(p))}, held \in {NoticesIn(BeforeKill(waiting'[p]))}} : TRUE]
 
 (* The queues follow the recorded step e of the groups of s.                *)
 FollowGroups(s, e) ==

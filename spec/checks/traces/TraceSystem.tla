@@ -10,8 +10,8 @@
 (* Boundary adds that the steps are what the processes have asked for, and  *)
 (* that the processes are told the events of those steps.                   *)
 (*                                                                          *)
-(* Nothing that the sites agree on is read from the trace, and no guard is  *)
-(* replaced. The configuration has only these in place of definitions:      *)
+(* Nothing that the sites agree on is read from the trace. The              *)
+(* configuration has only these in place of definitions:                    *)
 (*                                                                          *)
 (*   - the parameters that the modules leave to their models: which sites   *)
 (*     are incarnations of one host, store their votes or are evicted, and  *)
@@ -21,6 +21,8 @@
 (*   - NoCauses for CausalPast, which only fills a field of the histories;  *)
 (*   - those of TraceSystemHistory, for operators that read whole           *)
 (*     histories;                                                           *)
+(*   - three rules of Groups, which differ if a site of the trace has a     *)
+(*     wire version below 8;                                                *)
 (*   - a faster way to sort the GBCASTs of an epoch, for InTurn.            *)
 (*                                                                          *)
 (* TraceSiteViews and TraceGbcast check traces that have the steps of one   *)
@@ -77,12 +79,21 @@ VotersHere(view)                   == OfViews!RecordedVoters(view)
 MayRelistHere(view, c)             == OfViews!RecordedMayRelist(view, c)
 WithNodesHere(next, view, changes) == OfViews!RecordedWithNodes(next, view, changes)
 
+(* An older site cannot be told who has departed, so the directory is sent  *)
+(* again when the last has gone. It also welcomes a newcomer that it has    *)
+(* seen in any view.                                                        *)
+ToldDepartedHere(s) == IF facts.older THEN {} ELSE departed[s]
+InformsHere(s) == s = siteView[s].members[1] /\ (facts.older \/ ~ (Members(siteView[s]) \subseteq informed[s]))
+HasSeenHere(q, g, p) ==
+    /\ p \in Members(Groups!ViewsSoFar(q, Groups!Group)[g])
+    /\ ~ facts.older => \A i \in DOMAIN waiting[q] : p \in Members(waiting[q][i].views[g])
+
 NoCauses(p)      == {}
 InTurnByPlace(p) == OfCasts!InTurnByPlace(p)
 
 (* What distinguishes the states: only Overtake leaves a choice that        *)
 (* matters.                                                                 *)
-Position == <<trace, line, effects, viewNet>>
+Position == <<trace, line, effects, viewNet, failedProcesses>>
 
 (* The names that the next piece of a long trace can do without, unless it  *)
 (* mentions them.                                                           *)
@@ -272,13 +283,28 @@ Unrecorded ==
     /\ \E s \in {effects[1].site} :
         IF Crashes /\ Traces[trace].lines[line + 1].s = s THEN Dispatch(s) ELSE Withdraw(s)
 
+(* The next line announces the failure of p. It may come before the line of *)
+(* the crash.                                                               *)
+IsAnnounced(p) ==
+    line < Lengths[trace] /\ \E x \in {Traces[trace].lines[line + 1]} :
+        /\ x.step.action = "Gbcast!MulticastAlone" /\ x.s = SiteOf[p]
+        /\ p \in Groups!Gone(x.step.epoch, Groups!NoGroup)
+
+(* The killed processes that end now. A site records no step for that.      *)
+Ending == {p \in Process : Groups!IsKilled(p) /\ (HasToEnd(p) \/ IsAnnounced(p))}
+
+EndKilled ==
+    /\ UNCHANGED <<trace, line, facts, boundary>>
+    /\ \E p \in {CHOOSE q \in Ending : TRUE} :
+        IF Groups!MayStop(p) THEN StopKilled(SiteOf[p], p) ELSE ProcessFails(SiteOf[p], p)
+
 Accept ==
     /\ line = Lengths[trace]
     /\ PrintT(<<"accepted", trace>>)
     /\ line' = line + 1
     /\ UNCHANGED <<trace, facts, siteVars, groupVars, boundary>>
 
-TraceNext == CheckLine \/ Unrecorded \/ Accept
+TraceNext == IF Idle /\ Ending # {} THEN EndKilled ELSE CheckLine \/ Unrecorded \/ Accept
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<trace, line, facts, siteVars, groupVars, boundary>>
 =============================================================================

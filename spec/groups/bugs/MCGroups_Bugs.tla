@@ -115,8 +115,19 @@ FailsByGroup(s, p) ==
     /\ UNCHANGED <<agreed, applied, removed, inflight, own>>
     /\ Record(AllCrashed({p}))
 
-(* MCGroups_ForgetsFailed: a process that failed after it had asked to join *)
-(* is added for good.                                                       *)
+(* This is no bug: as in SystemGroups, a site need not announce the failure *)
+(* of a process that is in no group.                                        *)
+FailsSilently(s, p) ==
+    /\ Working(s)
+    /\ p \in Local(s) \ failed
+    /\ \A x \in Group : p \notin Members(directory[s][x])
+    /\ failed' = failed \cup {p}
+    /\ joining' = [joining EXCEPT ![s] = {j \in @ : j.request.process # p}]
+    /\ UNCHANGED <<agreed, applied, removed, proposed, inflight, sites, memberships, informed, asked>>
+    /\ Record(AllCrashed({p}))
+
+(* MCGroups_ForgetsFailed: a process that has failed in that way is added   *)
+(* for good.                                                                *)
 ForgetsFailed(s, known, next, changes) == {}
 
 (* MCGroups_SpeaksForFailed: what a process had asked for is multicast even *)

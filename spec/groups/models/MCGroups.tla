@@ -143,7 +143,7 @@ AdmissionInv ==
 AllDone ==
     /\ \A m \in inflight : Lost(m) \/ m.awaited \cap Survivors = {}
     /\ Members(LastSites) \subseteq Survivors
-    /\ \A s \in Survivors : proposed[s] = <<>> /\ NextElement(s) = {}
+    /\ \A s \in Survivors : proposed[s] = <<>> /\ NextElement(s) = {} /\ \A p \in Local(s) : ~ MayStop(p)
 
 (* Failures Seen. When nothing is left to do, and the crashed sites are     *)
 (* excluded, no group has a member that has failed.                         *)

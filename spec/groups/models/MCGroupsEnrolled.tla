@@ -15,6 +15,19 @@ EnrolledNext ==
 
 EnrolledSpec == Init /\ [][EnrolledNext]_mcVars
 
+(* b and c fail at the first site. The second site joins, and its process d *)
+(* is enrolled, and enrols b. Calls and faults come in any order, but only  *)
+(* when the sites have nothing to do.                                       *)
+DOnSecond == [p \in Process |-> IF p = d THEN s2 ELSE s1]
+Second    == {<<s2>>}
+DThenB    == {<<a, d, g>>, <<d, b, g>>}
+TwiceByA  == {<<a, {g}>>, <<a, {d}>>}
+OneByOneNext == EnrolledNext /\ (UNCHANGED <<done, failed, LastSites>> \/ NothingToDo) = TRUE
+OneByOneSpec == Init /\ [][OneByOneNext]_mcVars
+
+(* The new site knows of a failure from before its first view.              *)
+SometimesToldOfFailureStep == Knows(s2) \/ ~ Knows(s2)' \/ departed'[s2] = departed[s2]
+
 (* Enrolment. When nothing is left to do, an enrolled process is in the     *)
 (* group, unless it has failed, or a site that the enrolment depended on,   *)
 (* or all other members.                                                    *)
@@ -40,6 +53,10 @@ TakenOut(s, known, next, changes) ==
                 p \in {q \in Local(s) \cap (Members(next[x]) \ Members(known[x])) :
                     \A j \in joining[s] : j.request.process # q \/ j.request.group # x}} :
            x \in {y \in Group : known[y] # NoView}}
+
+(* MCGroupsFailsOnce_TellsNoFailures: a joining site is not told who has    *)
+(* departed, as up to wire version 7.                                       *)
+TellsNoFailures(s) == {}
 
 (* MCGroupsEnrolled_AtNewSite: a process is enrolled whose site has joined, *)
 (* and does not know the directory yet.                                     *)

@@ -27,11 +27,17 @@ AsService == INSTANCE GroupServiceMapping WITH
 
 RefinesInit == Init /\ shown = AsService!Initially(1) /\ isBehind = FALSE
 
-RefinesNext ==
-    IF isBehind THEN AsService!CatchUp /\ isBehind' = FALSE /\ UNCHANGED mcVars
-    ELSE /\ Next \/ \E s \in Suspects \ crashed : Exclude({s}) /\ UNCHANGED done
-         /\ isBehind' = ~ UNCHANGED <<log, applied, removed, failed>>
-         /\ UNCHANGED shown
+(* Nothing happens; the model only notes the last events for its check.     *)
+Copy == isBehind /\ AsService!CatchUp /\ isBehind' = FALSE /\ UNCHANGED mcVars
+
+(* This step of the groups.                                                 *)
+Observed(step) ==
+    /\ ~ isBehind
+    /\ step
+    /\ isBehind' = ~ UNCHANGED <<log, applied, removed, failed>>
+    /\ UNCHANGED shown
+
+RefinesNext == Copy \/ Observed(Next \/ \E s \in Suspects \ crashed : Exclude({s}) /\ UNCHANGED done)
 
 RefinesSpec == RefinesInit /\ [][RefinesNext]_<<mcVars, shown, isBehind>>
 

@@ -41,7 +41,7 @@ Changed(gone, x, members) ==
 (* One process fails, joins at either end of a group, or leaves it.         *)
 Failures == {Changed({p}, g, Without(Last.views[g].members, S)) : p \in Suspects, S \in {{}} \cup {{q} : q \in Suspects}}
 Joins    == UNION {{Changed({}, x, <<p>> \o Last.views[x].members), Changed({}, x, Last.views[x].members \o <<p>>)} :
-                      p \in Last.processes, x \in Group}
+                      p \in Process, x \in Group}
 Leaves   == {Changed({}, x, Without(Last.views[x].members, {p})) : p \in Process, x \in Group}
 AnyChange == Failures \cup Joins \cup Leaves
 Tried     == AnyChange
@@ -63,6 +63,14 @@ TwoFailures ==
     IF Len(directories) = 2 THEN {Watched(3, {p3, p4}, <<>>, <<>>)}
     ELSE {Watched(2, {p2, p3, p4}, <<p2>>, <<p2>>), Watched(2, {p3, p4}, <<p2>>, <<p1>>)}
 ToNobody == {<<p3, {}>>, <<p4, {}>>}
+
+(* Or only p3 watches p1 fail, while p4 joins. When p2 fails, the group may *)
+(* try to list p1 again, and then removes it a second time.                 *)
+OneWatched == [processes |-> Process, views |-> g :> View(1, <<p1, p2, p3>>)]
+FailsTwice ==
+    CASE Len(directories) = 1 -> {Changed({p1}, g, <<p2, p3, p4>>)}
+      [] Len(directories) = 2 -> {Changed({p2}, g, <<p3, p4>>), Changed({p2}, g, <<p3, p4, p1>>)}
+      [] OTHER                -> {Changed({}, g, <<p3, p4>>)}
 
 (****************************************************************************)
 (* The logs                                                                 *)

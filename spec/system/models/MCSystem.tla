@@ -72,13 +72,15 @@ Does(p, what, x) == [process |-> p, what |-> what, group |-> x]
 
 Once(x) == x \notin done /\ done' = done \cup {x}
 
-(* The call is made. A multicast goes to the group, and a flush covers all  *)
-(* multicasts so far.                                                       *)
+(* The call is made. A multicast goes to the group, a flush covers all      *)
+(* multicasts so far, and any process may be enrolled.                      *)
 Make(call) ==
     \E p \in {call.process}, s \in {SiteOf[call.process]}, x \in {call.group} :
         CASE call.what = "create" -> Create(s, p, x)
           [] call.what = "join"   -> AskToJoin(s, p, x, "")
           [] call.what = "leave"  -> Leave(s, p, x)
+          [] call.what = "enrol"  -> \E q \in Process : Enrol(s, p, q, x)
+          [] call.what = "configure" -> Configure(s, p, x)
           [] call.what = "kill"   -> AskToKill(s, p, x, "")
           [] call.what = "fail"   -> ProcessFails(s, p)
           [] call.what = "flush"  -> \E n \in {Cardinality(Groups!Places(p, "multicast"))} :
@@ -128,6 +130,7 @@ Input(s) ==
                             \/ Summon(s, q) \/ InViews(s, Views!Testify(s, q)))
                \/ Stopping(s, \E q \in Site : Cease(s, q))
                \/ TellDirectory(s)
+               \/ \E p \in Groups!Local(s) : StopKilled(s, p)
                \/ \E r \in keptRequests[s] : Verify(s, r.process, r.group)
                \/ \E j \in joinRequests[s] : AskAgain(s, j.request.process, j.request.group)
                \/ unwelcomed[s] # {} /\ Welcome(s, Groups!MayWelcome(s))

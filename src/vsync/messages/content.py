@@ -211,6 +211,12 @@ class DirectoryShown(WireStruct, frozen=True, kw_only=True, tag=0x5A):
         return [group.as_json() for group in self.groups]
 
 
+class DirectoryWithDeparted(DirectoryShown, frozen=True, kw_only=True, tag=0x61):
+    """The directory, and the processes whose failure has been applied: for each site, a bitmap of their numbers."""
+
+    departed: tuple[tuple[Address, bytes], ...]
+
+
 class Welcome(WireStruct, frozen=True, kw_only=True, tag=0x56):
     """Older members have installed a view with these pairs of a group and a newcomer.  Spec: Groups!Welcome."""
 
@@ -228,7 +234,15 @@ class Omitted(WireStruct, frozen=True, kw_only=True, tag=0x5F):
 
 
 SiteContent = (
-    ProcessMessage | MessageBatch | GroupChanges | JoinAsked | KillGroup | DirectoryShown | Welcome | WelcomeLeft
+    ProcessMessage
+    | MessageBatch
+    | GroupChanges
+    | JoinAsked
+    | KillGroup
+    | DirectoryShown
+    | DirectoryWithDeparted
+    | Welcome
+    | WelcomeLeft
 )
 """The content of a multicast between sites."""
 Content = str | SiteContent | Omitted

@@ -184,6 +184,10 @@ class SiteQueries:
         """The processes that run at this site, ordered by number."""
         return sorted(self.groups.running)
 
+    def counts_as_failed(self, process: Address) -> bool:
+        """Whether this site has announced the failure of a local process, as it does if one is added before it runs."""
+        return process in self.groups.failed_here or process in self.groups.departed
+
     def has_directory(self) -> bool:
         """Return whether the site knows which groups exist. A joining site learns that after its first view."""
         return self.groups.informed

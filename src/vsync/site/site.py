@@ -149,6 +149,14 @@ class Site(SiteQueries):
         """Say how many voters must accept a change of the list of nodes."""
         return self._layers.run(self.views.require_voters(voters_min))
 
+    def allow_for_older_nodes(self, are_left: bool) -> list[SiteEffect]:
+        """Say whether nodes with a wire version below 8 are left. Until the first call, none is.
+
+        They could not read which processes have failed, so new sites are told that only when the last has gone.
+        """
+        self.groups.has_older_peers = are_left
+        return self._layers.run(())
+
     def count_on(self, witnesses: Iterable[Address], evicted: Iterable[Address] = ()) -> list[SiteEffect]:
         """Continue without a running majority: with the votes of these witnesses, or without these lost sites.
 
@@ -258,7 +266,7 @@ class Site(SiteQueries):
     # -- Processes and groups -------------------------------------------------------------------
 
     def start(self, process: Address) -> list[SiteEffect]:
-        """Start a process at this site. It is in no group."""
+        """Start a process at this site. It is in no group. Its number must be new, and not ``counts_as_failed``."""
         return self._layers.run(self.groups.start(process))
 
     def process_crashed(self, process: Address) -> list[SiteEffect]:

@@ -15,7 +15,7 @@ from vsync.modelcheck.validation.agreement import _check_protocol
 from vsync.node.host.log import Log as NodeLog
 from vsync.node.lifecycle import discovery
 from vsync.node.operations.force_quorum import find_quorum_loss
-from vsync.node.supervision import supervisor
+from vsync.node.site import driver
 from vsync.node.values import frames
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.local import free_addresses
@@ -573,7 +573,7 @@ async def test_views_and_incarnations_go_beyond_16_bits(live: Live):
 
 @cluster_test(worlds=VIRTUAL)
 async def test_a_site_that_has_used_all_process_numbers_is_succeeded(live: Live):
-    live.patch.setattr(supervisor, "NUMBER_MAX", 3)
+    live.patch.setattr(driver, "NUMBER_MAX", 3)
     one, _, _ = await live.start()
     started = [await one.ready()]
     for _ in range(4):

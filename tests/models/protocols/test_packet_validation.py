@@ -27,6 +27,7 @@ from vsync.messages import (
     Data,
     Delivered,
     DirectoryShown,
+    DirectoryWithDeparted,
     Dismissal,
     EnrolProcess,
     FailProcess,
@@ -173,7 +174,7 @@ FORGERIES: dict[str, tuple[Address, Any]] = {
 }  # fmt: skip
 
 #: What only the site of the oldest member, of another member, or the oldest site, may say: that shows on delivery.
-DECISIONS = {AddMember, JoinRefused, DirectoryShown, Welcome}
+DECISIONS = {AddMember, JoinRefused, DirectoryShown, DirectoryWithDeparted, Welcome}
 
 
 def the_site(who: Address) -> Site:

@@ -55,16 +55,23 @@ Removal == AgreeOnSites(Members(LastSites) \ Survivors, <<>>)
 
 Alone(step) == step /\ UNCHANGED done
 
+CallKinds == {"create", "leave", "configure", "enrol", "join", "kill", "multicast", "flush"}
+
+(* The faults, and the changes of the site view.                            *)
+Upset(kind) ==
+    CASE kind = "view"    -> \E gone \in SUBSET Site, joiners \in Newcomers \cup {<<>>} : AgreeOnSites(gone, joiners)
+      [] kind = "fail"    -> Late /\ Cardinality(failed) < 2 /\ \E p \in Fails : ProcessFails(SiteOf[p], p)
+      [] kind = "crash"   -> Late /\ Cardinality(crashed) < MaxCrashes /\ \E s \in Mortals : Dispensable(s) /\ Crash(s)
+      [] kind = "exclude" -> Cardinality(excluded) < MaxExclusions /\ \E s \in Site : Dispensable(s) /\ Exclude({s})
+      [] kind = "lose"    -> \E m \in inflight : Lose(m)
+UpsetKinds == {"view", "fail", "crash", "exclude", "lose"}
+
 (* TLC draws a disjunct first, and then one of its steps.                   *)
 RandomNext ==
-    \/ \E call \in {"create", "leave", "configure", "enrol", "join", "kill", "multicast", "flush"} : SomeCall(call)
+    \/ \E call \in CallKinds : SomeCall(call)
     \/ \E s \in Site : \/ Alone(GroupsReact(s)) /\ Steered
                        \/ Alone(\E n \in DOMAIN proposed[s] : AgreeOnChanges(s, n)) /\ Steered
-    \/ Alone(\E gone \in SUBSET Site, joiners \in Newcomers \cup {<<>>} : AgreeOnSites(gone, joiners))
-    \/ Alone(Late /\ Cardinality(failed) < 2 /\ \E p \in Fails : ProcessFails(SiteOf[p], p))
-    \/ Alone(Late /\ Cardinality(crashed) < MaxCrashes /\ \E s \in Mortals : Dispensable(s) /\ Crash(s))
-    \/ Alone(Cardinality(excluded) < MaxExclusions /\ \E s \in Site : Dispensable(s) /\ Exclude({s}))
-    \/ Alone(\E m \in inflight : Lose(m))
+    \/ \E kind \in UpsetKinds : Alone(Upset(kind))
 
 RandomSpec == Init /\ [][RandomNext]_mcVars
 
@@ -221,7 +228,8 @@ RequestsInv ==
 
 (* Each event shows the views that the events so far have led to. A running *)
 (* process is told all that its site knows of its groups, and waits exactly *)
-(* from a join that is not welcomed. The last event of others is a crash.   *)
+(* from a join that is not welcomed, or from its kill. The last event of    *)
+(* others is a crash.                                                       *)
 ToldInv ==
     \A p \in Process : \E told \in {Told(p)}, s \in {SiteOf[p]} :
         /\ history[p] = [i \in DOMAIN log[p] |-> log[p][i].entry]
@@ -236,8 +244,9 @@ ToldInv ==
                 /\ ViewsIn(told, Group)[x] = IF p \in In(s, x) THEN directory[s][x] ELSE NoView
                 /\ <<x, p>> \in unwelcomed[s] => \E e \in Range(waiting[p]) :
                         e.group = x /\ \A f \in Range(log[p]) : f.views[x].id < e.views[x].id
-            /\ waiting[p] # <<>> => /\ <<waiting[p][1].group, p>> \in unwelcomed[s]
-                                    /\ ViewsSoFar(p, Group)[waiting[p][1].group] = NoView
+            /\ waiting[p] # <<>> /\ ~ MayStop(p) =>
+                /\ <<waiting[p][1].group, p>> \in unwelcomed[s]
+                /\ ViewsSoFar(p, Group)[waiting[p][1].group] = NoView
 
 (* A newcomer has events waiting besides its first view.                    *)
 SometimesNewcomerWaitsInv == \A p \in Process : Len(waiting[p]) < 2

@@ -26,12 +26,15 @@ Do(x) ==
       [] x[1] = "flush"     -> Calling("flush", x[2], g, x[3]) /\ ReturnFlush(SiteOf[x[2]], x[2], x[3])
       [] x[1] = "multicast" -> /\ Calling("multicast", x[2], IF g \in x[3] THEN g ELSE h, x[3])
                                /\ Multicast(SiteOf[x[2]], <<<<x[2], Count(x[2]) + 1>>>>, x[3])
+      [] x[1] = "batch"     -> Alone(Multicast(SiteOf[x[2][1]], NextIds(x[2]), x[3]))
       [] x[1] = "agree"     -> Alone(AgreeOnChanges(x[2], Len(proposed[x[2]])))
       [] x[1] = "agree on first" -> Alone(AgreeOnChanges(x[2], 1))
       [] x[1] = "apply"     -> Alone(\E i \in NextElement(x[2]) :
                                         ApplyChanges(x[2], agreed[i].changes) \/ ApplySites(x[2], agreed[i].view))
       [] x[1] = "receive"   -> Alone(\E m \in inflight :
                                         Deliver(x[2], m) \/ ReceiveRequest(x[2], m) \/ ReceiveWelcome(x[2], m))
+      [] x[1] = "receive kill" -> Alone(\E m \in inflight : Kill(x[2], m))
+      [] x[1] = "stop"      -> Alone(Stop(SiteOf[x[2]], x[2]))
       [] x[1] = "tell"      -> Alone(TellDirectory(x[2]))
       [] x[1] = "welcome"   -> Alone(Welcome(x[2], MayWelcome(x[2])))
       [] x[1] = "ask again" -> Alone(AskAgain(SiteOf[x[2]], x[2], x[3]))
@@ -101,9 +104,8 @@ Flushes ==
 ClientKills == <<<<"kill", c, g, "good">>, Settle>>
 MemberKills == <<<<"kill", b, g, "bad">>, Settle, Try(<<"create", b, h>>), Settle>>
 
-(* A process is added after its failure has been agreed on, and is removed  *)
-(* again.                                                                   *)
-FailedIsAdded == <<<<"enrol", a, g, c>>, <<"fail", c>>, <<"agree", s2>>, Settle>>
+(* A process is added after it has failed, and is removed again.            *)
+FailedIsAdded == <<<<"enrol", a, g, c>>, <<"fail", c>>, <<"agree", s1>>, Settle>>
 
 (* A group is not created for a process that has failed, or it would stay a *)
 (* member for ever.                                                         *)
@@ -193,6 +195,18 @@ WelcomeFirst == Enrolled(g, c) \o <<<<"welcome", s1>>, <<"admit", s3>>, React({s
 DirectoryTooLate ==
     Admitted \o <<<<"configure", b, g>>, <<"agree", s2>>, <<"apply", s2>>, Try(<<"tell", s1>>), Settle>>
 
+(* An enrolment at the new site does not arrive without the directory, even *)
+(* if all sites that had it are excluded, or crash.                         *)
+EnrolledAtNewSite == Admitted \o <<<<"tell", s1>>, React({s2}), <<"enrol", b, g, d>>>>
+DirectoryIsKept ==
+    EnrolledAtNewSite \o
+    <<<<"exclude", s1>>, <<"exclude", s2>>, <<"agree", s2>>, Try(<<"apply", s3>>), React({s2}), Settle>>
+DirectoryIsLost ==
+    EnrolledAtNewSite \o <<<<"crash", s1>>, <<"crash", s2>>, <<"lose">>, Try(<<"agree", s2>>), Settle>>
+
+(* When the directory starts over, the address of g is not used again.      *)
+AddressIsUsed == DirectoryIsLost \o <<Try(<<"create", d, g>>), Settle>>
+
 (* The new site begins with its first view, although there is a later one.  *)
 TwoViewsWait == <<<<"admit", s3>>, React({s1}), <<"crash", s2>>, <<"remove">>, React({s3}), Settle>>
 
@@ -265,13 +279,93 @@ SitesLag ==
 (* time.                                                                    *)
 OddViews == <<<<"multicast", b, {g}>>, Try(<<"drop", {s2, s3}>>), Settle, Try(<<"admit", s1>>), Settle>>
 
+(****************************************************************************)
+(* Careless calls                                                           *)
+(****************************************************************************)
+
+(* Two members multicast, so that they see the failures before and after    *)
+(* that one after the other.                                                *)
+Talk == <<<<"multicast", a, {g}>>, React(Site), <<"multicast", d, {g}>>, React(Site)>>
+
+(* b fails, then d joins at a new site, and then c fails. If b came back, d *)
+(* would see it fail after c. So p must not enrol it.                       *)
+EnrolsDeparted(p) ==
+    <<<<"enrol", a, g, c>>, Settle, <<"multicast", b, {a}>>, <<"fail", b>>, Settle, <<"admit", s3>>, Settle,
+      <<"join", d, g>>, Settle>> \o
+    Talk \o <<<<"fail", c>>, Settle>> \o Talk \o <<Try(<<"enrol", p, g, b>>), Settle>>
+
+(* Nor may an enrolment in h that was proposed before the failure be agreed *)
+(* on after it, even if its site has crashed since.                         *)
+ProposedBeforeFailure == <<<<"create", a, h>>, Settle, <<"enrol", a, h, b>>, <<"fail", b>>, <<"agree", s2>>>>
+EnrolmentIsWithdrawn == ProposedBeforeFailure \o <<Settle>>
+EnrolmentIsLost == ProposedBeforeFailure \o <<<<"crash", s1>>, <<"apply", s2>>, Try(<<"agree", s1>>), Settle>>
+
+(* The joiner c fails when its addition has been proposed. It then makes no *)
+(* call, but others still multicast to it.                                  *)
+JoinerFails ==
+    <<<<"join", c, g>>, React(Site), <<"fail", c>>, <<"agree", s2>>, Settle, Try(<<"join", c, g>>),
+      <<"multicast", a, {g, c}>>, Settle>>
+
+(* b asks to leave g, and fails. Its leave is no failure, or a would see b  *)
+(* fail before d, and c in h after it.                                      *)
+LeaverFails ==
+    <<<<"admit", s3>>, Settle, <<"create", c, h>>, Settle, <<"enrol", a, g, d>>, <<"enrol", c, h, b>>, Settle,
+      <<"enrol", c, h, d>>, Settle, <<"leave", b, g>>, <<"fail", b>>, <<"agree on first", s2>>, React(Site),
+      <<"multicast", a, {g}>>, <<"fail", d>>, <<"agree", s3>>, React(Site), <<"multicast", c, {h}>>, Settle>>
+
+(* b leaves, tries to act as a member, multicasts as a client, and is       *)
+(* enrolled again.                                                          *)
+ActsAfterLeave ==
+    <<<<"leave", b, g>>, Try(<<"leave", b, g>>), Settle, Try(<<"leave", b, g>>), Try(<<"configure", b, g>>),
+      Try(<<"enrol", b, g, c>>), <<"batch", <<b, c, b>>, {g}>>, <<"enrol", a, g, b>>, Settle>>
+
+(* c is enrolled twice while it joins, and the group is killed twice.       *)
+AllTwice ==
+    <<<<"join", c, g>>, Try(<<"join", c, g>>), <<"enrol", a, g, c>>, <<"enrol", b, g, c>>, Settle,
+      <<"kill", a, g, "good">>, <<"kill", b, g, "good">>, <<"receive kill", s2>>, <<"receive kill", s2>>, Settle>>
+
+(* b is killed with g while it waits for its welcome to h. It gets the      *)
+(* message before the kill, and not the one after it. If the join is        *)
+(* undone, it gets the first all the same.                                  *)
+KilledNewcomer ==
+    <<<<"create", a, h>>, Settle, <<"leave", a, g>>, Settle>> \o Enrolled(h, b) \o
+    <<<<"multicast", c, {g}>>, React({s2}), <<"kill", c, g, "good">>, React({s2}), <<"multicast", c, {g}>>, React({s2})>>
+KilledIsWelcomed == KilledNewcomer \o <<Settle>>
+KilledIsSpared   == KilledNewcomer \o <<<<"fail", a>>, Settle>>
+
+(* b is killed while it asks to join h, and is added before it stops.       *)
+KilledJoiner ==
+    <<<<"create", a, h>>, Settle, <<"join", b, h>>, React({s1}), <<"kill", c, g, "good">>, <<"receive kill", s2>>,
+      <<"agree", s1>>, <<"apply", s2>>, <<"stop", b>>, Settle>>
+
+(* While b waits for its welcome to h, it gets a message of g, leaves g,    *)
+(* and is enrolled there again. Only that last join is undone.              *)
+SecondJoinUndone ==
+    <<<<"create", a, h>>, Settle, <<"leave", b, g>>>> \o Enrolled(h, b) \o
+    <<<<"multicast", c, {g}>>, <<"receive", s1>>, <<"receive", s2>>, <<"agree", s2>>, <<"apply", s1>>, <<"apply", s2>>>> \o
+    Enrolled(g, b) \o <<<<"fail", a>>, Settle>>
+
+(* While b waits for its welcome to h, c leaves g and joins again. The view *)
+(* in which b has last seen c is no reason to welcome it.                   *)
+ComesBackUnseen ==
+    <<<<"create", a, h>>, Settle, <<"enrol", a, g, c>>, Settle, <<"leave", a, g>>, Settle>> \o Enrolled(h, b) \o
+    <<<<"leave", c, g>>, <<"agree", s2>>, <<"apply", s1>>, <<"apply", s2>>, <<"join", c, g>>, React({s2}),
+      <<"agree", s2>>, React({s2}), <<"fail", b>>, Settle>>
+
+CarelessScripts ==
+    <<EnrolsDeparted(a), EnrolsDeparted(d), EnrolmentIsWithdrawn, EnrolmentIsLost, JoinerFails, LeaverFails,
+      ActsAfterLeave, AllTwice, KilledIsWelcomed, KilledIsSpared, KilledJoiner, SecondJoinUndone, ComesBackUnseen>>
+
 Scripts ==
     <<CallsWait, ChangesTogether, Flushes, ClientKills, MemberKills, FailedIsAdded, AddedWhileJoining,
       AddedWhileOtherJoins, AsksNewSite, NewcomerWaits, WelcomeTooLate, NeverWelcomed, OthersAreKept,
       WaiterWelcomesNobody, EarlyCalls, ProposalStays, DirectoryFirst, WelcomeFirst, DirectoryTooLate, TwoViewsWait,
       AsksTooLate, TwoEpochs, ExcludedIsDeaf, ChangeEndsEpoch, ChangeComesLater, CauseIsLost, SentAfterChange,
       SentBeforeCrash, SentAfterCrash, IdleCalls, SitesLag, OddViews, CreatorFails, EnrolmentOfRemoved,
-      NewcomerFlushes, SenderIsBehind>>
+      NewcomerFlushes, SenderIsBehind, DirectoryIsKept>>
+
+(* The refinement does not cover these, in which all groups are lost.       *)
+LossScripts == <<AddressIsUsed>>
 
 (****************************************************************************)
 (* Names. Here g and h have one name, and both have yet to be created.      *)

@@ -18,6 +18,7 @@ _TAUGHT: Final[dict[type, str]] = {
     packets.Delivered: "Ack", packets.GroupChanges: "Change", packets.JoinAsked: "Join", packets.JoinRequest: "Join",
     packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
     packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
+    packets.DirectoryWithDeparted: "Groups",
 }  # fmt: skip
 
 

@@ -25,6 +25,7 @@ A verdict alone says too little, so there are four more checks:
 - A planted bug has a twin that must hold. If the bounds of the bug's model violated the property even without the bug,
   the bug would count as found although the property never noticed it.
 - A model must reach the `premises` of its guarantees, or say that it does not. With one message, any order is total.
+  It must also take its `claimed_steps`.
 - The digest must be current. Most models take too long for CI, so a change of a shared definition could break a model
   that nobody runs. A test fails until `vsync models --changed --pin` has checked each model that uses the definition.
 """

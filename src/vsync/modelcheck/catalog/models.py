@@ -307,7 +307,9 @@ class _Catalog:
             states=counts.get("states"),
             depth=counts.get("depth"),
             reaches=tuple(table.get("reaches", ())),
-            premises=self._premises.of(table["checks"], module.stem, listed) if table["verdict"] == "holds" else (),
+            premises=self._premises.of(table["checks"], module.stem, listed, name)
+            if table["verdict"] == "holds"
+            else (),
             unreached=tuple(map(str, table.get("unreached", ()))),
             witnessed=str(self._witnessed.get(name, {}).get("digest", "")) or None,
             recorded=str(self._counts.get(name, {}).get("digest", "")) or None,

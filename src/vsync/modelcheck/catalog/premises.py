@@ -21,6 +21,7 @@ from typing import Final
 import msgspec
 
 from vsync.errors import InputError
+from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.tla.configurations import Listed
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, Premise
 
@@ -39,23 +40,28 @@ class Premises:
 
     def __init__(self, folders: Sequence[Path]) -> None:
         self._tables: dict[str, _Table] = defaultdict(_Table)
+        self._steps = claimed_steps(folders)
         for path in (folder / FILE for folder in reversed(folders) if (folder / FILE).is_file()):
             try:
                 self._tables |= msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), dict[str, _Table])
             except (OSError, ValueError, msgspec.ValidationError) as error:
                 raise InputError(f"cannot read {path} ({error}): correct it") from error
 
-    def of(self, checks: str, module: str, listed: Listed) -> tuple[Premise, ...]:
-        """Returns the premises of the `listed` formulas, for a model that runs `module` to check `checks`."""
+    def of(self, checks: str, module: str, listed: Listed, model: str = "") -> tuple[Premise, ...]:
+        """Returns the premises of the `listed` formulas, for a model that runs `module` to check `checks`.
+
+        The steps that the `model` of this name claims follow them.
+        """
         stated = self._tables[_DEFAULT].guarantees | self._tables[checks].guarantees
         needed_by: dict[str, list[str]] = defaultdict(list)
         for guarantee in (*listed.invariants, *listed.properties):
             for name in stated.get(f"{module}!{guarantee}", stated.get(guarantee, ())):
                 needed_by[name].append(guarantee)
-        return tuple(
+        premises = [
             Premise(name=name, formula=self._formula(checks, name), guarantees=tuple(guarantees))
             for name, guarantees in sorted(needed_by.items())
-        )
+        ]
+        return (*premises, *self._steps.get(model, ()))
 
     def refuse_unused(self, models: Sequence[tuple[str, Listed]]) -> None:
         """Raises InputError if a guarantee has premises, but none of these models lists it.

@@ -225,6 +225,8 @@ def _missed(premises: Sequence[Premise], tlc: TlcResult) -> tuple[Premise, ...]:
 
 
 def _vacuity(premise: Premise) -> str:
+    if not premise.guarantees:
+        return f"it never takes the step {premise.name}: raise its bounds, or let another model claim it in steps.toml"
     return (
         f"it never reaches {premise.name}, a premise of {', '.join(premise.guarantees)}: "
         f'raise its bounds, or add "{premise.name}" to `unreached` in its table'

@@ -288,7 +288,8 @@ def _missing_argument(path: Path | str) -> str:
         for line, fields in reader.objects():
             action, given = str(fields.get("action")), fields.get("arguments")
             for name in ARGUMENTS.get(action, ()):
-                if not isinstance(given, dict) or name not in given:
+                is_optional = name == "older"  # traces up to 0.6.0 lack it
+                if not is_optional and (not isinstance(given, dict) or name not in given):
                     return f'line {line}: the step {action} lacks its argument "{name}": add it'
     return ""
 

@@ -52,7 +52,7 @@ OTHER_METHODS: Final = {
     "Boundary!LackDestinations": (_BEGINS,),
     "Boundary!SendAsAsked": (_BEGINS, "vsync.site.batching.BatchingQueue.take_batch"),
     "Boundary!ReturnAsCalled": ("vsync.site.flush_calls.FlushCalls.take_finished",),
-    **{f"Boundary!{name}": _TELLS for name in ("Tell", "TellKilled", "EndInput", "EndProcess")},
+    **{f"Boundary!{name}": _TELLS for name in ("Tell", "EndInput", "EndProcess")},
     "TraceContents!Configure": ("vsync.site.site.Site.configure",),
     "TraceContents!Deliver": ("vsync.protocols.groups.actions.GroupsActions.deliver", *_TELLS),
     "TraceContents!DeliverReply": ("vsync.site.replies.DirectReplies.received",),

@@ -29,6 +29,8 @@ ENDS_MAX: Final = 40
 SITE_WEIGHT: Final = 3
 """A site counts as so many, because there are channels and counts for each pair of sites."""
 PIECE_LINES_MIN: Final = 500
+_DEPARTED: Final = "departed"
+"""A variable of Groups, and a field of its packets. TLC asks for the site of each process in it."""
 
 
 class Lifetimes:
@@ -67,28 +69,32 @@ def fitted(state: str, before: Scope, after: Scope) -> str:
     if before == after:
         return state
     domains = {frozenset(of_kind(before, kind)): of_kind(after, kind) for kind in Kind}
-    variables = {}
+    variables, gone = {}, before - after
     for name, value in read_value(state).items():
-        variables[name] = _text(value - (before - after) if isinstance(value, frozenset) else value, domains)
+        if name == _DEPARTED:
+            value = Function({site: processes - gone for site, processes in value.items()})
+        variables[name] = _text(value - gone if isinstance(value, frozenset) else value, domains, gone)
     return record(variables)
 
 
-def _text(value: Value, domains: Mapping[frozenset[Value], list[int]]) -> str:
+def _text(value: Value, domains: Mapping[frozenset[Value], list[int]], gone: Scope) -> str:
     """A value in TLA+, in which each function over one of the old `domains` has the new one."""
     match value:
         case bool():
             return truth(value)
         case tuple():
-            return f"<<{', '.join(_text(each, domains) for each in value)}>>"
+            return f"<<{', '.join(_text(each, domains, gone) for each in value)}>>"
         case frozenset():
-            return set_of(sorted(_text(each, domains) for each in value))
+            return set_of(sorted(_text(each, domains, gone) for each in value))
         case Function():
-            texts = {key: _text(each, domains) for key, each in value.items()}
+            texts = {
+                key: _text(each - gone if key == _DEPARTED else each, domains, gone) for key, each in value.items()
+            }
             if all(isinstance(key, str) for key in texts):
                 return record({str(key): text for key, text in texts.items()})
             domain = domains.get(frozenset(texts))
             if domain is None:
-                return function_of({_text(key, domains): text for key, text in texts.items()})
+                return function_of({_text(key, domains, gone): text for key, text in texts.items()})
             return function_of({name: texts.get(name) or texts[kind_of(name).value] for name in domain})
     return json.dumps(value)
 

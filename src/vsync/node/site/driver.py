@@ -49,7 +49,7 @@ from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_B
 from vsync.site import Site
 from vsync.site.batching import BATCH_TIMER
 from vsync.site.linked_site import LinkedEffect
-from vsync.types import Address, Group, SiteView
+from vsync.types import NUMBER_MAX, Address, Group, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
 EXCLUDED: Final = "the other nodes have excluded this one: it was partitioned, or too slow"
@@ -178,6 +178,14 @@ class Driver:
             return False
         trusted = set(view.sites).difference(self.site.suspects())
         return bool(self._busy or self.site.queued_requests()) or any(map(self.linked.has_in_flight, trusted))
+
+    def find_process_number(self) -> bool:
+        """Skip the numbers that were added to a group before any process had them; return whether one is left."""
+        while self.processes_started < NUMBER_MAX:
+            if not self.site.counts_as_failed(self.site.who.process(self.processes_started + 1)):
+                return True
+            self.processes_started += 1
+        return False
 
     def now_ms(self) -> int:
         """The time by the loop's monotonic clock."""

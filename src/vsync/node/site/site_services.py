@@ -28,6 +28,7 @@ from vsync.node.values.events import LOBBY
 from vsync.node.values.frames import REPLIES_VERSION, Fetch, Frame, Hello
 from vsync.node.values.settings import Settings, unread_ticks_max
 from vsync.node.values.watermark_names import MIXED, VIEW, logged_services
+from vsync.protocols.groups.departed import DEPARTED_VERSION
 from vsync.types import Address, SiteView
 
 
@@ -64,6 +65,7 @@ class SiteServices:
         self.view_raises: dict[str, calls.Advance] = {}  # by service: the last of its member here, with its nodes
         self._owner = owner
         self._site = driver.site
+        self._has_older_nodes = False  # as the site was last told
         self._raising: dict[tuple[str, int], list[tuple[int, Notices]]] = {}  # the calls, by watermark and value
 
     def extend_hello(self, hello: Hello) -> Hello:
@@ -92,6 +94,7 @@ class SiteServices:
 
     def review(self) -> None:
         """Act on the site's current votes and suspicions, and on what the other nodes have announced."""
+        self._allow_for_older_nodes()
         if self.driver.ended or (view := self._site.agreed_view()) is None:
             return
         for site in sorted((spared := self.holders.spared()) - self.driver.spared_for_state):
@@ -188,6 +191,14 @@ class SiteServices:
         if not (upload := self.uploads.get((frame.group, frame.view, frame.donor, frame.joiner))):
             raise RemoteProtocolError(f"there is no state of {frame.group!r} for {frame.joiner} any more")
         upload.attach(connection, frame)
+
+    def _allow_for_older_nodes(self) -> None:
+        """Tell the site whether a listed node, running or not, had an older release when it was last heard."""
+        peers = self._owner.peers
+        are_left = any(hello.versions[1] < DEPARTED_VERSION for hello in (peers.hello, *peers.last.values()))
+        if are_left != self._has_older_nodes and not self.driver.ended:
+            self._has_older_nodes = are_left
+            self.driver.do(self._site.allow_for_older_nodes(are_left))
 
     def _unlogged(self) -> tuple[str, ...]:
         """The groups of which a restart would lose something that this site has."""

@@ -10,6 +10,7 @@ same epoch. When a site fails, the next view of the sites removes its processes 
 
 - ``directory``: pure functions that compute the next directory from a list of changes. Begin here.
 - ``newcomers``: which new members still wait for an older one to confirm their join, and whose turn that is.
+- ``departed``: the processes whose failure has been applied, and why none is added again.
 - ``state``: the variables, and the decisions that read them, such as the check of a joiner's credentials.
 - ``actions``: one method for each action: create, join, leave, configure, kill, multicast, deliver.
 - ``changes``: what a new directory means for the local processes: views, refusals, and the end of their calls.
@@ -36,8 +37,8 @@ only members are left whom nobody has welcomed, the group is gone, and they try 
 
 A member may add a process that has not asked, as the paper's pg_addmember does. The new member does not get the state.
 If it was just asking to join with the state, it is told that it is a member already, as if it had asked a moment later.
-A site refuses to add a process whose failure it has applied, and remembers. If a dead process is added nevertheless,
-its own site has it removed again.
+A site refuses to add a process whose failure has been applied. If a dead process is added before that, its own site has
+it removed again.
 
 Only members configure a group: in the paper, the members keep the configuration and decide by it. A kill is a signal to
 the group, and the paper does not reserve signals to members, as it does the adding of others. But a process that is not

@@ -26,6 +26,7 @@ from vsync.effects import GroupsEffect
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
     DirectoryShown,
+    DirectoryWithDeparted,
     GroupChanges,
     JoinAsked,
     KillGroup,
@@ -54,6 +55,7 @@ class GroupsMachine(GroupsScheduling):
         who: The address of the site.
         recording: Whether each action adds a record of itself to its effects.
         requests: The queue for the requests of its processes. The default one does not batch.
+        wire_version: As for ``Site``.
     """
 
     # -- Inputs -----------------------------------------------------------------------------------
@@ -76,12 +78,11 @@ class GroupsMachine(GroupsScheduling):
     def process_crashed(self, process: Address) -> list[GroupsEffect]:
         """Note that a process of this site has crashed, which its site knows for certain."""
         self._require_running(process)
-        # A process in `killed` had only still to be told of its kill. The specification has removed it with that kill
-        # already, so its crash is no step of its own.
+        # The end of a killed process is not recorded as a step, whether it has been told of its kill or not.
         return self.stopped(process) if process in self.killed else self.process_fails(process)
 
     def stopped(self, process: Address) -> list[GroupsEffect]:
-        """Note that a local process has been told that it is killed, and has stopped. This has no effects."""
+        """Note that a local process has been told that it is killed, and has stopped.  Spec: Groups!Stop."""
         self.killed.discard(process)
         self.remove_process(process)
         return []
@@ -142,6 +143,7 @@ class GroupsMachine(GroupsScheduling):
                 return self.receive_request(asked.process, asked.group, asked)
             case DirectoryShown(groups=groups, unwelcomed=unwelcomed, beginning=beginning):  # for new sites
                 self.beginning = beginning  # the last view in which the directory was lost and began empty, or 0
+                self._learn_departed(m.payload)
                 # The sender has made this update, and that for a welcome, when it sent the message.
                 return self.inform(groups, unwelcomed) if site != self.who else []
             case Welcome(newcomers=newcomers):
@@ -167,6 +169,14 @@ class GroupsMachine(GroupsScheduling):
         return self.apply_sites(view)
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    def _learn_departed(self, shown: DirectoryShown) -> None:
+        """Take the departed processes from the directory, or note that new sites have not been told of them."""
+        if isinstance(shown, DirectoryWithDeparted):
+            self.departed.learn(shown.departed)
+            self.departed_untold = False
+        else:
+            self.departed_untold = bool(self.departed)
 
     def _require_running(self, process: Address) -> None:
         """Raise ``LocalProtocolError`` unless the process runs at this site."""

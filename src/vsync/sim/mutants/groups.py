@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from vsync.effects import Deliver, ForProcess, GroupsEffect, GroupViewInstalled, InstallView, Leave, SiteEffect
 from vsync.messages import FailProcess, JoinAsked, ProcessMessage
 from vsync.protocols.groups import GroupsMachine, actions, changes, directory
+from vsync.protocols.groups.departed import Departed
 from vsync.protocols.groups.state import GroupsState
 from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.requests import Changing, Multicasting, Request
@@ -269,6 +270,12 @@ def views_come_late(plant: Planting) -> None:
 
     plant.setattr(changes, "report_view", slow)
     plant.setattr(GroupsMachine, "deliver", deliver_first)
+
+
+@mutant("Groups", "system", "FailureOrder")
+def new_sites_know_no_failures(plant: Planting) -> None:
+    """A new site is not told which processes have failed, and adds one of them to a group again."""
+    plant.setattr(Departed, "learn", lambda self, bitmaps: None)
 
 
 @mutant("Groups", "", "GenuineProp")

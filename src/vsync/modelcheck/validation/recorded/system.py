@@ -84,9 +84,9 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
         pass
     run.names.number_groups()
     steps = Packed(_with_shortening((number, step) for number, written in _each(run.write, lines) for step in written))
-    names = run.names
+    names, rules = run.names, f"few |-> {_few(trace)}, older |-> {truth(run.has_older_site)}"
     return Steps(
-        prologue=f"few |-> {_few(trace)}, {site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
+        prologue=f"{rules}, {site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
         names=names.numbers(),
         initial=[*map(names.sites, initial)],
         steps=steps,
@@ -159,6 +159,7 @@ class _Run:
         self.sites: set[str] = set()  # all that take a step
         self.with_contents: set[str] = set()  # those that record what their processes receive
         self.configurations = Configurations()
+        self.has_older_site = False  # whether a site follows the rules of a wire version below 8
         self.witnesses = site_views.marked(trace, WITNESSES)
         self.starts = {(site, action) for site in initial for action in _STARTS}
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
@@ -176,6 +177,8 @@ class _Run:
             self.changes.setdefault(self.ended[line["site"]], line["arguments"]["changes"])
         elif line["action"] == "Groups!Create":
             self.names.created(line["arguments"])
+        elif line["action"] in ("Groups!TellDirectory", "Groups!Welcome"):
+            self.has_older_site |= bool(line["arguments"].get("older", True))  # up to 0.6.0 there is no such argument
 
     def write(self, line: Line) -> list[str]:
         """Returns the steps of a line: one, after one more if it takes the packet of a witness."""
@@ -237,6 +240,9 @@ TRACE_SYSTEM: Final = Writer(
         "MayRelist": "[SiteViewsDefinitions] MayRelistHere",
         "WithNodes": "[SiteViewsDefinitions] WithNodesHere",
         "Named": "[Groups] NamedHere",
+        "ToldDeparted": "[Groups] ToldDepartedHere",
+        "Informs": "[Groups] InformsHere",
+        "HasSeen": "[Groups] HasSeenHere",
         "CausalPast": "[VSProperties] NoCauses",
         "InTurn": "[Gbcast] InTurnByPlace",
         "Large": "[CbcastLists] LargeHere",

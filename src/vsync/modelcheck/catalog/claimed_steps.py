@@ -1,0 +1,71 @@
+r"""Reads `steps.toml`: the steps that models have to take.
+
+A model holds whatever an action does, if its environment never offers that action. So models claim steps, and TLC
+watches for them, and records them, like the premises of guarantees.
+
+    [[steps]]
+    models = { MCFlushService = "Flush" }       # each model, with the module whose actions it takes
+    ranges = { p = "Process", k = "DOMAIN views" }
+    actions = ["Forward(p)", "Confirm(p, k)"]   # an argument without a range stands for itself
+    cases = { LateForward = 'Forward(p) /\ known[p] > 1' }  # further formulas about a step, by name
+    instance = "Casts!"                         # optional: what stands before each action
+    when = "vars' # vars"                       # the default, so that a step counts only if it changes something
+
+Spec: `spec/checks/premises/steps.toml`.
+"""
+
+import re
+import tomllib
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from vsync.errors import InputError
+from vsync.modelcheck.tlc.reached import Premise
+
+FILE: Final = "steps.toml"
+
+
+class _Claim(msgspec.Struct, forbid_unknown_fields=True):
+    models: dict[str, str]
+    ranges: dict[str, str] = {}
+    actions: list[str] = []
+    cases: dict[str, str] = {}
+    instance: str = ""
+    when: str = "vars' # vars"
+
+    def formulas(self) -> Iterator[tuple[str, str]]:
+        """Yields the name of each action and case, with a formula that is true of its steps."""
+        for call in self.actions:
+            yield call.partition("(")[0], self._quantified(self.instance + call)
+        for name, formula in self.cases.items():
+            yield name, self._quantified(formula)
+
+    def _quantified(self, formula: str) -> str:
+        # The last variable comes innermost, because its range may depend on the earlier ones.
+        for variable, values in reversed(self.ranges.items()):
+            if re.search(rf"(?<![\w.]){re.escape(variable)}\b", formula):
+                formula = rf"\E {variable} \in {values} : {formula}"
+        return rf"{self.when} /\ {formula}"
+
+
+class _File(msgspec.Struct, forbid_unknown_fields=True):
+    steps: list[_Claim] = []
+
+
+def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
+    """Returns the steps that each model claims, named `Module_Action`. Raises InputError for a wrong file."""
+    claimed: dict[str, list[Premise]] = defaultdict(list)
+    for path in [folder / FILE for folder in folders if (folder / FILE).is_file()][:1]:
+        try:
+            claims = msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), _File).steps
+        except (OSError, ValueError, msgspec.ValidationError) as error:
+            raise InputError(f"cannot read {path} ({error}): correct it") from error
+        for claim in claims:
+            for name, formula in claim.formulas():
+                for model, module in claim.models.items():
+                    claimed[model].append(Premise(name=f"{module}_{name}", formula=formula, guarantees=()))
+    return dict(claimed)

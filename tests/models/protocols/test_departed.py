@@ -1,0 +1,201 @@
+"""A process whose failure has been applied never comes back, and one that has left is welcomed like any newcomer.
+
+Spec: Groups (``departed``, HasSeen, Kill).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partialmethod
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+import vsync
+from vsync.messages import DirectoryWithDeparted, FailProcess
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.protocols.groups import HAS_FAILED, GroupsMachine
+from vsync.protocols.groups.departed import Departed
+from vsync.sim.environment import moves
+from vsync.site import Site
+from vsync.testing import simulate
+from vsync.types import NUMBER_MAX, Address
+from vsync_dev.mutants.catalogue import CODE
+from vsync_dev.recorded.groups import FIRST, GROUP, ONE, SECOND, THIRD, THREE, TWO
+from vsync_dev.recorded.scripted import ScriptedRun
+
+PROCESSES = st.builds(Address.process, st.sampled_from((ONE, TWO)), st.integers(1, 20) | st.just(NUMBER_MAX))
+
+
+@given(st.lists(PROCESSES), PROCESSES)
+def test_the_bitmaps_are_a_set(failed, asked) -> None:
+    """Also at the site that is told of them, until the site of a process leaves the view."""
+    oldest, new = Departed(), Departed()
+    for process in failed:
+        oldest.add(process)
+    new.learn(oldest.bitmaps())
+    assert (asked in oldest) == (asked in new) == (asked in failed)
+    new.keep_only([TWO])
+    assert (asked in new) == (asked in failed and asked.at == TWO)
+
+
+@pytest.mark.parametrize(("wire_version", "remembers"), [(8, True), (7, False)])
+def test_no_failure_is_forgotten(wire_version, remembers) -> None:
+    """Except in the replay of an older release, which kept 10,000."""
+    groups = GroupsMachine(ONE, recording=False, wire_version=wire_version)
+    groups.apply_changes(tuple(FailProcess(process=TWO.process(n)) for n in range(1, 10_002)))
+    assert TWO.process(2) in groups.departed
+    assert (TWO.process(1) in groups.departed) == remembers
+
+
+def play(run: ScriptedRun, *made: moves.Move) -> ScriptedRun:
+    for move in made:
+        run.make(move)
+        run.settle()
+    return run
+
+
+def views_of(run: ScriptedRun, process: Address) -> list[int]:
+    wanted = {"event": "install", "process": str(process), "group": str(GROUP)}
+    return [line["view"]["id"] for line in run.lines if wanted.items() <= line.items()]
+
+
+def new_site_adds_the_failed(*, has_older_node: bool = False) -> ScriptedRun:
+    """SECOND fails. THIRD joins at a new site, in view 4, and adds it. An older node would have gone by then."""
+    run = ScriptedRun(2, {})
+    run.start(FIRST, SECOND)
+    oldest = run.world.sites[ONE].groups
+    oldest.has_older_peers |= has_older_node
+    play(run, *(moves.JoinGroup(process=p, name="g") for p in (FIRST, SECOND)), moves.CrashProcess(process=SECOND))
+    play(run, moves.StartSite(site=THREE, contacts=(ONE,)), moves.StartProcess(process=THIRD))
+    if has_older_node:
+        assert SECOND not in run.world.sites[THREE].groups.departed
+        oldest.has_older_peers = False
+    return play(
+        run, moves.JoinGroup(process=THIRD, name="g"), moves.AddMember(process=THIRD, other=SECOND, group=GROUP)
+    )
+
+
+@pytest.mark.parametrize("has_older_node", [False, True])
+def test_a_new_site_does_not_add_a_process_that_failed_before_it_came(has_older_node) -> None:
+    """It is told with the directory, or else when the last older node has gone."""
+    run = new_site_adds_the_failed(has_older_node=has_older_node)
+    assert views_of(run, THIRD) == [4]
+    run.crash(TWO)
+    run.settle()
+    assert not any(site.groups.departed for site in run.world.sites.values())
+
+
+def with_a_waiting_member() -> ScriptedRun:
+    """FIRST and SECOND are in g. FIRST also joins h, and waits for the state, which THIRD does not hand over."""
+    run = ScriptedRun(3, {"late_states": True})
+    run.start(FIRST, SECOND, THIRD)
+    play(run, *(moves.JoinGroup(process=p, name=name) for p, name in ((FIRST, "g"), (SECOND, "g"), (THIRD, "h"))))
+    play(run, moves.JoinGroup(process=FIRST, name="h", with_state=True))
+    assert FIRST in run.world.sites[ONE].transfers.waiting()
+    return run
+
+
+def comes_back_unseen() -> ScriptedRun:
+    leaves, joins = moves.LeaveGroup(process=SECOND, group=GROUP), moves.JoinGroup(process=SECOND, name="g")
+    return play(with_a_waiting_member(), leaves, joins)
+
+
+def test_a_process_that_comes_back_waits_until_a_member_has_seen_that() -> None:
+    """If that member crashed first, nobody would have moved into view 4."""
+    run = comes_back_unseen()
+    assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2], [2])
+    run.crash(THREE)  # the state is lost, which ends the wait
+    run.settle()
+    assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2, 3, 4], [2, 4])
+
+
+def killed_while_waiting(*, crashes: bool) -> ScriptedRun:
+    """FIRST gets a message, its kill and another message. Then its wait ends, or it crashes."""
+    message = moves.Multicast(process=THIRD, to=(GROUP,), payload="m")
+    run = play(with_a_waiting_member(), message, moves.KillGroup(process=THIRD, group=GROUP), message)
+    if crashes:
+        run.make(moves.CrashProcess(process=FIRST))
+    else:
+        run.crash(THREE)
+    run.settle()
+    delivered = [line for line in run.lines if line.get("event") == "deliver" and line["process"] == str(FIRST)]
+    assert len(delivered) == (0 if crashes else 1)
+    return run
+
+
+@pytest.mark.java
+def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
+    """An older site may add a departed process and welcome too early. A present one may not."""
+    runs = [new_site_adds_the_failed(), new_site_adds_the_failed(has_older_node=True), comes_back_unseen()]
+    runs += [killed_while_waiting(crashes=False), killed_while_waiting(crashes=True)]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Site, "__init__", partialmethod(Site.__init__, wire_version=7))
+        runs += [new_site_adds_the_failed(), comes_back_unseen()]
+    assert (views_of(runs[-2], THIRD), views_of(runs[-1], SECOND)) == ([4, 5, 6], [2, 4])
+    with CODE["new_sites_know_no_failures"].applied():
+        wrong = new_site_adds_the_failed().lines
+    *accepted, rejected = check_protocol_with_tlc([*(run.lines for run in runs), wrong])
+    assert [result for result in accepted if not result.accepted] == []
+    assert wrong[rejected.line - 2]["action"] == "Groups!Enrol"
+
+
+def test_nodes_hear_of_earlier_failures_when_the_last_one_is_upgraded(monkeypatch) -> None:
+    """Until then no node sends the new packet, at which an older one would stop."""
+    nodes, packets, refusals = {}, [], []
+    learn = GroupsMachine._learn_departed
+    monkeypatch.setattr(
+        GroupsMachine, "_learn_departed", lambda *given: (packets.append(type(given[1])), learn(*given))
+    )
+
+    async def main(node):
+        nodes[node.number] = node
+        await asyncio.Event().wait()
+
+    async def restart(cluster, number, wire_version):
+        cluster.crash(number)
+        cluster.wire_versions[number] = wire_version
+        await asyncio.sleep(1)
+        cluster.start(number)
+        await cluster.ready()
+        await asyncio.sleep(1)
+
+    async def faults(cluster):
+        await cluster.ready()
+        await restart(cluster, 3, 7)
+        with pytest.raises(vsync.VsyncError):  # noqa: PT012
+            async with nodes[1].spawn() as worker, worker.join("workers") as workers:
+                address = await worker.ready()
+                worker.abort()
+                await workers.abcast("too late")
+        await restart(cluster, 2, 8)
+        assert DirectoryWithDeparted not in packets
+        await restart(cluster, 3, 8)
+        for number in 2, 3:
+            async with nodes[number].join("workers") as workers:
+                with pytest.raises(vsync.Refused, match=HAS_FAILED):
+                    await workers.add(address)
+                refusals.append(number)
+
+    simulate(main, faults=faults, seconds=15)
+    assert refusals == [2, 3]
+
+
+def test_a_new_process_does_not_get_an_address_that_has_failed() -> None:
+    """An address that is added before any process has it, such as one from an earlier run, is removed as failed."""
+    joined = []
+
+    async def main(node):
+        if node.number == 1:
+            async with node.join("workers") as workers:
+                own = await node.ready()
+                await workers.add(own.at.process(own.number + 1))
+                await asyncio.sleep(1)
+                async with node.spawn() as worker:
+                    await workers.add(address := await worker.ready())
+                    joined.append(address.number - own.number)
+        await asyncio.Event().wait()
+
+    simulate(main, seconds=4)
+    assert joined == [2]
