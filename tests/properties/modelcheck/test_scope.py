@@ -134,3 +134,15 @@ def test_the_thousandth_process_stays_at_its_site() -> None:
     """Its number is not that of a process of the next site."""
     names = SiteNames()
     assert site_of(names.process("1.1.1001")) == names("1.1")
+
+
+def test_a_process_that_leaves_is_no_longer_among_the_departed() -> None:
+    """Nor in a directory that is in flight. TLC could not say at which site it was."""
+    names = SiteNames()
+    site, old, kept = names("1.1"), names.process("1.1.1"), names.process("1.1.2")
+
+    def state(departed: str) -> str:
+        return f"[departed |-> ({site} :> {{{departed}}}), inflight |-> {{[departed |-> {{{departed}}}]}}]"
+
+    after = scope.fitted(state(f"{old}, {kept}"), frozenset({site, old, kept}), frozenset({site, kept}))
+    assert after == state(f"{kept}")
