@@ -214,6 +214,7 @@ Queued(b, settings, logged, held) ==
 QueueEvents(s, joiners, settings) ==
     boundary' = [p \in Process |->
         IF SiteOf[p] # s \/ p \in failedProcesses' \/ boundary[p].stopped THEN boundary[p] ELSE
+        IF Len(log'[p]) = Len(log[p]) /\ waiting'[p] = waiting[p] /\ settings = <<>> THEN boundary[p] ELSE
         CHOOSE b \in {[Queued(boundary[p], SettingsFor(p, settings), logged, held)
                             EXCEPT !.awaited = @ \cup {g \in Groups!Group : <<g, p>> \in joiners}] :
                       logged \in {NoticesIn(Appended(p))}, held \in {NoticesIn(BeforeKill(waiting'[p]))}} : TRUE]

@@ -9,7 +9,7 @@ from support import effort
 from vsync import tools
 from vsync.testing import crashes, simulate
 from vsync.testing.failures import without_warnings
-from vsync.traces.calls import FLUSH_RETURNS, LACKS_DESTINATIONS
+from vsync.traces.calls import FLUSH_RETURNS, GETS_REPLY, LACKS_DESTINATIONS
 
 
 def events_of(seed: int, **settings) -> tuple[list, list]:
@@ -38,8 +38,11 @@ def events_of(seed: int, **settings) -> tuple[list, list]:
     with without_warnings():
         run = simulate(main, seed=seed, faults=faults, directories=seed % 3 == 0, daemons=seed % 5 == 1, **settings)
     lines = [json.loads(line) for trace in run.traces for line in trace.splitlines() if line.strip()]
-    lines = [line for line in lines if line.get("label") not in (FLUSH_RETURNS, LACKS_DESTINATIONS)]  # only with steps
-    events = [{key: value for key, value in line.items() if key != "clock"} for line in lines if "event" in line]
+    only_with_steps = FLUSH_RETURNS, LACKS_DESTINATIONS, GETS_REPLY, "clock", "digest"
+    lines = [line for line in lines if line.get("label") not in only_with_steps]
+    events = [
+        {key: value for key, value in line.items() if key not in only_with_steps} for line in lines if "event" in line
+    ]
     return seen, sorted(events, key=lambda event: event["process"])  # only a clock orders those of different nodes
 
 

@@ -242,6 +242,7 @@ def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
     """Up to the view that follows the crash."""
     assert vsync("replay", logs, "--actions", "--until", "installs view 4", "-o", tmp_path / "run.jsonl") == 0
     assert vsync("check", "--spec", tmp_path / "run.jsonl") == 0
+    assert "only with --bodies" in vsync.out
 
 
 @pytest.mark.parametrize("lost_bytes", [0, 3])

@@ -26,7 +26,7 @@ from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
 from vsync.sim.replaying.replay import describe_error
-from vsync.traces.calls import MULTICAST
+from vsync.traces.calls import MULTICAST, REPLY
 from vsync.traces.ends import end_mark, listing
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
 from vsync.traces.writer import encoded, header_fields, whole_file
@@ -216,7 +216,13 @@ def _fault(told: ToldStep, fields: dict[str, Any], terminal: Terminal) -> Outcom
 
 
 def _without_bodies(line: dict[str, Any]) -> dict[str, Any]:
-    """Return a line of a trace without the bodies of messages. Two actions have them, and TLC only compares those."""
+    """Return a line of a trace without the bodies of messages, and their digests, which would give short ones away."""
+    if line.get("event") == "deliver":
+        return {key: value for key, value in line.items() if key != "digest"}
+    if "digest" in line:
+        return line | {"digest": "..."}
+    if line.get("action") == REPLY:
+        return line | {"arguments": line["arguments"] | {"digest": "..."}}
     if line.get("action") == MULTICAST:
         return line | {"arguments": line["arguments"] | {"payload": "..."}}
     if line.get("action") != "Groups!Multicast":

@@ -19,6 +19,8 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
         yield "bodies, replies, configurations, states and recipients, which releases before 0.7.0 do not record"
     elif is_of_nodes and calls.HAND not in actions and any(line.get("event") == "install" for line in trace):
         yield "states, and what nodes hand to their processes, which only the setting steps records"
+    if any(map(calls.records_contents, starts)) and deliveries and not any("digest" in line for line in deliveries):
+        yield "bodies, which a replay writes only with --bodies"
     if batched := {line["message"] for line in deliveries if "+" in str(line.get("message"))}:
         batches = {name.partition("+")[0] for name in batched}
         yield f"the single messages of a batch ({len(batched) + len(batches):,} were sent as {len(batches):,})"
@@ -26,6 +28,7 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
     if calls.REPLY in actions:
         yield "whether the last replies arrive"
     if is_of_nodes:
+        yield "whether a call, such as an ABCAST, reaches the site unchanged"
         yield "when a node answers calls, and what it says of its lease and of backpressure"
         yield "the packets of leases, lifecycles, watermarks and flush()"
         yield "what a process makes of its events, such as the results of tools"
