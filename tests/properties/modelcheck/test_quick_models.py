@@ -30,6 +30,7 @@ DESCRIBED = {
     for model in MODELS
     if model.verdict == "holds" and model.checks in CORE and re.search("|".join(EVENTS.values()), model.note)
 }
+DONE = "x[2] # q}]\n    /\\ snapshots' = [snapshots EXCEPT ![p] = "
 WITHOUT_A_MODEL = """
     CoordinatorCohort Creation Discovery FailureDetector GivingWay GracePeriod Heartbeats Lease Lifecycle Link
     LoggedCluster Migration NodeRemoval Ownership Prefetch Reads Recovery Replicas Rollout Semaphores SessionWrites
@@ -59,13 +60,22 @@ def share_killed(module: str, models: list[Model]) -> float:
     return sum(kills[model.name] for model in models) / kills.total()
 
 
+def claims(module: str, models: list[Model]) -> set[str]:
+    own = [model for model in models if model.checks == module and model.verdict == "holds"]
+    channels = {model.configuration.constants.get("Guarantee", "") for model in own}
+    return {*channels, *(model.kind for model in own), *(model.spans for model in own)} - {""}
+
+
 def test_the_ranking_has_the_recorded_kills() -> None:
     record = ranking.read_record(spec_directory() / ranking.FILE)
     assert record.kills == recorded_kills(), "run python -m vsync_dev.mutants.kills"
 
 
 def test_an_edit_of_any_core_module_gets_the_killers_of_its_mutants() -> None:
-    """Within the budget, and together with its theorem. Each model that reads the module counts as affected."""
+    """Within the budget, with its theorem, and with each kind of check and of channel that any of its models has.
+
+    Each model that reads the module counts as affected.
+    """
     with reading_once():
         folders = module_folders()
         reads = {path: modules_used(path, folders) for path in {model.module for model in MODELS}}
@@ -77,6 +87,7 @@ def test_an_edit_of_any_core_module_gets_the_killers_of_its_mutants() -> None:
         assert sum(map(selection.ranking.seconds, chosen)) <= QUICK_SECONDS
         assert share_killed(module, chosen) >= 0.8, module
         assert all(model in chosen for model in THEOREMS.values() if model.checks == module), module
+        assert claims(module, chosen) == claims(module, MODELS), f"give a small model of {module} the key `spans`"
 
 
 def test_without_an_edit_the_killers_run_too() -> None:
@@ -130,9 +141,17 @@ def test_a_wrong_step_of_the_specification_itself_is_refuted(vsync: CommandLine,
 
 @pytest.mark.java
 @pytest.mark.long
-def test_an_edit_of_the_flush_is_refuted_by_a_model_of_another_module(vsync: CommandLine, tmp_path: Path) -> None:
-    """In the models of Flush each message goes to all members, so they cannot notice this one."""
-    copy = edited_copy(tmp_path, "Flush", "m.view < k}", "m.view < k /\\ p \\in m.to \\cup {m.id[1]}}")
+@pytest.mark.parametrize(
+    "edit",
+    [
+        ("Flush", "m.view < k}", r"m.view < k /\ p \in m.to \cup {m.id[1]}}"),
+        ("Flush", "m.view < k}", r"m.view < k /\ m.id[1] \notin Continuing(k)}"),
+        ("StateTransfer", DONE + "Needed(@, pending'[p])", DONE + r"@ \ SnapshotFor(p, net[q][p][1].view)"),
+    ],
+    ids=["lists of a higher module", "channels that reorder", "two joiners"],
+)
+def test_an_edit_that_is_wrong_in_a_special_case_is_refuted(vsync: CommandLine, tmp_path: Path, edit) -> None:
+    copy = edited_copy(tmp_path, *edit)
     assert vsync("verify", "--spec-directory", copy) == 1
     assert " violates " in vsync.out.splitlines()[-1]
 

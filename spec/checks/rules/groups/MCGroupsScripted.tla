@@ -67,6 +67,8 @@ Advances    == played' = played + 1 /\ taken' = 0
 Skips       == UNCHANGED mcVars /\ Advances
 
 Reacts(s) == Works(GroupsReact(s))
+
+(* The sites agree on a GBCAST with all the changes that s has proposed.    *)
 Agrees(s) == Works(AgreeOnChanges(s, Len(proposed[s])))
 
 Follow(x) ==

@@ -13,6 +13,7 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     unreached = ["CausalPair"]       # premises that it need not reach: see `vsync.modelcheck.catalog.premises`
     verify = true                    # whether `vsync verify` may run it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
+    spans = "channels that reorder"  # a case that the module claims, for which each quick check of an edit runs it
     theorem = 1                      # which THEOREM of it is checked: see `vsync.modelcheck.catalog.theorems`
     deadlock = false                 # whether a state without successors is an error; false if left out
     note = "3 processes, 1 crash"    # the bounds, in words
@@ -116,6 +117,7 @@ class Model:
     deadlock: bool
     verify: bool
     ci: bool = False
+    spans: str = ""
     theorem: int | None = None
     note: str
     length: str
@@ -247,7 +249,7 @@ def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
 
 
 _TYPES: dict[str, tuple[type, ...]] = {
-    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length", "base"), (str,)),
+    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length", "base", "spans"), (str,)),
     **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed", "reaching_runs", "theorem"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
@@ -316,6 +318,7 @@ class _Catalog:
             deadlock=self._checks_deadlock(name),
             verify=table.get("verify", False),
             ci=table.get("ci", False),
+            spans=table.get("spans", ""),
             theorem=table.get("theorem"),
             note=table["note"],
             length=_length(name, table),

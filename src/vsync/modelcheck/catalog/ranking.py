@@ -45,7 +45,7 @@ Edits = Mapping[str, Collection[str]]
 PLANTED: Final = 2
 """How many mechanical mutants a planted bug is worth. It is a mistake that people make, and fewer models notice it."""
 GENERAL: Final = 6
-"""How many are credited to a theorem, and to random runs against the service. These are aimed at no known mistake."""
+"""How many are credited to models that aim at no known mistake: theorems, `spans`, random runs against a service."""
 SAME_MODULE: Final = 8
 SAME_DEFINITION: Final = 60
 """How many times a mutant counts if it is in an edited module, and if it is in an edited definition."""
@@ -120,7 +120,7 @@ class Ranking:
         for model in models:
             self._kills[model.name].update(record.kills.get(model.name, {}))
             if model.verdict == "holds":
-                is_general = model.theorem or (model.random and model.kind == "refinement")
+                is_general = model.theorem or model.spans or (model.random and model.kind == "refinement")
                 self._kills[model.name][f"{model.checks}!"] += GENERAL if is_general else 1
             elif model.kind == "planted bug":
                 twin = f"{model.name}{SUFFIX}" if model.fix else str(model.base)

@@ -3,6 +3,9 @@
 A selection is the best of the `ranking` that fits a budget. The budget is spent in recorded seconds and not by the
 clock, so the same text gets the same models on a slow host as on a fast one. A directory that has no record of kills
 gets the models that its tables mark with `verify` or as quick.
+
+The ranking knows only past mistakes. If no mutant has needed two joiners at once, it would never choose such a model,
+although the module claims that case. So the models with the key `spans` get their part of the budget first.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -70,7 +73,7 @@ class Selection:
         if not self.ranking.record.kills:
             return self.in_order(marked)
         if self.affected:
-            return self._within(QUICK_SECONDS, self.in_order(self.affected))
+            return self._for_edit(self.edits)
         own = [model for model in self._known if model.checks in modules]
         ranked = self.in_order(model for model in own if model.verdict == "holds")
         best = {model.checks: model for model in reversed(ranked)}
@@ -89,15 +92,25 @@ class Selection:
         named = [model for model in tier if model.name in names or (names and model.checks not in modules)]
         focus = {**dict.fromkeys(modules, ()), **self.edits}
         if any(model.checks in modules or not names for model in self.affected):
-            return self._within(QUICK_SECONDS, self.ranking.in_order(self.affected, focus), named)
+            return self._for_edit(focus, named)
         if not names:
             return self.in_order(tier)
         killers = [model for model in self._known if any(self.ranking.kills(model, each) for each in modules)]
         ranked = self.ranking.in_order([*tier, *killers], focus)
         bugs = [model for model in tier if model.verdict != "holds"]
         budget = len(modules) * QUICK_SECONDS
-        chosen = self._within(budget, [*self._within(budget / 2, ranked), *bugs, *ranked], named)
+        spanning = [model for model in self._known if model.spans and model.checks in modules]
+        chosen = self._within(budget, [*spanning, *self._within(budget / 2, ranked), *bugs, *ranked], named)
         return self.ranking.in_order(chosen, focus)
+
+    def _for_edit(self, edits: ranking.Edits, named: Sequence[Model] = ()) -> list[Model]:
+        """Returns the named models, those that span the claims of the edited modules, and the best affected ones."""
+        ranked = self.ranking.in_order(self.affected, edits)
+        spanning = [model for model in ranked if model.spans]
+        own = [model for model in spanning if any(module.startswith(model.checks) for module in edits)]
+        # Without `own`, a module below them is edited, or the bundled one, which there is nothing to compare with.
+        first = own or self._within(QUICK_SECONDS / 2, spanning)
+        return self.ranking.in_order(self._within(QUICK_SECONDS, ranked, [*named, *first]), edits)
 
     def _within(self, seconds: float, ranked: Sequence[Model], required: Sequence[Model] = ()) -> list[Model]:
         """Returns the required models, and each of the ranked ones for which time is left; at least one."""
