@@ -19,7 +19,7 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.proofs.induction import Answer, Kind, ProofVerdict, Question, Report, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
-from vsync.modelcheck.proofs.proofs import MULTICASTS, NOT_PROVED, PROOFS, TRUSTED
+from vsync.modelcheck.proofs.proofs import NOT_PROVED, PROOFS, TRUSTED, stored_system
 from vsync.modelcheck.proofs.questions import number_of_questions
 from vsync.modelcheck.proofs.second_solver import Opinion, is_installed
 from vsync.modelcheck.proofs.tla import module_name, write
@@ -37,7 +37,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     proofs = _selected(arguments.name)
     if arguments.write:
-        for proof in (*(each for each in proofs if not each.system), MULTICASTS):
+        for proof in dict.fromkeys(map(stored_system, proofs)):
             path = spec_directory() / "checks" / "proofs" / f"{module_name(proof)}.tla"
             path.write_text(write(proof), encoding="utf-8")
             terminal.say(f"written: {path}")
@@ -102,7 +102,7 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
         try:
             for place, proof in enumerate(proofs):
                 meter.note(proof.name)
-                check_proof(proof, on_answer=recorder(place), confirm=is_installed(), **bounds)
+                check_proof(proof, on_answer=recorder(place), confirm=is_installed(), earlier=reports[:place], **bounds)
         except KeyboardInterrupt:
             pass  # the reports count the missing answers
     return reports
@@ -111,10 +111,9 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
 def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> Iterator[Text]:
     """Yields the summary: the verdict on each proof, what is wrong in words, what to type next."""
     lines = [*_summary(reports), *map(_verdict, reports), *_unestablished(reports), *_confirmations(reports)]
-    lines += [
-        _conditions(each.proof) for each in reports if each.verdict is ProofVerdict.HOLDS and each.proof.conditions
-    ]
     wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not ProofVerdict.HOLDS]
+    if show_all or not wrong:  # otherwise they would leave no room for what is wrong
+        lines += [_conditions(r.proof) for r in reports if r.verdict is ProofVerdict.HOLDS and r.proof.conditions]
     after = _next(reports, columns, show_all=show_all)
     free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
     yield from lines

@@ -94,15 +94,22 @@ def check_proof(
     timeout_seconds: float | None = None,
     confirm: bool = False,
     on_answer: Callable[[Answer], None] = lambda _: None,
+    earlier: Sequence[Report] = (),
 ) -> Report:
     """Asks z3 every question about the proof, one after the other, and returns the answers.
 
     `effort` multiplies the bound on z3's work for each question. `timeout_seconds` also bounds the time for each; the
-    verdict then depends on the load of the host. `confirm` asks cvc5 too, which must be installed.
+    verdict then depends on the load of the host. `confirm` asks cvc5 too, which must be installed. The links of a
+    system have one run, so the answer about it is taken from an `earlier` report that has it.
     """
+    runs = {a.question.within: a for report in earlier for a in report.answers if a.question.kind is Kind.VACUITY}
     answers = []
     for question in (*questions(proof), *questions_of_vacuity(proof)):
-        answers.append(_answer(proof, question, Effort(times=effort, timeout_seconds=timeout_seconds), confirm=confirm))
+        if question.kind is Kind.VACUITY and question.within and question.within in runs:
+            answers.append(attrs.evolve(runs[question.within], seconds=0))
+        else:
+            bound = Effort(times=effort, timeout_seconds=timeout_seconds)
+            answers.append(_answer(proof, question, bound, confirm=confirm))
         on_answer(answers[-1])
         deliver_deferred()
     return Report(proof=proof, answers=answers)

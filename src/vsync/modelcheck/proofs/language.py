@@ -350,12 +350,14 @@ class Assumption:
     """A formula that a proof takes for granted in every state, and the earlier proof `by` which it holds.
 
     If that proof is about another system, the formula may only be about rigid relations, and `reading` defines these
-    in terms of a state of the other system.
+    in terms of a state of the other system. What it does not define has the same name there. `sorts` has the sorts
+    that have another name there.
     """
 
     invariant: Invariant
     by: "Proof"
     reading: Callable[[State], State] | None = None
+    sorts: Mapping[Sort, Sort] = attrs.field(factory=dict)
 
     @property
     def name(self) -> str:

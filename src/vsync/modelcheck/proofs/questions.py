@@ -188,7 +188,7 @@ def _whether_provided(proof: Proof, assumption: Assumption) -> Question:
     if assumption.reading:
         changing = symbols(invariant.formula(proof.state())) & {each.name for each in proof.variables}
         assert not changing, f"{invariant.name} is about another system, and about the variables {sorted(changing)}"
-        claim = invariant.formula(assumption.reading(there.state))
+        claim = _translated(invariant.formula(proof.state()), assumption.reading(there.state), assumption.sorts)
         proved = list(earlier.guarantees)
     else:
         assert proof.system is not None, f"{proof.name} is no projection, so {invariant.name} needs a reading"
@@ -207,6 +207,28 @@ def _whether_provided(proof: Proof, assumption: Assumption) -> Question:
         invariant=invariant,
         within=earlier,
     )
+
+
+def _translated(formula: Formula, reading: State, sorts: Mapping[Sort, Sort]) -> Formula:
+    """Returns a formula in the terms of another system. `Assumption` explains the arguments."""
+    renamed = {ours.name: theirs.z3 for ours, theirs in sorts.items()}
+
+    def translate(f: Formula, bound: Sequence[Term]) -> Formula:
+        if z3.is_var(f):
+            return bound[-1 - z3.get_var_index(f)]
+        if z3.is_quantifier(f):
+            ours = [(f.var_name(i), f.var_sort(i)) for i in range(f.num_vars())]
+            theirs = [z3.Const(name, renamed.get(sort.name(), sort)) for name, sort in ours]
+            return (z3.ForAll if f.is_forall() else z3.Exists)(theirs, translate(f.body(), [*bound, *theirs]))
+        children = [translate(child, bound) for child in f.children()]
+        if z3.is_eq(f):
+            return children[0] == children[1]
+        if f.decl().kind() != z3.Z3_OP_UNINTERPRETED:
+            return f.decl()(*children)
+        name, result = f.decl().name(), renamed.get(f.sort().name(), f.sort())
+        return getattr(reading, name, z3.Function(name, *(child.sort() for child in children), result))(*children)
+
+    return translate(formula, [])
 
 
 class _Formulas:

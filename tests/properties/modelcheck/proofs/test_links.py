@@ -184,3 +184,11 @@ def test_the_command_says_what_a_single_link_rests_on_and_who_checked_it(
     assert "confirms 0 of the 4 obligations that z3 has proved. It did not decide second: initiation" in said("second")
     monkeypatch.setattr("vsync_dev.commands.proof_reports.is_installed", lambda: False)
     assert "No second solver" in said("second")
+
+
+def test_the_answer_about_a_run_is_reused_only_for_links_of_its_system() -> None:
+    """Another system has another run, which here is impossible."""
+    earlier = [check_proof(FIRST)]
+    assert check_proof(SECOND, earlier=earlier).answers[-1].question is earlier[0].answers[-1].question
+    backwards = attrs.evolve(SYSTEM, run=SYSTEM.run[::-1])
+    assert check_proof(backwards, earlier=earlier).verdict is ProofVerdict.REFUTED
