@@ -5,6 +5,8 @@ Spec: `spec/checks/proofs/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
 
 from vsync.modelcheck.proofs import durability, site_views
 from vsync.modelcheck.proofs.chain import without_ghosts
+from vsync.modelcheck.proofs.groups import directories, failure_order, group_synchrony, group_views, informed, welcomes
+from vsync.modelcheck.proofs.groups import system as groups
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.multicasts import (
     causal_order,
@@ -21,12 +23,15 @@ PROOFS: dict[str, Proof] = {
     module.PROOF.name: module.PROOF
     for module in (
         *(site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order, service),
+        *(informed, directories, group_views, group_synchrony, welcomes, failure_order),
         durability,
     )
 }
 
 MULTICASTS = without_ghosts(SYSTEM)
 """The system of which the links from `flush` to `service` are projections, as TLC compares it with `Gbcast`."""
+GROUPS = without_ghosts(groups.SYSTEM)
+"""The same for the links from `informed` to `failure_order`, and `Groups`."""
 
 
 def stored_system(proof: Proof) -> Proof:
@@ -35,29 +40,35 @@ def stored_system(proof: Proof) -> Proof:
     A projection has no file of its own. TLC compares the whole system with the specification, and the projection's
     module is generated when Apalache needs it.
     """
+    if proof.system is groups.SYSTEM:
+        return GROUPS
     return MULTICASTS if proof.system else proof
 
 
 TRUSTED = (
-    "that the specification refines the three transition systems: TLC checks that on small instances (MCProve*)",
+    "that the specification refines the four transition systems: TLC checks that on small instances (MCProve*)",
     "that the flush runs between the sites, and is told of exactly the views that they install",
+    "that the groups use the multicasts as Groups.tla assumes: TLC checks that on small instances (System)",
     "that any two majorities share a member, as do a majority and a half",
     "that a finite partial order has a minimal element",
     "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
     "that processes fail only by stopping, and that links neither forge, corrupt nor duplicate packets",
     "that a process hears that a flush has delivered an ABCAST only once it knows of a later view: TLC checks that",
     "that a coordinator handles its own Commit before anything else: that is no packet, and cannot be lost",
-    "that the formulas of the links mean those of Theorems.tla and Service.tla: TLC checks guarantees in random runs",
+    "that the formulas of the links mean those of Theorems.tla and Service.tla: TLC checks guarantees in some runs",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
 """What the chain as a whole rests on, and no link proves."""
 
 NOT_PROVED = (
     "liveness: that a view is ever installed, a message delivered, or a service restarted",
-    "views and multicasts after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
-    "views with changes of the list of nodes, sites without a vote (SiteViewsNodes), or a restart of the cluster",
-    "the order of the members of a view, and that a view keeps a member of the one before it",
-    "groups, clients and state transfer; links, failure detection, discovery and leases",
+    "views, multicasts and groups after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
+    "the same with changes of the list of nodes, sites without a vote (SiteViewsNodes), or a restart of the cluster",
+    "the order of the members of a site view, and that it keeps a member of the one before it",
+    "the order and the uniformity of deliveries to processes, which are proved only between sites",
+    "credentials, names, configurations, kills and flush, and that a group keeps its healthy members",
+    "groups during an upgrade from 0.6.0 or earlier, whose nodes do not pass on who has failed",
+    "state transfer; links, failure detection, discovery and leases",
     "the watermarks; that calls are linearizable (Store); and the tools, except for the durability of their logs",
     "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",
     "the Python code, which trace validation ties to the specification",

@@ -11,17 +11,17 @@ from vsync.cli import main
 from vsync.locate import spec_file, spec_text
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
-from vsync.modelcheck.proofs.proofs import MULTICASTS, PROOFS
+from vsync.modelcheck.proofs.proofs import GROUPS, MULTICASTS, PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
-WHOLE = [PROOFS["site_views"], MULTICASTS, PROOFS["durability"]]
+WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["durability"]]
 
 
 @pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
 def test_z3_proves_each_link(proof: Proof, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The links about the multicasts have the same run, so only the first is asked about it."""
-    if proof.system and proof.name != "flush":
+    """The links about one system have the same run, so only the first is asked about it."""
+    if proof.system and proof.name not in ("flush", "informed"):
         monkeypatch.setattr("vsync.modelcheck.proofs.induction.questions_of_vacuity", lambda _: ())
     assert [each.question.name for each in check_proof(proof).answers if each.verdict is not ProofVerdict.HOLDS] == []
 
@@ -44,7 +44,10 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
 
 
 @pytest.mark.parametrize(
-    ("name", "bug"), sample(MISTAKES, ("flush", "InstallsAfterFlush"), ("durability", "ShowsOwnLog"))
+    ("name", "bug"),
+    sample(
+        MISTAKES, ("flush", "InstallsAfterFlush"), ("durability", "ShowsOwnLog"), ("failure_order", "TellsNoFailures")
+    ),
 )
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
     """By a small state; if the mistake is in an action, by a step of that action."""
@@ -80,10 +83,11 @@ def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof
     assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof)
 
 
-@pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS], ids=lambda proof: proof.name)
+@pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS, GROUPS], ids=lambda proof: proof.name)
 def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
     """Each action is defined in the module that it names, or is a case of one that is (ProposeFirst)."""
     for each in proof.actions:
         module, _, operator = each.name.partition("!")
         operator = re.sub(r"^(Propose|Testify)(First|Freely|Response|Acknowledgement)$", r"\1", operator)
+        operator = re.sub(r"^Record(View|Message)$", "Record", operator)
         assert re.search(rf"^{operator}\(", spec_text(module), re.MULTILINE), each.name

@@ -23,14 +23,17 @@ from vsync.modelcheck.proofs.multicasts.flush_actions import (
     nothing_deliverable,
 )
 from vsync.modelcheck.proofs.multicasts.state import (
+    E,
     M,
     cause,
     causes_delivered,
     deliverable,
+    earlier,
     epoch,
     sender,
     stable,
     view,
+    view_of,
     waiting,
 )
 from vsync.modelcheck.proofs.multicasts.system import SYSTEM
@@ -172,6 +175,30 @@ GUARANTEES = (
         ),
         because=(
             *("SeenThroughOthers", "Sealed", "SealedIsGot", "AbleIfAllGot", "Drained", "LeftWhenStaying", "SentInView"),
+        ),
+    ),
+    Invariant(
+        "SameInEpoch",
+        "that includes what one of them has multicast or delivered, and the causes of what it has delivered",
+        lambda s: forall(P, P, M)(
+            lambda p, q, x: given(
+                Or(
+                    And(s.sent(x), sender(x) == p),
+                    s.delivered(p, x),
+                    exists(M)(lambda m: And(s.delivered(p, m), s.past(m, x))),
+                ),
+                *(s.ended(p, epoch(x)), s.to(x, q), s.ended(q, epoch(x))),
+            )(s.delivered(q, x))
+        ),
+        because=("NothingLost", "Seen", "Past"),
+    ),
+    Invariant(
+        "NoReturnToEpoch",
+        "a member of two epochs is a member of those between them",
+        lambda s: forall(P, E, E, E)(
+            lambda p, d, e, f: given(s.member(view_of(d), p), earlier(d, e), earlier(e, f), s.member(view_of(f), p))(
+                s.member(view_of(e), p)
+            )
         ),
     ),
     Invariant(
