@@ -144,6 +144,7 @@ class Replay:
         self._on_line = on_line
         self._has_calls = False  # whether the trace records the calls of processes, as none before 0.6.0 does
         self._has_contents = False  # whether it records recipients and digests, as none before 0.7.0 does
+        self._has_older = self.is_strict  # whether steps of Groups have the argument `older`, as none before 0.7.0 do
         self.world = world_of(reader.header.configuration, on_line=self._produce)
         self._events = EventComparison()
         self._checker = LiveChecker(Header(promises=PROMISED), name=f"the replay of {reader.name}")
@@ -181,6 +182,8 @@ class Replay:
     def _produce(self, line: Line) -> None:
         if line.get("action") in CALL_ACTIONS and not self._has_calls:
             return
+        if not self._has_older and _names_older(line):
+            line = {**line, "arguments": {name: each for name, each in line["arguments"].items() if name != "older"}}
         if known := line if self._has_contents else as_before_contents(line):
             self._produced.append(known)
             self._on_line(known)
@@ -192,6 +195,7 @@ class Replay:
         self._has_contents = self._has_contents or any(
             "recipients" in each or records_contents(each) for _, each in recorded
         )
+        self._has_older = self._has_older or any(_names_older(each) for _, each in recorded)
         self._produced.clear()
         move, skipped, error = None, "", ""
         try:
@@ -255,6 +259,12 @@ class Replay:
         for fields in self._produced:
             self._events.add_actual(recorded[0][0], fields)
             self._checker.observe(fields)
+
+
+def _names_older(line: Line) -> bool:
+    """Whether a line is a step that says if it follows the rules of an older wire version."""
+    arguments = line.get("arguments")
+    return isinstance(arguments, dict) and "older" in arguments
 
 
 def replay(reader: TraceReader) -> Iterator[Step]:
