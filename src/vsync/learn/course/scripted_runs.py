@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from itertools import permutations, product
+from random import Random
 from typing import Final
 
 import msgspec
@@ -60,6 +61,29 @@ def _chain(*multicasts: Multicast) -> Iterator[Move]:
         yield from (each, Wait(5))
 
 
+def _with_a_bystander(run: Scenario) -> Scenario:
+    return Scenario(run.nodes + 1, run.moves)
+
+
+def _tangled(count: int, *sends: Callable[[str], Multicast], crashes: int = 0) -> Iterator[Scenario]:
+    """Yield short runs in which several links are slow at once, so that many messages wait for each other.
+
+    The random search seldom gets there, because it spreads its moves over all faults and times.
+    """
+    for chance in map(Random, range(count)):
+        names = [*node_names(4)]
+        links = chance.sample([*permutations(names, 2)], 4)
+        moves: list[Move] = [Delay(a, b, chance.randint(6, 24)) for a, b in links]
+        for _ in range(3 if crashes else 7):
+            moves += [chance.choice(sends)(chance.choice(names)), Wait(chance.randint(1, 2))]
+        for _ in range(crashes):
+            names.remove(victim := chance.choice(names))
+            moves += [Crash(victim, "send", (chance.choice(names),)), Multicast(victim), Wait(chance.randint(1, 4))]
+            a, b = chance.sample(names, 2)
+            moves += [Delay(a, b, chance.randint(4, 24)), Multicast(chance.choice(names)), Wait(chance.randint(1, 4))]
+        yield _run(4, *moves)
+
+
 _C1, _C2, _C3, _C4 = map(Multicast, node_names(4))
 _A1, _A2, _A3, _A4 = map(_abcast, node_names(4))
 _BURST: Final = (_C1,) * 40
@@ -86,9 +110,10 @@ def _lost_packets(one: Multicast) -> Iterator[Scenario]:
     yield _run(2, Lose("n1", "n2", 1), one, Wait(1), one)  # a later one is acknowledged first
     yield _run(2, Lose("n2", "n1", 400), one, Settle(), one)  # only acknowledgements are lost
     yield _run(3, Partition(("n1",), 100), one, Settle(), Multicast("n2", one.primitive))
-    yield _run(2, Lose("n1", "n2", 2_000), one, one, one)
-    for ms in (7_000, 10_500):  # pauses that keep doubling miss the deadline after one of these, however they begin
-        yield _run(2, Lose("n1", "n2", ms), one)
+    # Pauses that keep doubling miss the deadline after this loss or the next, however they begin.
+    yield _run(2, Lose("n1", "n2", 7_000), one)
+    # What a program has concluded from one fault, such as a long timeout, must not disarm it for the next.
+    yield _run(2, Lose("n1", "n2", 10_500), *(one,) * 4, Settle(), Wait(300), Lose("n1", "n2", 1), one)
 
 
 def _all_network_faults(send: Callable[[str], Multicast]) -> Iterator[Scenario]:
@@ -120,7 +145,7 @@ LOST_PACKETS: Final = (
 
 # -- Causal order -------------------------------------------------------------------------------------
 
-CAUSES: Final = (
+_CAUSES: Final = (
     _run(3, _C1, _C2, _C3, Wait(1), _C3, _C2, _C1),  # concurrent messages do not wait for each other
     _run(3, Delay("n1", "n3", 9), _C1, Wait(2), _C2),  # the answer arrives before the question
     *(  # one delivery releases a chain, which has arrived in reverse
@@ -131,8 +156,8 @@ CAUSES: Final = (
     _run(3, Delay("n1", "n3", 60), Delay("n2", "n3", 50), *_chain(_C1, _C2, _C1, _C2, _C1, _C2)),  # a dialogue
     _run(5, *(Delay(f"n{k}", "n5", 60 - 9 * k) for k in range(1, 5)), *_chain(_C1, _C2, _C3, _C4)),
     _run(3, Delay("n1", "n3", 9), _C1, Wait(2), _C2, _C2, Wait(2), _C3),  # a node multicasts while it holds back
-    _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(5), _C2),
 )
+CAUSES: Final = (*_CAUSES, _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(5), _C2), *_tangled(12, Multicast))
 CAUSES_UNDER_FAULTS: Final = tuple(_all_network_faults(Multicast))
 
 # -- Total order --------------------------------------------------------------------------------------
@@ -142,7 +167,7 @@ RACES: Final = (
     *(_run(3, *map(_abcast, (a, b, c)), Wait(1), *map(_abcast, (c, a))) for a, b, c in _ROLES[::2]),
     _run(2, *(_A1,) * 12),
 )
-SLOW_RACES: Final = tuple(
+_SLOW_RACES: Final = tuple(
     run
     for a, b, c in _ROLES
     for run in (
@@ -153,8 +178,17 @@ SLOW_RACES: Final = tuple(
         _run(3, Delay(a, c, 20), *[_abcast(a)] * 3, Wait(1), _abcast(b), Wait(5), _abcast(c)),
     )
 )
+SLOW_RACES: Final = (
+    *_SLOW_RACES,
+    *(  # two messages get equal numbers, and a sender learns the other's final number before its own
+        _run(3, Delay(a, b, 4), Delay(b, late, 20), _abcast(a), Wait(2), _abcast(c))
+        for a, b, c in _ROLES
+        for late in (a, c)
+    ),
+    *_tangled(15, _abcast),
+)
 BOTH_PRIMITIVES: Final = (
-    *CAUSES[:-1],
+    *_CAUSES,
     *(_run(3, Delay(a, c, 9), _abcast(a), Multicast(a), Wait(1), _abcast(b)) for a, b, c in _ROLES),
     *_in_turn(
         _run(2, _A1, _C2),  # a CBCAST is the last that is heard of its sender
@@ -166,6 +200,9 @@ BOTH_PRIMITIVES: Final = (
     _run(4, Delay("n1", "n4", 20), *_chain(_C1, _A2, _C3)),  # only a bystander lacks it
     # The cause gets a high proposal from a busy node, which hears of its effect first.
     *(_run(3, Delay(a, c, 20), _abcast(a), *_chain(Multicast(a), _abcast(b)), *[_abcast(c)] * 3) for a, b, c in _ROLES),
+    # One CBCAST releases two ABCASTs, which have arrived in the wrong order.
+    *_in_turn(_run(4, Delay("n3", "n4", 40), Delay("n1", "n4", 30), _C3, Wait(2), _A1, *_chain(_C1, _A2))),
+    *_tangled(30, Multicast, _abcast),
 )
 ORDER_UNDER_FAULTS: Final = tuple(_all_network_faults(_abcast))
 
@@ -200,7 +237,9 @@ _ONE_FAILURE: Final = (
 ONE_FAILURE: Final = (
     *_ONE_FAILURE,
     *(_rotated(run, 1) for run in _ONE_FAILURE),
+    *(_with_a_bystander(run) for run in _ONE_FAILURE if run.nodes == 3),
     _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(700), Crash("n1")),
+    *_tangled(25, Multicast, crashes=1),
 )
 _MORE_FAILURES: Final = (
     _run(3, Crash("n1"), Crash("n2", ms=9), Wait(3), _C3),  # a member never answers
@@ -233,6 +272,7 @@ MORE_FAILURES: Final = (
         Wait(300),
         Crash("n1"),
     ),
+    *_tangled(30, Multicast, crashes=2),
 )
 FAILURES_UNDER_FAULTS: Final = (
     *CAUSES_UNDER_FAULTS,

@@ -46,9 +46,9 @@ START_SECONDS: Final = 1
 LONG_OUTAGE_SECONDS: Final = 12
 BURST_CALLS: Final = 3
 QUIET_CALLS: Final = 10
-BUSY_CALLS: Final = 35
-"""How many updates each of two clients makes while the others are away."""
-GROWTH_ROUNDS: Final = 7
+BUSY_CALLS: Final = 65
+"""How many updates each of two clients makes while the others are away, in the scripted run."""
+GROWTH_ROUNDS: Final = 5
 GROWTH_BYTES_MAX: Final = 60
 """How much a state may grow in that many rounds of calls, for counters that get more digits."""
 CALLS_SHOWN_MAX: Final = 20
@@ -204,7 +204,7 @@ class _Run:
         else:
             race = ("append", "x"), ("append", "x"), ("get", "x")
             await self._finish([self._start(cluster, name, *race) for name in self._clients])
-        await self._finish(self._burst(cluster, "start", 2 if faults else QUIET_CALLS))
+        await self._finish(self._burst(cluster, "start", 2 if faults or self._test.state_bytes else QUIET_CALLS))
         for name, *call in _NO_RETRIES if faults and not self._test.may_give_up else ():
             await self._finish([self._start(cluster, name, tuple(call))])
         for fault in faults:
@@ -276,8 +276,9 @@ class _Run:
         cluster.start(*SERVERS)
         await self._calm(cluster)
         await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"), ("put", "y"))])
-        self._note(f"the clients b and d make {2 * BUSY_CALLS} updates of another key")
-        await self._finish([self._start(cluster, name, *[("put", "z")] * BUSY_CALLS) for name in "bd"])
+        if self._seed == 0:
+            self._note(f"the clients b and d make {2 * BUSY_CALLS} updates of another key")
+            await self._finish([self._start(cluster, name, *[("put", "z")] * BUSY_CALLS) for name in "bd"])
         self._note("the clients a and c continue, and find that their updates have no answer")
         cluster.resume(4, only="application")
         await self._finish(working)
