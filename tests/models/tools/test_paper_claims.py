@@ -4,7 +4,43 @@ import asyncio
 
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
-from vsync import tools
+from vsync import Message, tools
+from vsync.testing import simulate
+
+
+def test_a_failure_is_clean_even_if_the_suspicion_is_wrong() -> None:
+    """Sections 2.2 and 3.7. Node 3 is only partitioned, and keeps multicasting, but it has to come back as another."""
+    seen, sites, lives = {1: [], 2: []}, {1: [], 2: []}, []
+
+    async def main(node):
+        if node.number == 3:
+            await asyncio.sleep(0.5)
+            async with node.join("g") as group:
+                lives.append(group.me)
+                while True:
+                    await group.cbcast("still here")
+                    await asyncio.sleep(0.2)
+        note = sites[node.number].append
+        async with node.join("g") as group, tools.watching(node, failed=note, joined=note):
+            async for event in group:
+                seen[node.number].append(event.sender if isinstance(event, Message) else event.members)
+
+    async def partition(cluster):
+        await asyncio.sleep(1.5)
+        cluster.cut(3)
+        await asyncio.sleep(4)
+        cluster.heal()
+        await asyncio.sleep(4)
+        cluster.crash(1, 2, 3)
+
+    simulate(main, faults=partition, seconds=10)
+    old, new = lives
+    assert sites[1] == sites[2] == [old.at, new.at] != [old.at] * 2
+    assert seen[1].count(old) == seen[2].count(old) > 0
+    for events in seen.values():
+        later = events[events.index(old) :]
+        failure = next(each for each in later if isinstance(each, tuple))
+        assert old not in (*failure, *later[later.index(failure) :])
 
 
 @cluster_test()

@@ -31,13 +31,15 @@ from vsync.learn.examples.fab.plant import WAFERS, Plant
 from vsync.learn.examples.nodes import STEPS
 from vsync.learn.examples.twenty import front_end
 from vsync.learn.examples.twenty.problems import PROBLEMS
-from vsync.learn.examples.twenty.relation import CATEGORIES, COLUMNS, NMEMBERS, Query, Row, read_file
+from vsync.learn.examples.twenty.relation import CATEGORIES, COLUMNS, NAME, NMEMBERS, Query, Row, read_file
 from vsync.node import Node, Refused
 from vsync.node.host.metrics import HttpResponder
 from vsync.node.net.network import Network
 from vsync.testing import Cluster
 from vsync.testing.local import free_addresses
+from vsync.tools import watching
 from vsync.tools.rpc.background import in_background
+from vsync.types import Address
 
 RESTART_SECONDS: Final = 2
 MOTION_SECONDS = 5.0
@@ -68,7 +70,9 @@ def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     async def client(node: Node, *_: object) -> list[str]:
         if query is None:
             terminal.show(_table(list(enumerate(read_file()))))
-            await front_end.play(node, secrets.randbelow(100), hear, lambda text: terminal.show(Text(text)))
+            await front_end.ask(node, Query("price >0"))  # which waits until the service is up
+            async with _reporting_members(node, terminal) if arguments.live else contextlib.nullcontext():
+                await front_end.play(node, secrets.randbelow(100), hear, lambda text: terminal.show(Text(text)))
             return []
         answers = await front_end.ask(node, query)
         terminal.show(*_explain_answers(query, answers, members=min(server.nodes, NMEMBERS)))
@@ -90,6 +94,18 @@ def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.HOLDS, fields={"step": step, "answers": answers})
 
 
+def _reporting_members(node: Node, terminal: Terminal) -> contextlib.AbstractAsyncContextManager[None]:
+    """Show how the ranks shift when the user kills a node."""
+    members: list[Address] = []
+
+    def report(change: Callable[[Address], None], member: Address) -> None:
+        change(member)
+        terminal.say(f"Members, by rank, at the nodes: {', '.join(str(each.site) for each in members) or 'none'}")
+
+    gone = partial(report, members.remove)
+    return watching(node, NAME, joined=partial(report, members.append), left=gone, failed=gone, present=True)
+
+
 def _before_and_after(step: int) -> Iterator[RenderableType]:
     """Play a step's problem against the step before it and against itself, each on a cluster of its own."""
     problem = PROBLEMS[step]
@@ -97,7 +113,7 @@ def _before_and_after(step: int) -> Iterator[RenderableType]:
     for number in (step - 1, step):
         yield Text.assemble(f"  step {number}: ", (problem.play(STEPS[number]), "bold"))
     yield Text()
-    yield Text("The service now starts afresh.")
+    yield Text("For your own questions, a new service starts with the original table.")
 
 
 def _explain_answers(query: Query, answers: Sequence[str], members: int) -> Iterator[RenderableType]:

@@ -34,7 +34,7 @@ its own (``vsync.node.site.transfers``), and the application saves and loads it 
 Only the names that ``vsync.public`` lists are public.
 
 Spec: StateTransfer.
-Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
+Paper: Birman and Joseph 1987, section 3.8 (join_and_xfer).
 """
 
 from vsync.protocols.state_transfer.blocks import BULK_BYTES_MIN, WINDOW, Blocks, Limits, Snapshot

@@ -19,7 +19,7 @@ process has crashed. ``sources`` are the older members that a joiner can still a
 from the present one, its ``donor``.
 
 Spec: StateTransfer.
-Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
+Paper: Birman and Joseph 1987, section 3.8 (join_and_xfer).
 """
 
 from __future__ import annotations

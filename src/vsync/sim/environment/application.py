@@ -7,7 +7,7 @@ members have the same state at the same view.
 For a transfer, the state is split into blocks of different sizes. A trace contains a digest of it.
 
 Spec: StateTransfer (``state``).
-Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
+Paper: Birman and Joseph 1987, section 3.8 (join_and_xfer).
 """
 
 from __future__ import annotations

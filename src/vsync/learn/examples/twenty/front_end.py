@@ -34,8 +34,9 @@ async def play(node: vsync.Node, secret: int, hear: Callable[[], Awaitable[str]]
     say("I think of a kind of thing. Ask up to twenty questions, like color =red or *price >9000. One word is a guess.")
     asked, category = 0, CATEGORIES[secret % len(CATEGORIES)]
     while line := await hear():
-        if line.strip().isalpha() or asked == 20:
-            say("Right." if line.strip().lower().removesuffix("s") == category else f"No: {category}s.")
+        line = line.strip()
+        if line.isalpha() or asked == 20:
+            say("Right." if line.lower().removesuffix("s") == category else f"No: {category}s.")
             return
         try:
             say(f"{asked + 1}. {', '.join(await ask(node, Query(line, secret)))}" + " Now guess." * (asked == 19))

@@ -100,7 +100,7 @@ async def _answer_to(node: vsync.Node, query: Query) -> str:
 PROBLEMS = {
     2: Problem("A client asks about each column.", ask_about_each_column),
     3: Problem("Two nodes crash, one after the other, and stay down.", crash_two_nodes),
-    4: Problem("A node crashes, and a client asks as soon as it is excluded.", ask_right_after_a_crash),
+    4: Problem("A node crashes, and a client asks as soon as the view has changed.", ask_right_after_a_crash),
     5: Problem("A client adds a pink car.", add_a_row),
     6: Problem("A client adds a pink car. Then all servers lose power, and start again.", cut_the_power),
     7: Problem("A burst of questions about the price overloads one member.", overload_a_member),
