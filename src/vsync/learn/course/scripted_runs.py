@@ -153,7 +153,8 @@ _CAUSES: Final = (
         for a, b in ((_C1, _C3), (_C3, _C1))
     ),
     *(_run(4, Delay(slow, "n4", 9), _C1, _C2, Wait(2), _C3) for slow in ("n1", "n2")),  # two concurrent causes
-    _run(3, Delay("n1", "n3", 60), Delay("n2", "n3", 50), *_chain(_C1, _C2, _C1, _C2, _C1, _C2)),  # a dialogue
+    # A long dialogue waits for its first cause, and is then released all at once.
+    _run(4, *(Delay(f"n{k}", "n4", 130 - 9 * k) for k in (1, 2, 3)), *_chain(_C1, *(_C2, _C3) * 9)),
     _run(5, *(Delay(f"n{k}", "n5", 60 - 9 * k) for k in range(1, 5)), *_chain(_C1, _C2, _C3, _C4)),
     _run(3, Delay("n1", "n3", 9), _C1, Wait(2), _C2, _C2, Wait(2), _C3),  # a node multicasts while it holds back
 )
@@ -202,6 +203,10 @@ BOTH_PRIMITIVES: Final = (
     *(_run(3, Delay(a, c, 20), _abcast(a), *_chain(Multicast(a), _abcast(b)), *[_abcast(c)] * 3) for a, b, c in _ROLES),
     # One CBCAST releases two ABCASTs, which have arrived in the wrong order.
     *_in_turn(_run(4, Delay("n3", "n4", 40), Delay("n1", "n4", 30), _C3, Wait(2), _A1, *_chain(_C1, _A2))),
+    *(  # an ABCAST waits behind a burst of its sender, who answers others meanwhile
+        _run(3, Burst("n1", count), _A1, Wait(2), _C3, Wait(2), _A2, Wait(1), Delay("n1", "n2", 5))
+        for count in (16, 40)
+    ),
     *_tangled(30, Multicast, _abcast),
 )
 ORDER_UNDER_FAULTS: Final = tuple(_all_network_faults(_abcast))

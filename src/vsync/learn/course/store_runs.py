@@ -59,6 +59,7 @@ _CONTRACT: Final = (
     ("get", "k"), ("append", "k", "new;"), ("get", "k"), ("get", "K"),  # keys without a value
     ("put", "k", "7"), ("get", "k"), ("append", "k", "1"), ("append", "k", ""),
     ("put", "k", ""), ("get", "k"), ("put", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY), ("get", "k"),
+    ("put", "k", ""), ("put", "p", ""), ("append", "q", ""), ("get", "p"), ("append", "q", "0"),  # empty, and no value
 )  # fmt: skip
 """Calls of one client that try all that the handout says about the three methods."""
 _ODD_VALUES: Final = {_ODD_KEY: _ODD_TEXT, "": "007", "7": "", "long": "aé€" * 1_500}
@@ -275,10 +276,10 @@ class _Run:
         cluster.crash(*SERVERS, only="application")
         cluster.start(*SERVERS)
         await self._calm(cluster)
-        await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"), ("put", "y"))])
         if self._seed == 0:
             self._note(f"the clients b and d make {2 * BUSY_CALLS} updates of another key")
             await self._finish([self._start(cluster, name, *[("put", "z")] * BUSY_CALLS) for name in "bd"])
+        await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"), ("put", "y"))])
         self._note("the clients a and c continue, and find that their updates have no answer")
         cluster.resume(4, only="application")
         await self._finish(working)
