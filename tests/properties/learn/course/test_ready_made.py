@@ -51,5 +51,6 @@ def test_a_tool_counts_only_if_the_student_creates_it(code, count, tmp_path):
     ("store", "node, name, 0", "node, tools.Session(node), 0", 5, "uses tools.Session"),
 ])  # fmt: skip
 def test_the_grade_says_where_it_is_used(name, old, new, stage, says, vsync, tmp_path):
-    assert vsync("grade", name, write_solution(name, tmp_path / "ada", [(old, new)]), "--stage", stage) == 1
+    submission = write_solution(name, tmp_path / "ada", [(old, new)])
+    assert vsync("grade", name, submission, "--stage", stage, "-o", tmp_path / "report") == 1
     assert says in vsync.out
