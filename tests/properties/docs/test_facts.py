@@ -52,7 +52,8 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
 def test_the_map_of_the_paper_leads_to_code_and_tests_for_each_section() -> None:
     """Each name is defined in the file that it links to, and each word selects a test of its file."""
     text = page("reference/paper.md").text.partition("## Departures")[0]
-    sections = ["2.1", "2.2", "2.4", *(f"3.{k}" for k in range(1, 12)), "4.1", "5", "6", "7", *(f"Figure {k}" for k in "123")]
+    sections = ["2.1", "2.2", "2.4", *(f"3.{k}" for k in range(1, 12)), "4.1", "5", "6", "7"]
+    sections += [f"Figure {k}" for k in "123"]
     assert [each for each in sections if not re.search(rf"[|#,] {each}[ ,:]", text)] == []
     rows = [line.split("|")[1:-1] for line in text.splitlines() if line.startswith("| ") and "| Python |" not in line]
     for part, _, *cells in rows:
