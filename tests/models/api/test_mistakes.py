@@ -90,6 +90,7 @@ def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
 
 @pytest.mark.long
 def test_a_failure_shrinks_to_the_rule_that_matters(monkeypatch):
+    """Calls without arguments, such as those of the invariant, do not count."""
     plant("a large body overtakes the open batch", monkeypatch)
     program = printed_program(failure(Phase.generate, Phase.shrink))
     assert len([line for line in program.splitlines() if not line.endswith("()")]) <= 3, program
