@@ -79,7 +79,7 @@ def test_what_has_ended_leaves_the_state(what, count, writer, jvm) -> None:
 )
 def test_a_step_that_brings_back_what_has_ended_is_rejected(what, action, writer, jvm) -> None:
     """A late step is taken for the process, group, site or joiner of the first one, several pieces after its end."""
-    lines = run_with(12, what)
+    lines = run_with(12 if what in ("restarts", "joins") else 20, what)
     first, *_, late, _, _ = (place for place, line in enumerate(lines) if line.get("action") == action)
     lines[late] = lines[late] | {"arguments": lines[first]["arguments"]}
     part = protocol._parts(writer, lines[: late + 1])[0]
