@@ -254,3 +254,19 @@ def test_an_addition_overtakes_a_join(lag):
     )
     state.add_a_joiner(program=p, name="a", joiner=q, lag=lag, timeout=None)
     state.teardown()
+
+
+@pytest.mark.xfail(raises=AssertionError, strict=True, reason="not fixed yet: the monitor reports ProcessFailed")
+def test_a_joiner_that_outlives_its_group_is_not_reported_as_failed():
+    """The group is killed before anybody has welcomed the joiner, which keeps running."""
+    state = PublicApi()
+    p, q, r = state.start(
+        daemons=False, groups="ab", streamed=True, state_bytes=4456448, unread_bytes_max=2**25, pace=0.002, jitter=4
+    )
+    state.leave(program=q, name="a", reads_on=True, returns=False, timeout=0)
+    state.spawn(node=1, one_stream=True)
+    state.flush(program=r, timeout=None)
+    state.monitor(program=q, name="a")
+    state.spawn(node=1, one_stream=False)
+    state.kill(program=p, name="a", credentials=None, timeout=None)
+    state.teardown()
