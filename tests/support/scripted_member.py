@@ -293,7 +293,7 @@ class World:
         self._woken.set()
         self._woken = asyncio.Event()
 
-    async def _raise_watermark(self, name: str, value: int, holders=()):
+    async def _raise_watermark(self, name: str, value: int, holders=(), named_nodes=()):
         if value:
             await self.call("raise", name, value)
             self.watermarks[name] = max(value, self.watermarks.get(name, 0))
@@ -361,6 +361,7 @@ class ScriptedMember(MemberInterface):
             address=A,
             on_list=[],
             raise_watermark=world._raise_watermark,
+            report_admission=noting("report admission"),
             between_events=world._between_events,
             post=noting("post to"),
             raise_if_ended=noting("check process"),

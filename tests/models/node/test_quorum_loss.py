@@ -140,7 +140,7 @@ def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     (right, _), (wrong, _) = _check_protocol([tmp_path / "a", tmp_path / "b"], None, None, 2)
     assert (right.accepted, right.unchecked) == (True, 0), right
     assert wrong.line == lines.index(step) + 1
-    assert "the logs of 2.1" in _check_protocol([tmp_path / "c"], None, None, 1)[0][1]
+    assert "the log of 2.1 is missing" in str(_check_protocol([tmp_path / "c"], None, None, 1)[0][1])
 
 
 @cluster_test(5)

@@ -14,7 +14,7 @@ from support.pages import Example, Page, manual
 
 NOT_RUN = {
     "README.md": 1,
-    "docs/contributing/index.md": 3,
+    "docs/contributing/index.md": 4,
     "docs/guides/jepsen.md": 1,
     "docs/operations/deploy.md": 3,
 }

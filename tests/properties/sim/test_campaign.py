@@ -65,7 +65,7 @@ def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_pat
 
 
 def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
-    """Recording protocol events changes neither the service events of a run nor its end."""
+    """Recording protocol events changes neither the service events of a run nor its end. It only adds digests."""
     for seed in effort.seeds(4, 16):
         configuration = attrs.evolve(configuration_for(seed), site_crashes=3)
         seen: dict[bool, list[Any]] = {True: [], False: []}
@@ -73,7 +73,8 @@ def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
             checked_run(configuration, seed, recording=recording, on_line=seen[recording].append)
             for recording in (True, False)
         ]
-        assert [line for line in seen[True] if "event" in line] == seen[False]
+        events = [{key: line[key] for key in line if key != "digest"} for line in seen[True] if "event" in line]
+        assert events == seen[False]
         assert ends[0].outcome is not None
         assert ends[1].outcome is not None
         assert ends[0].outcome.virtual_ms == ends[1].outcome.virtual_ms
