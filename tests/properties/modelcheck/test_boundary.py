@@ -152,7 +152,6 @@ def test_correct_runs_are_accepted() -> None:
     assert {(each.reason, each.unchecked, each.lacks) for each in check_protocol_with_tlc(runs)} == {("", 0, ())}
 
 
-@pytest.mark.main
 @pytest.mark.java
 def test_a_uniform_abcast_in_a_plain_batch_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each step is allowed, and each event agrees with its step. Only the request shows the mistake."""
