@@ -201,7 +201,7 @@ class ProcessJoined(Effect, frozen=True, kw_only=True):
 
 
 class ProcessLeft(Effect, frozen=True, kw_only=True):
-    """A process has left the group, as it asked to.
+    """A process has left the group, or the group has ended during its join.
 
     Attributes:
         group: The address of the group.
@@ -215,7 +215,7 @@ class ProcessLeft(Effect, frozen=True, kw_only=True):
 
 
 class ProcessFailed(Effect, frozen=True, kw_only=True):
-    """A process is no longer in the group, although it did not ask to leave: it has crashed, or its site has failed.
+    """A process is no longer in the group, because it has crashed, or its site has failed.
 
     Attributes:
         group: The address of the group.
@@ -280,7 +280,7 @@ class CallFlush(Effect, frozen=True, kw_only=True):
 class GroupViewInstalled(Effect, frozen=True, kw_only=True):
     """A group has its next view at this site.
 
-    ``left`` are the members that are gone because they asked to leave. ``with_state`` are the members that share the
+    ``left`` are the members that are gone without having failed. ``with_state`` are the members that share the
     group's state, including new ones that are about to get it.
     """
 

@@ -16,7 +16,7 @@ that is added to a running cluster does not begin with 1. So ``site_view_agreed`
 for additions.
 
 Spec: none of its own. The notifications are a function of the views of SiteViews and Flush.
-Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 5 (site monitor).
+Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 3.7 (site monitor).
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ def site_events(view: SiteView, previous: SiteView, newcomers: Collection[Addres
 def process_events(group: Address, view: View, previous: View, left: frozenset[Address]) -> tuple[ProcessEvent, ...]:
     """The events of a group's members between two successive views, in order.
 
-    ``left`` are the members that are gone because they asked to leave; the others have failed.
+    ``left`` are the members that are gone without having failed.
     """
     gone = (
         (ProcessLeft if process in left else ProcessFailed)(group=group, process=process, view=view.id)
@@ -184,7 +184,7 @@ class MonitorsMachine:
     def group_view_installed(
         self, group: Address, view: View, previous: View, left: frozenset[Address] = frozenset()
     ) -> list[Notify]:
-        """Report the changes of a group's new view; ``left`` are the members that asked to leave.
+        """Report the changes of a group's new view; ``left`` are those that are gone without having failed.
 
         Raises ``LocalProtocolError`` if a view was skipped.
         """

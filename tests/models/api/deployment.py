@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 from vsync.testing import SteppedCluster
 
@@ -26,6 +27,8 @@ class Deployment:
         self.history, self.design, self.pace = history, design, pace
         self.programs: list[Program] = []
         self._spawned = {node: asyncio.Event() for node in NODES}
+        self._nodes = {}  # the latest `Node` of each number
+        self._done = []  # those that have called `stay_while_needed`
         self._fault: asyncio.Task | None = None
         delays = (0.0002, 0.005) if jitter else (0.002, 0.002)
         self._stepped = SteppedCluster(self._main, nodes=len(NODES), seed=jitter, delay_seconds=delays, **options)
@@ -39,7 +42,7 @@ class Deployment:
         self._stepped.__exit__(Exception)
 
     async def _main(self, node):
-        started = []
+        self._nodes[node.number], started = node, []
         async with asyncio.TaskGroup() as tasks:
             while True:
                 for program in self.programs:
@@ -146,6 +149,23 @@ class Deployment:
             and all(program.is_running and not program.life.pauses for program in self.programs)
             and all(call.ended < NEVER for call in self.history.calls)
         )
+
+    def check_staying(self, number):
+        """At rest, an embedded node that is done stays just if it would leave a single node without a majority."""
+
+        async def stays():
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._nodes[number].stay_while_needed(), QUIET_SECONDS)
+                return False
+            return True
+
+        self._done.append(self._nodes[number])
+        working = [n for n, node in self._nodes.items() if node not in self._done]
+        has_stayed = self._stepped.step(lambda cluster: cluster.run_at(number, stays()))
+        assert has_stayed == (len(working) == 1 and not self._cluster.has_daemons), (
+            f"stay_while_needed() of node {number} {'waits' if has_stayed else 'returns'} while {working} work"
+        )
+        self.wait(QUIET_SECONDS)
 
     def check_queries(self):
         """At rest, each program's node describes the cluster and the groups as the programs know them."""

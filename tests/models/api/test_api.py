@@ -180,6 +180,12 @@ class PublicApi(RuleBasedStateMachine):
     def close_monitor(self, monitor):
         monitor.set()
 
+    @rule(done=st.lists(nodes, min_size=1, unique=True))
+    def stay_while_needed(self, done):
+        self.rest()
+        for node in done:
+            self.system.check_staying(node)
+
     # -- Faults: one at a time, so that a majority is left and progress is promised ---------------
 
     @precondition(lambda self: self.system.is_whole)
@@ -256,7 +262,6 @@ def test_an_addition_overtakes_a_join(lag):
     state.teardown()
 
 
-@pytest.mark.xfail(raises=AssertionError, strict=True, reason="not fixed yet: the monitor reports ProcessFailed")
 def test_a_joiner_that_outlives_its_group_is_not_reported_as_failed():
     """The group is killed before anybody has welcomed the joiner, which keeps running."""
     state = PublicApi()

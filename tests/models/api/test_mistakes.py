@@ -50,6 +50,7 @@ MISTAKES = {
         "if ticket in self._monitors and not isinstance(event, effects.ProcessLeft)",
     ),
     "a monitor outlives its group": (Monitor.__anext__, "else -1", "else 0"),
+    "a node does not stay": (Node.stay_while_needed, "await self._access.stay_while_needed()", "pass"),
 }
 
 

@@ -1,6 +1,6 @@
 """The oracle of monitors: each reports the difference between successive views, once, in order, and not too early.
 
-Paper: Birman and Joseph 1987, sections 3.2 and 5.
+Paper: Birman and Joseph 1987, sections 3.2 and 3.7.
 """
 
 from __future__ import annotations
@@ -44,6 +44,7 @@ class MonitorsOracle(SystemOracle):
         self.site_views: dict[int, View] = {}
         self.leaving: set[tuple[Address, Address]] = set()  # who has ever asked to leave which group
         self.left: set[tuple[Address, Address, int]] = set()  # who was told that it has left, with the next view
+        self.installed: set[tuple[Address, Address, int]] = set()  # who was told of which view
 
     def asked(self, move: moves.Move) -> None:
         match move:
@@ -70,6 +71,8 @@ class MonitorsOracle(SystemOracle):
                 self.broken("Monitors", f"{who} reports {effect}, but that monitor has ended")
             case effects.RecordSiteView(view=view):
                 self.site_views[view.id] = view
+            case effects.InstallView(group=Address() as group, view=view):
+                self.installed.add((who, group, view.id))
             case effects.Leave(group=group):
                 self.left.add((who, group, self.seen.view_of[who][group].id + 1))
 
@@ -97,7 +100,7 @@ class MonitorsOracle(SystemOracle):
             members = monitor.watched(monitor.first)
             for event in events:
                 is_arrival = isinstance(event, ProcessJoined | effects.SiteJoined | effects.SiteRecovered)
-                if is_arrival == (subject(event) in members) or not self._has_right_kind(event):
+                if is_arrival == (subject(event) in members) or not self._has_right_kind(event, site):
                     self.broken("Monitors", f"{event} is not true: {monitor}")
                 members = [*members, subject(event)] if is_arrival else [x for x in members if x != subject(event)]
             if members != monitor.watched(last) or events != sorted(events, key=lambda event: event.view):
@@ -115,12 +118,14 @@ class MonitorsOracle(SystemOracle):
                 if expected != [subject(event) for event in monitor.events if event.view == number]:
                     self.broken("Monitors", f"view {number} changes {expected}: {monitor}")
 
-    def _has_right_kind(self, event: SiteEvent | ProcessEvent) -> bool:
+    def _has_right_kind(self, event: SiteEvent | ProcessEvent, observer: Address) -> bool:
         match event:
-            case ProcessLeft(process=p, group=group):
-                return (p, group) in self.leaving
+            case ProcessLeft(process=p, group=group, view=number):
+                is_undone = number not in self.seen.views[group] and (p, group, number - 1) not in self.installed
+                return is_undone or (p, group) in self.leaving
             case ProcessFailed(process=p, group=group, view=number):
-                return (p, group, number) not in self.left
+                runs = p in self.seen.running and p.at in self._present(observer, None).members
+                return not runs and (p, group, number) not in self.left
             case effects.SiteJoined(site=site):
                 return site.incarnation == 1
             case effects.SiteRecovered(site=site):
