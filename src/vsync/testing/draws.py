@@ -35,13 +35,16 @@ class NotAllowed(BaseException):
 
 def can_record() -> bool:
     """Return whether this version of Hypothesis shows the rules of a machine."""
-    return has("RuleBasedStateMachine.setup_state")
+    return has("RuleBasedStateMachine.setup_state", "_SetupState", "Rule", "Invariant", "MultipleResults")
 
 
 def can_redraw() -> bool:
     """Return whether it also has what it takes to make their calls again."""
-    return can_record() and has(
-        "current_build_context", "ConjectureData", "StopTest", "RuleBasedStateMachine._add_results_to_targets"
+    return (
+        can_record()
+        and has("current_build_context", "BuildContext", "StopTest")
+        and has("ConjectureData", "ConjectureData.draw", "ChoiceNode")
+        and has("RuleBasedStateMachine", "RuleBasedStateMachine._add_results_to_targets")
     )
 
 
@@ -132,7 +135,7 @@ def are_equal(drawn: object, wanted: object) -> bool:
 
 def as_in_a_test() -> contextlib.AbstractContextManager[object]:
     """Return a context in which rules can call Hypothesis's ``note``, ``event`` and ``assume``."""
-    if currently_in_test_context() or not has("BuildContext", "ConjectureData"):
+    if currently_in_test_context() or not has("BuildContext", "ConjectureData", "ConjectureData.for_choices"):
         return contextlib.nullcontext()
     data = private("ConjectureData").for_choices([])
     context: contextlib.AbstractContextManager[object] = private("BuildContext")(data, wrapped_test=as_in_a_test)

@@ -1,9 +1,11 @@
 """A release of Hypothesis that moves its private names costs a convenience, and breaks no command."""
 
 import re
+import shutil
 import subprocess
 import sys
 
+import hypothesis
 import pytest
 
 from support import effort
@@ -19,7 +21,8 @@ from vsync.jobs.hypothesis_internals import NAMES
 for name in sys.argv[1:]:
     NAMES[name] = ("hypothesis.moved", NAMES[name][1])
 
-from hypothesis.stateful import invariant
+from hypothesis import strategies as st
+from hypothesis.stateful import invariant, rule
 from vsync import conform
 from vsync.conform.starters import write_starter
 from vsync.testing.nodes_machine import NodesMachine
@@ -34,9 +37,15 @@ class Failing(NodesMachine):
     async def main(self, node):
         pass
 
+    is_wrong = False
+
+    @rule(number=st.integers())
+    def go_wrong(self, number):
+        self.is_wrong = True
+
     @invariant()
     def fails(self):
-        raise AssertionError("planted")
+        assert not self.is_wrong, "planted"
 
 try:
     Failing.search()
@@ -62,3 +71,18 @@ def test_the_searches_go_on_with_a_notice(gone, tmp_path):
     assert (done.returncode, done.stdout.split()[-1:]) == (0, ["planted"]), done.stderr
     if gone == "all":
         assert done.stderr.count("the models make other runs than usual, because this version of Hypothesis") == 1
+
+
+@pytest.mark.parametrize(
+    "field", effort.sample(["arguments_strategies", "hypothesis_runner", "initializers"], "arguments_strategies")
+)
+def test_they_go_on_if_hypothesis_renames_an_attribute(field, tmp_path):
+    """The program imports a copy of Hypothesis, in which the attribute really has another name."""
+    copy = shutil.copytree(*hypothesis.__path__, tmp_path / "hypothesis")
+    for path in copy.rglob("*.py"):
+        if field in (text := path.read_text(encoding="utf-8")):
+            path.write_text(text.replace(field, f"{field}_2"), encoding="utf-8")
+    words = [sys.executable, "-c", PROGRAM]
+    done = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, timeout=300, check=False)
+    assert (done.returncode, done.stdout.split()[-1:]) == (0, ["planted"]), done.stderr
+    assert f".{field}. Upgrade vsync" in done.stderr
