@@ -6,6 +6,7 @@ that returns None.
 
 from __future__ import annotations
 
+import functools
 import inspect
 import pkgutil
 import warnings
@@ -82,12 +83,13 @@ def private(name: str) -> Any:
     return None
 
 
-def _has_field(cls: Any, field: str) -> bool:
-    """An attribute of instances is not in the class, so look for it in the annotations and in the constructor too."""
+@functools.cache
+def _has_field(cls: type, field: str) -> bool:
+    """An attribute of instances is not in the class, so look for it in the annotations and in the methods too."""
     if hasattr(cls, field) or field in inspect.get_annotations(cls):
         return True
-    code = cls.__init__.__code__
-    return field in code.co_names or field in code.co_varnames
+    codes = [each.__code__ for each in vars(cls).values() if inspect.isfunction(each)]
+    return any(field in code.co_names for code in codes) or field in inspect.signature(cls).parameters
 
 
 def has(*names: str) -> bool:
