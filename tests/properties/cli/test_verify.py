@@ -120,8 +120,10 @@ def test_verify_fails_where_the_implementation_does(
     assert "vsync scenario --golden" in vsync.out
     assert vsync.out.rstrip().splitlines()[-1].startswith("NOT VERIFIED")
     assert "Left to --full: 2 further models, and the proofs." in vsync.out
-    (kept, *_) = (tmp_path / "kept").iterdir()
-    assert vsync("check", kept) == 1
+    assert "shrunk from" in vsync.out
+    whole, shrunk = (tmp_path / "kept" / name for name in ("seed-0.jsonl", "seed-0-shrunk.jsonl"))
+    assert shrunk.stat().st_size < whole.stat().st_size
+    assert vsync("check", whole) == vsync("check", shrunk) == 1
 
 
 def test_the_full_check_runs_the_proofs(vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

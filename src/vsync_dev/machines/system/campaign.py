@@ -8,12 +8,13 @@ from pathlib import Path
 import attrs
 
 from vsync.check.checker import check_file
+from vsync.shell import command
 from vsync.sim import campaign
 from vsync.sim.configuration import Configuration
 from vsync.sim.environment.moves import move_name
 from vsync.sim.seeded.faults import faults_of
 from vsync.sim.simulation import Outcome
-from vsync_dev.machines.system.loop import one_run
+from vsync_dev.machines.system import loop
 from vsync_dev.machines.system.saved_runs import described
 from vsync_dev.machines.system.situations import Situation
 
@@ -24,7 +25,7 @@ Drawn = attrs.make_class("Drawn", {key: attrs.field(default=None) for key in _KE
 
 def make_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path) -> campaign.Run:
     """Make the run with this number, as ``campaign.MakeRun`` says. It is made once, and draws ``all_steps`` itself."""
-    environment, error = one_run(seed)
+    environment, error = loop.one_run(seed)
     run, world = environment.run, environment.world
     trace = keep / f"seed-{seed}.jsonl" if error else sample
     if trace:
@@ -45,6 +46,16 @@ def make_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, ke
         error=described(error) if error else "",
         trace=trace,
     )
+
+
+def first_failure(report: campaign.Report, keep: Path) -> str:
+    """Shrink the first failing run of a campaign, save it beside the whole one, and describe it. Empty without one."""
+    for failure in report.failures:
+        environment, error = loop.one_run(failure.seed)
+        if error:
+            path = keep / f"seed-{failure.seed}-shrunk.jsonl"
+            return f"{loop.report(environment.run, error, path)}\nTo repeat the run: vsync replay {command(path)}"
+    return ""
 
 
 def situations(report: campaign.Report) -> dict[str, int]:
