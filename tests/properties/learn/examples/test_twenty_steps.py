@@ -57,3 +57,13 @@ def test_killed_members_are_replaced(step):
         return len(set(await node.lookup(NAME)) - set(killed))
 
     assert Problem("", client).play(STEPS[step]) == STEPS[step].nodes
+
+
+@pytest.mark.parametrize("step", effort.sample(STEPS, 1, 2))
+def test_a_member_replies_to_a_query_with_one_answer(step):
+    """The front ends of earlier releases expect that."""
+
+    async def client(node, cluster):
+        return await tools.Client(node, NAME).call("query", PINK, returns=tuple[int, int, str])
+
+    assert Problem("", client).play(STEPS[step])[1:] == (1, "no")

@@ -14,8 +14,17 @@ async def ask_once(node: vsync.Node, query: Query) -> list[Answer]:
     """The answers to one multicast, in the order of the shares. Some may be missing."""
     wants: Wants = ALL if query.is_horizontal else 1
     try:
-        replies = await Client(node, NAME).ask("query", query, wants=wants, returns=list[Answer])
+        replies = await Client(node, NAME).ask("query", query, wants=wants, returns=Answer)
     except Unanswered:
+        return []
+    return sorted(replies.bodies)
+
+
+async def _ask_for_all_shares(node: vsync.Node, query: Query) -> list[Answer]:
+    """From step 6 on, the members also answer for those that are missing. Earlier steps refuse this."""
+    try:
+        replies = await Client(node, NAME).ask("query_shares", query, returns=list[Answer])
+    except (Unanswered, vsync.Refused):
         return []
     return sorted(answer for reply in replies.bodies for answer in reply)
 
@@ -23,9 +32,10 @@ async def ask_once(node: vsync.Node, query: Query) -> list[Answer]:
 async def ask(node: vsync.Node, query: Query) -> list[str]:
     """The answers, in the order of the shares. While one is missing, this asks again."""
     while True:
-        answers = await ask_once(node, query)
-        if answers and all(shares == len(answers) for _, shares, _ in answers):
-            return [word for _, _, word in answers]
+        for attempt in (ask_once, _ask_for_all_shares):
+            answers = await attempt(node, query)
+            if answers and all(shares == len(answers) for _, shares, _ in answers):
+                return [word for _, _, word in answers]
         await asyncio.sleep(0.1)
 
 

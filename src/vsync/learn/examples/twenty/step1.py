@@ -6,7 +6,7 @@ from vsync.tools import Request, Service
 from .relation import NAME, Query, Row, read_file
 
 Answer = tuple[int, int, str]
-"""The number of a share of the work, how many shares the query has, and the answer for this one."""
+"""The number of a member, how many answer the query, and what this one says."""
 
 
 class Server:
@@ -20,8 +20,8 @@ class Server:
     def rows(self) -> list[Row]:
         return read_file()
 
-    async def query(self, request: Request[Query]) -> list[Answer] | None:
-        return [(0, 1, request.body.answer(self.rows()))]
+    async def query(self, request: Request[Query]) -> Answer | None:
+        return 0, 1, request.body.answer(self.rows())
 
     async def work(self) -> None:
         await self.service.serve()

@@ -39,15 +39,11 @@ class Server(step1.Server):
         """All members have the same view at each query, so no two have the same number."""
         return request.rank
 
-    def shares(self, request: Request[Query]) -> list[int]:
-        number = self.number(request)
-        return [number] if number < NMEMBERS else []
+    async def query(self, request: Request[Query]) -> step1.Answer | None:
+        return self.answer(self.number(request), request.body)
 
-    async def query(self, request: Request[Query]) -> list[step1.Answer] | None:
-        shares, query, rows = self.shares(request), request.body, self.rows()
+    def answer(self, number: int, query: Query) -> step1.Answer | None:
         column, _, _ = query.parts()
-        if query.is_horizontal:
-            answers = [(share, NMEMBERS, query.answer(rows[share::NMEMBERS])) for share in shares]
-        else:
-            answers = [(share, 1, query.answer(rows)) for share in shares if share == column % NMEMBERS]
-        return answers or None  # None is a null reply: the caller does not wait for this member
+        if query.is_horizontal and number < NMEMBERS:
+            return number, NMEMBERS, query.answer(self.rows()[number::NMEMBERS])
+        return (number, 1, query.answer(self.rows())) if column % NMEMBERS == number else None  # None: a null reply

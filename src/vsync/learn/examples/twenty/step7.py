@@ -25,10 +25,10 @@ class Server(step6.Server):
             members[members.index(tired)], members[-1] = members[-1], tired
         return members.index(self.service.me)
 
-    async def query(self, request: Request[Query]) -> list[step1.Answer] | None:
-        answers = await super().query(request)
-        self.load += answers is not None and not request.body.is_horizontal
-        return answers
+    async def query(self, request: Request[Query]) -> step1.Answer | None:
+        answer = await super().query(request)
+        self.load += answer is not None and not request.body.is_horizontal
+        return answer
 
     async def work(self) -> None:
         while True:
