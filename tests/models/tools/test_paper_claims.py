@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import Message, tools
@@ -104,3 +106,75 @@ async def test_addresses_of_processes_and_groups_have_eight_bytes_and_are_interc
             assert 0 < address < 1 << 64
             await two.cbcast(address, "hello")
             assert (await receive()).body == "hello"
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_process_creates_looks_up_joins_and_leaves_several_groups(live: Live) -> None:
+    """Section 3.2. The third node has no member, and yet finds the groups by their names."""
+    one, two, three = await live.start()
+
+    async def members(name):
+        await asyncio.sleep(0.1)
+        return [*await three.lookup(name)]
+
+    assert await members("g") == []
+    async with one.join("g") as first, one.join("h"):
+        async with two.join("g") as second:
+            assert await members("g") == [first.me, second.me]
+        assert await members("g") == await members("h") == [first.me]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_no_indirect_read_misses_an_asynchronous_update(live: Live) -> None:
+    """Sections 1 and 3.4. The writer does not wait, and tells another member, which then reads at all of them."""
+
+    class Last:
+        value = 0
+
+        def update(self, value: int) -> None:
+            self.value = value
+
+    def build(service):
+        item = tools.Replicated(service, "last", Last, updates="cbcast")
+        service.entry(lambda request: item.data.value, name="value")
+        return item
+
+    (a, b, c), _ = await services(live, build)
+    await a.tool.send(7)
+    assert c.tool.data.value == 0
+    await a.node.cbcast(b.me, "written")
+    await b.node.receive()
+    assert (await b.ask("value")).bodies == [7, 7, 7]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_semaphore_is_granted_in_fifo_order(live: Live) -> None:
+    """Section 3.5. The order is that of the requests, and not that of the ranks."""
+    (a, b, c), _ = await services(live, tools.Semaphores)
+    holders = []
+
+    async def take(member, after_seconds):
+        await asyncio.sleep(after_seconds)
+        async with member.tool.hold("s"):
+            holders.append(member)
+            await asyncio.sleep(0.3)
+
+    await asyncio.gather(take(b, 0), take(c, 0.1), take(a, 0.2))
+    assert holders == [b, c, a]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_only_participants_act_and_the_caller_learns_when_all_have_failed(live: Live) -> None:
+    """Section 6. The member that is not in `plist` survives, but its null reply has told the caller not to wait."""
+    acted = []
+
+    def build(service):
+        @tools.coordinated(service, participants=lambda request: request.members[:2])
+        def fail(request):
+            acted.append(service.me)
+            service.node.abort()
+
+    (a, b, _), client = await services(live, build)
+    with pytest.raises(tools.Unanswered, match="1 skipped and 2 failed"):
+        await client.call("fail")
+    assert sorted(acted) == [a.me, b.me]

@@ -54,14 +54,15 @@ def test_the_map_of_the_paper_leads_to_code_and_tests_for_each_section() -> None
     text = page("reference/paper.md").text.partition("## Departures")[0]
     sections = ["2.1", "2.2", "2.4", *(f"3.{k}" for k in range(1, 12)), "4.1", "5", "6", "7"]
     sections += [f"Figure {k}" for k in "123"]
-    assert [each for each in sections if not re.search(rf"[|#,] {each}[ ,:]", text)] == []
+    assert [each for each in sections if not re.search(rf"[|#,;] {each}[ ,:]", text)] == []
     rows = [line.split("|")[1:-1] for line in text.splitlines() if line.startswith("| ") and "| Python |" not in line]
     for part, _, *cells in rows:
         code, tests, guides = (re.findall(r"\[`?([^]`]+)`?\]\(([^)]+)\)", cell) for cell in cells)
         assert all((code, tests, guides)), part
         for name, path in code:
             source = (DOCS / "reference" / path).read_text(encoding="utf-8")
-            assert all(re.search(rf"(?m)(def |class |^){each}\b", source) for each in name.split(".")), (name, path)
+            names = name.split(".") if f"`{name}`" in cells[0] else []  # a plain word describes a whole file
+            assert all(re.search(rf"(?m)(def |class |^){each}\b", source) for each in names), (name, path)
         for word, path in tests:
             source = (DOCS / "reference" / path).read_text(encoding="utf-8")
             assert word in path.rpartition("/")[2] or re.search(rf"def test_\w*{word}", source), (word, path)
