@@ -25,7 +25,7 @@ import msgspec
 from vsync.cli.conformance.conform_report import show_failure
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, save
-from vsync.conform.given_runs import first_failing, replayed
+from vsync.conform.given_runs import replayed
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
 from vsync.conform.search import check_program
@@ -33,6 +33,7 @@ from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.budgets import excesses
+from vsync.learn.course.fixed_runs import first_fixed_failure
 from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task
 from vsync.learn.course.ready_made import protocols_used, tools_used
 from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
@@ -116,8 +117,11 @@ def _search(task: Task, test: Search) -> StageResult:
     seed, settings = task.seed * SEEDS_PER_STAGE, attrs.evolve(test.settings, memory_mib=task.memory_mib)
     report = check_program(task.words, settings, runs=test.runs, seed=seed) if test.runs else None
     if not (report and report.failed):
-        failed = first_failing(task.words, settings, test.fixed)
-        return _failed_run(task, failed) if failed else PASSED
+        found = first_fixed_failure(task.words, attrs.evolve(test, settings=settings))
+        if found is None:
+            return PASSED
+        failed, hint = found
+        return _failed_run(task, failed, f"{hint}\n\n" if hint else "")
     warning = "The program is not deterministic, so this run may not repeat.\n"
     return _failed_run(task, report.failed, f"{warning}{report.nondeterminism}\n" if report.nondeterminism else "")
 

@@ -6,8 +6,10 @@ from typing import Any, Final, Literal
 
 from vsync.conform.levels import FAULTS, NETWORK_FAULTS, Settings
 from vsync.conform.moves import Crash, Lose, Move, Multicast, Scenario, Wait, node_names
+from vsync.learn.course import aimed_runs as aimed
+from vsync.learn.course import extreme_runs as extreme
 from vsync.learn.course import scripted_runs as scripted
-from vsync.learn.course.stages import Assignment, Budget, Search, Stage, StoreRuns
+from vsync.learn.course.stages import Assignment, Budget, Extreme, Search, Stage, StoreRuns
 
 STEP_SECONDS: Final = 5.0
 
@@ -16,8 +18,16 @@ def _settings(level: str, faults: str | tuple[str, ...] = (), **more: Any) -> Se
     return Settings(level=level, faults=faults, step_seconds=STEP_SECONDS, patience_ms=3_000, **more)
 
 
-def _search(runs: int, level: str, faults: str | tuple[str, ...], fixed: tuple[Scenario, ...], **more: Any) -> Search:
-    return Search(settings=_settings(level, faults, **more), runs=runs, fixed=fixed)
+def _search(
+    runs: int,
+    level: str,
+    faults: str | tuple[str, ...],
+    fixed: tuple[Scenario, ...],
+    aimed: tuple[Scenario, ...] = (),
+    extreme: tuple[Extreme, ...] = (),
+    **more: Any,
+) -> Search:
+    return Search(settings=_settings(level, faults, **more), runs=runs, fixed=fixed, aimed=aimed, extreme=extreme)
 
 
 def _rounds(count: int, nodes: int, primitive: Literal["cbcast", "abcast"], gap_ms: int) -> list[Move]:
@@ -28,7 +38,7 @@ def _rounds(count: int, nodes: int, primitive: Literal["cbcast", "abcast"], gap_
 
 _SILENCE: Final = Budget(
     settings=_settings("causal", NETWORK_FAULTS),
-    scenario=Scenario(2, (Lose("n2", "n1", 500), Multicast("n1"), Wait(7_000))),
+    scenario=Scenario(2, (Lose("n2", "n1", 500), Multicast("n1"), Wait(15_000))),
     from_ms=3_500,
     packets=0,
 )
@@ -55,14 +65,34 @@ CAUSAL: Final = Assignment(
         Stage(
             "Lost packets",
             20,
-            _search(50, "fifo", NETWORK_FAULTS, scripted.LOST_PACKETS, concurrent=False),
+            _search(
+                25,
+                "fifo",
+                NETWORK_FAULTS,
+                scripted.LOST_PACKETS,
+                aimed.LOST_PACKETS,
+                extreme.LOST_PACKETS,
+                concurrent=False,
+            ),
             after=(2,),
         ),
-        Stage("Causal order", 25, _search(50, "causal", "delay", scripted.CAUSES), after=(1,)),
+        Stage(
+            "Causal order",
+            25,
+            _search(20, "causal", "delay", scripted.CAUSES, aimed.CAUSES, extreme.CAUSES),
+            after=(1,),
+        ),
         Stage(
             "Causal order under all faults",
             10,
-            _search(50, "causal", NETWORK_FAULTS, scripted.CAUSES_UNDER_FAULTS),
+            _search(
+                25,
+                "causal",
+                NETWORK_FAULTS,
+                scripted.CAUSES_UNDER_FAULTS,
+                aimed.CAUSES_UNDER_FAULTS,
+                extreme.CAUSES_UNDER_FAULTS,
+            ),
             after=(3, 4),
         ),
         Stage("Few and small packets", 15, _ECONOMY, after=(5,)),
@@ -82,9 +112,33 @@ TOTAL: Final = Assignment(
     "total order without a leader, beside causal order",
     (
         Stage("One order", 15, _search(20, "total", (), scripted.RACES, primitives="abcast")),
-        Stage("Slow links", 25, _search(50, "total", "delay", scripted.SLOW_RACES, primitives="abcast"), after=(1,)),
-        Stage("Both primitives", 20, _search(100, "total", "delay", scripted.BOTH_PRIMITIVES), after=(2,)),
-        Stage("All network faults", 15, _search(40, "total", NETWORK_FAULTS, scripted.ORDER_UNDER_FAULTS), after=(3,)),
+        Stage(
+            "Slow links",
+            25,
+            _search(
+                25, "total", "delay", scripted.SLOW_RACES, aimed.SLOW_RACES, extreme.SLOW_RACES, primitives="abcast"
+            ),
+            after=(1,),
+        ),
+        Stage(
+            "Both primitives",
+            20,
+            _search(40, "total", "delay", scripted.BOTH_PRIMITIVES, aimed.BOTH_PRIMITIVES, extreme.CAUSES),
+            after=(2,),
+        ),
+        Stage(
+            "All network faults",
+            15,
+            _search(
+                25,
+                "total",
+                NETWORK_FAULTS,
+                scripted.ORDER_UNDER_FAULTS,
+                aimed.ORDER_UNDER_FAULTS,
+                extreme.ORDER_UNDER_FAULTS,
+            ),
+            after=(3,),
+        ),
         Stage("Low latency", 10, _LATENCY, after=(3,)),
         Stage("No bottleneck", 15, _BALANCE, after=(2,)),
     ),
@@ -104,7 +158,11 @@ FLUSH: Final = Assignment(
     "flush",
     "virtual synchrony: view changes with a flush",
     (
-        Stage("No failure", 10, _search(30, "views", "delay", scripted.CAUSES, primitives="cbcast")),
+        Stage(
+            "No failure",
+            10,
+            _search(20, "views", "delay", scripted.CAUSES, aimed.CAUSES, extreme.CAUSES, primitives="cbcast"),
+        ),
         Stage(
             "Views",
             10,
@@ -113,19 +171,36 @@ FLUSH: Final = Assignment(
         Stage(
             "One failure",
             30,
-            _search(80, "views", _CRASHES, scripted.ONE_FAILURE, primitives="cbcast", failures=1),
+            _search(
+                40,
+                "views",
+                _CRASHES,
+                scripted.ONE_FAILURE,
+                aimed.ONE_FAILURE,
+                extreme.ONE_FAILURE,
+                primitives="cbcast",
+                failures=1,
+            ),
             after=(1, 2),
         ),
         Stage(
             "Failures during the flush",
             25,
-            _search(100, "views", _CRASHES, scripted.MORE_FAILURES, primitives="cbcast"),
+            _search(50, "views", _CRASHES, scripted.MORE_FAILURES, aimed.MORE_FAILURES, primitives="cbcast"),
             after=(3,),
         ),
         Stage(
             "All network faults",
             10,
-            _search(40, "views", FAULTS, scripted.FAILURES_UNDER_FAULTS, primitives="cbcast"),
+            _search(
+                20,
+                "views",
+                FAULTS,
+                scripted.FAILURES_UNDER_FAULTS,
+                aimed.FAILURES_UNDER_FAULTS,
+                extreme.FAILURES_UNDER_FAULTS,
+                primitives="cbcast",
+            ),
             after=(4,),
         ),
         Stage("Forget stable messages", 15, _SMALL_FLUSH, after=(3,)),
@@ -156,8 +231,8 @@ STORE: Final = Assignment(
             "Exactly once",
             30,
             StoreRuns(
-                runs=1,
-                faults=("crash", "client partition", "total failure", "lost answer", "lost update"),
+                runs=0,
+                faults=("crash", "partition", "client partition", "total failure", "lost answer", "lost update"),
                 without=_NO_SESSION,
             ),
             after=(3, 4),

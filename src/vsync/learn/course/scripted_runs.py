@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from itertools import permutations, product
-from random import Random
 from typing import Final
 
 import msgspec
@@ -65,25 +64,6 @@ def _with_a_bystander(run: Scenario) -> Scenario:
     return Scenario(run.nodes + 1, run.moves)
 
 
-def _tangled(count: int, *sends: Callable[[str], Multicast], crashes: int = 0) -> Iterator[Scenario]:
-    """Yield short runs in which several links are slow at once, so that many messages wait for each other.
-
-    The random search seldom gets there, because it spreads its moves over all faults and times.
-    """
-    for chance in map(Random, range(count)):
-        names = [*node_names(4)]
-        links = chance.sample([*permutations(names, 2)], 4)
-        moves: list[Move] = [Delay(a, b, chance.randint(6, 24)) for a, b in links]
-        for _ in range(3 if crashes else 7):
-            moves += [chance.choice(sends)(chance.choice(names)), Wait(chance.randint(1, 2))]
-        for _ in range(crashes):
-            names.remove(victim := chance.choice(names))
-            moves += [Crash(victim, "send", (chance.choice(names),)), Multicast(victim), Wait(chance.randint(1, 4))]
-            a, b = chance.sample(names, 2)
-            moves += [Delay(a, b, chance.randint(4, 24)), Multicast(chance.choice(names)), Wait(chance.randint(1, 4))]
-        yield _run(4, *moves)
-
-
 _C1, _C2, _C3, _C4 = map(Multicast, node_names(4))
 _A1, _A2, _A3, _A4 = map(_abcast, node_names(4))
 _BURST: Final = (_C1,) * 40
@@ -110,10 +90,9 @@ def _lost_packets(one: Multicast) -> Iterator[Scenario]:
     yield _run(2, Lose("n1", "n2", 1), one, Wait(1), one)  # a later one is acknowledged first
     yield _run(2, Lose("n2", "n1", 400), one, Settle(), one)  # only acknowledgements are lost
     yield _run(3, Partition(("n1",), 100), one, Settle(), Multicast("n2", one.primitive))
-    # Pauses that keep doubling miss the deadline after this loss or the next, however they begin.
-    yield _run(2, Lose("n1", "n2", 7_000), one)
     # What a program has concluded from one fault, such as a long timeout, must not disarm it for the next.
-    yield _run(2, Lose("n1", "n2", 10_500), *(one,) * 4, Settle(), Wait(300), Lose("n1", "n2", 1), one)
+    long_loss = Lose("n1", "n2", 10_500), Drop("n1", "n2")
+    yield _run(2, *long_loss, *(one,) * 4, Settle(), Wait(300), Lose("n1", "n2", 1), one)
 
 
 def _all_network_faults(send: Callable[[str], Multicast]) -> Iterator[Scenario]:
@@ -139,7 +118,6 @@ LATE_PACKETS: Final = (
 """No packet is so late that a program would retransmit it, which belongs to the next stage."""
 LOST_PACKETS: Final = (
     *_lost_packets(_C1),
-    _run(2, Drop("n1", "n2"), Burst("n1", 70)),  # many wait behind a gap
     _run(2, Duplicate("n1", "n2", 6_000), Burst("n1", 270), Wait(5_900), _C1),  # a copy of what is long forgotten
 )
 
@@ -158,7 +136,7 @@ _CAUSES: Final = (
     _run(5, *(Delay(f"n{k}", "n5", 60 - 9 * k) for k in range(1, 5)), *_chain(_C1, _C2, _C3, _C4)),
     _run(3, Delay("n1", "n3", 9), _C1, Wait(2), _C2, _C2, Wait(2), _C3),  # a node multicasts while it holds back
 )
-CAUSES: Final = (*_CAUSES, _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(5), _C2), *_tangled(12, Multicast))
+CAUSES: Final = (*_CAUSES, _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(5), _C2))
 CAUSES_UNDER_FAULTS: Final = tuple(_all_network_faults(Multicast))
 
 # -- Total order --------------------------------------------------------------------------------------
@@ -186,7 +164,6 @@ SLOW_RACES: Final = (
         for a, b, c in _ROLES
         for late in (a, c)
     ),
-    *_tangled(15, _abcast),
 )
 BOTH_PRIMITIVES: Final = (
     *_CAUSES,
@@ -207,7 +184,6 @@ BOTH_PRIMITIVES: Final = (
         _run(3, Burst("n1", count), _A1, Wait(2), _C3, Wait(2), _A2, Wait(1), Delay("n1", "n2", 5))
         for count in (16, 40)
     ),
-    *_tangled(30, Multicast, _abcast),
 )
 ORDER_UNDER_FAULTS: Final = tuple(_all_network_faults(_abcast))
 
@@ -244,7 +220,6 @@ ONE_FAILURE: Final = (
     *(_rotated(run, 1) for run in _ONE_FAILURE),
     *(_with_a_bystander(run) for run in _ONE_FAILURE if run.nodes == 3),
     _run(3, Delay("n1", "n3", 1_000), *_BURST, Wait(700), Crash("n1")),
-    *_tangled(25, Multicast, crashes=1),
 )
 _MORE_FAILURES: Final = (
     _run(3, Crash("n1"), Crash("n2", ms=9), Wait(3), _C3),  # a member never answers
@@ -264,6 +239,10 @@ MORE_FAILURES: Final = (
         )
     ),
     _run(4, Delay(HARNESS, "n3", 30), *_ONLY_N2_HAS_IT, Wait(5), Crash("n4"), _C2, _C3),  # two views come at once
+    _run(5, _C1, *map(Crash, node_names(4)), Wait(2), Multicast("n5")),  # all views come at once
+    *(  # a message reaches a member that is two views behind
+        _run(5, Crash("n4"), Crash("n5"), Wait(ms), Delay("n1", "n3", 20), _C2) for ms in range(2, 6)
+    ),
     _run(4, Crash("n4"), Wait(2), _C2, _C2, Crash("n1"), Wait(2), _C2),  # requests wait through two views
     _run(
         4,
@@ -277,7 +256,6 @@ MORE_FAILURES: Final = (
         Wait(300),
         Crash("n1"),
     ),
-    *_tangled(30, Multicast, crashes=2),
 )
 FAILURES_UNDER_FAULTS: Final = (
     *CAUSES_UNDER_FAULTS,

@@ -28,7 +28,7 @@ def _test_of(test: Search | Budget | StoreRuns) -> str:
     if isinstance(test, StoreRuns) and test.state_bytes:
         return f"at most {test.state_bytes:,} bytes"
     faults = test.faults if isinstance(test, StoreRuns) else test.settings.possible_faults()
-    count = 1 if isinstance(test, StoreRuns) else len(test.fixed)
+    count = 1 if isinstance(test, StoreRuns) else len(test.fixed) + len(test.aimed) + len(test.extreme)
     scripted = f"{count} scripted run{'' if count == 1 else 's'}"
     runs = f"{scripted} and {test.runs} random" if test.runs else scripted
     return f"{runs}; {'faults: ' + ', '.join(dict.fromkeys(faults)) if faults else 'no faults'}"

@@ -11,13 +11,26 @@ from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
 
 
+@attrs.frozen
+class Extreme:
+    """A very long or large run, and what to tell a student whose program fails it."""
+
+    scenario: Scenario
+    hint: str
+
+
 @attrs.frozen(kw_only=True)
 class Search:
-    """A stage that `vsync conform` tests with so many random runs, which it can shrink, and then with the `fixed`."""
+    """A stage that `vsync conform` tests with so many random runs, and then with the given ones.
+
+    A random or `aimed` run that fails is shrunk. A `fixed` one is not, since it may keep a promise of its stage.
+    """
 
     settings: Settings
     runs: int
     fixed: tuple[Scenario, ...] = ()
+    aimed: tuple[Scenario, ...] = ()
+    extreme: tuple[Extreme, ...] = ()
 
 
 @attrs.frozen(kw_only=True)

@@ -1,7 +1,7 @@
 """Runs a student's key-value store on simulated nodes under faults, and checks what its clients were told.
 
 Nodes 1 to 3 are servers, and the clients run at nodes 4 and 5. A run is a list of faults. The clients work in short
-bursts, and each fault strikes in the middle of one, because that is when calls are in flight. Two faults are
+bursts, and each fault strikes in the middle of one, because that is when calls are in flight. Some faults are
 directed, since chance would rarely hit their moment. The first run of a stage is the same for every seed.
 """
 
@@ -18,7 +18,7 @@ from itertools import cycle
 from pathlib import Path
 from random import Random
 from types import ModuleType
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import attrs
 import msgspec
@@ -43,27 +43,37 @@ PATIENCE_SECONDS: Final = 20
 """How long a call may take after a fault has ended, in virtual time."""
 START_SECONDS: Final = 1
 """How long the servers have to start."""
-LONG_OUTAGE_SECONDS: Final = 12
+LONG_OUTAGE_SECONDS: Final = 64
 BURST_CALLS: Final = 3
-QUIET_CALLS: Final = 10
+QUIET_CALLS: Final = 4
 BUSY_CALLS: Final = 65
-"""How many updates each of two clients makes while the others are away, in the scripted run."""
+"""How many updates each of two clients makes while the others are away."""
 GROWTH_ROUNDS: Final = 5
 GROWTH_BYTES_MAX: Final = 60
 """How much a state may grow in that many rounds of calls, for counters that get more digits."""
 CALLS_SHOWN_MAX: Final = 20
 _TELLING_ACTIONS: Final = ("append", "append", "append", "append", "get")
 """The calls during a fault. A put would hide that an append before it was lost, or applied twice."""
-_ODD_KEY, _ODD_TEXT = " a key: é=|,;\t\n", ' "1",\n=|:\t\\é '
+_ODD_KEY, _ODD_TEXT = " a key: é=|,;\t\n", ' "1",\r\n=|:\t\\n\0\x1f\u2028é😀 '
 _CONTRACT: Final = (
     ("get", "k"), ("append", "k", "new;"), ("get", "k"), ("get", "K"),  # keys without a value
     ("put", "k", "7"), ("get", "k"), ("append", "k", "1"), ("append", "k", ""),
     ("put", "k", ""), ("get", "k"), ("put", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY), ("get", "k"),
     ("put", "k", ""), ("put", "p", ""), ("append", "q", ""), ("get", "p"), ("append", "q", "0"),  # empty, and no value
+    ("append", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY.strip()), ("append", "", "null"), ("append", "", "null"),
 )  # fmt: skip
 """Calls of one client that try all that the handout says about the three methods."""
-_ODD_VALUES: Final = {_ODD_KEY: _ODD_TEXT, "": "007", "7": "", "long": "aé€" * 1_500}
+_ODD_VALUES: Final = {_ODD_KEY: _ODD_TEXT, "": "007", "7": "", "long": "a€€" * 9_500}
 """What has to survive each checkpoint and log, however those are encoded and cut into chunks."""
+_RESERVED_KEYS: Final = ("b", "sessions", "_sessions", "__sessions__")
+"""Keys under which a store may keep its own records, such as the name of a client."""
+_STALE_CACHE: Final = (
+    ("a", "put", "x", "same"), ("a", "get", "x"), ("b", "put", "x"), ("a", "get", "x"),
+    ("a", "put", "x", "same"), ("b", "append", "x"), ("a", "append", "x", ""),
+    ("a", "put", "x", "same"), ("b", "put", "x"), ("a", "put", "x", "same"), ("b", "get", "x"),
+    ("a", "get", "new"), ("b", "put", "new"), ("a", "get", "new"),
+)  # fmt: skip
+"""Calls in turn, which go wrong if a client relies on what it has last read or written."""
 _NO_RETRIES: Final = (("a", "append", "x", "again;"), ("a", "append", "x", "again;"), ("b", "append", "x", "again;"))
 """Equal calls, which must all take effect."""
 
@@ -78,7 +88,7 @@ def _step(value: str, action: str, argument: Any) -> tuple[str, str | None]:
 STORE_MODEL: Final = Model("", _step)
 
 
-Fault = Outage | StoreFault
+Fault = Outage | StoreFault | Literal["excluded client", "long outage"]
 """An outage that begins during a burst of calls, or the name of a directed fault."""
 
 _TIMES: Final = [(0.01, 0.04)], [(0.2, 0.2), (2, 2), (2, 2)]
@@ -144,8 +154,7 @@ def _scripted_faults(test: StoreRuns) -> Iterator[Fault]:
             fault = attrs.evolve(form, nodes=nodes.get(kind) or (next(servers),))
             yield Outage(fault, 0.02, 2 if form == PARTITION else 0.2)
     if "total failure" in test.faults and not test.may_give_up:
-        # The nodes stay up, so each try fails at once, and a client that counts its tries runs out of them.
-        yield Outage(Crash(SERVERS, only="application"), 0.02, LONG_OUTAGE_SECONDS)
+        yield from ("excluded client", "long outage")
 
 
 class _Run:
@@ -156,6 +165,7 @@ class _Run:
         self._clients: dict[str, tuple[int, Any]] = {}
         self._servers: dict[int, tuple[Node, ModuleType]] = {}
         self._texts = 0
+        self._unread: list[str] = []  # further keys that are read at the end
         self.faults: list[Fault] = []  # those that have struck
 
     def failure_with(self, faults: Sequence[Fault]) -> StoreFailure | None:
@@ -201,17 +211,24 @@ class _Run:
         if self._test.clients == 1:
             await self._finish([self._start(cluster, "a", *_CONTRACT)])
         elif faults:
-            await self._finish([self._start(cluster, "a", *(("put", *each) for each in _ODD_VALUES.items()))])
-        else:
+            await self._write_odd_values(cluster)
+        elif not self._test.state_bytes and self._seed == 0:
+            await self._in_turn(cluster, _STALE_CACHE)
+        if self._test.clients > 1 and not faults:
             race = ("append", "x"), ("append", "x"), ("get", "x")
             await self._finish([self._start(cluster, name, *race) for name in self._clients])
         await self._finish(self._burst(cluster, "start", 2 if faults or self._test.state_bytes else QUIET_CALLS))
-        for name, *call in _NO_RETRIES if faults and not self._test.may_give_up else ():
-            await self._finish([self._start(cluster, name, tuple(call))])
+        if faults and not self._test.may_give_up:
+            await self._in_turn(cluster, _NO_RETRIES)
         for fault in faults:
             self._check_history()
             self.faults.append(fault)
-            directed = {"lost answer": self._lose_answers, "lost update": self._lose_updates}
+            directed = {
+                "lost answer": self._lose_answers,
+                "lost update": self._lose_updates,
+                "excluded client": self._exclude_clients,
+                "long outage": self._stay_down,
+            }
             await (self._strike(cluster, fault) if isinstance(fault, Outage) else directed[fault](cluster))
         if self._test.state_bytes:
             await self._check_state(cluster, self._test.state_bytes)
@@ -219,6 +236,17 @@ class _Run:
             [cluster.run_at(number, self._read_all(name)) for name, (number, _) in self._clients.items()]
         )
         cluster.crash(*cluster.numbers)  # which ends the run
+
+    async def _write_odd_values(self, cluster: Cluster) -> None:
+        # Each server gets the long value many times, so only the stages with few faults have it.
+        values = {key: text if self._test.may_give_up else text[:99] for key, text in _ODD_VALUES.items()}
+        values |= {} if self._test.may_give_up else dict.fromkeys(_RESERVED_KEYS, "mine")
+        self._unread += values
+        await self._finish([self._start(cluster, "a", *(("put", *each) for each in values.items()))])
+
+    async def _in_turn(self, cluster: Cluster, calls: Sequence[tuple[str, ...]]) -> None:
+        for name, *call in calls:
+            await self._finish([self._start(cluster, name, tuple(call))])
 
     def _new_clients(self, cluster: Cluster, *nodes: int) -> None:
         """Make the clients of these nodes. One that replaces a killed client is given a name that is new."""
@@ -263,22 +291,63 @@ class _Run:
             await self._replace_clients(cluster, *CLIENT_NODES)
             working = [cluster.run_at(CLIENT_NODES[0], self._read_all("a"))]
         await self._finish(working)
+        if isinstance(fault, Crash) and fault.power:  # the server is back at once, and joins amid updates
+            await self._finish(self._burst(cluster, "join", BURST_CALLS, ("append",)))
         await self._calm(cluster, 0.3)
+
+    async def _unanswered(self, cluster: Cluster, **calls: tuple[str, ...]) -> list[asyncio.Task[None]]:
+        """Start an update at each of these clients, and return when two servers have logged them."""
+        self._note("server 3 is paused, so the next updates are logged by the others, but not answered")
+        cluster.pause(3, only="application")
+        working = [self._start(cluster, name, call) for name, call in calls.items()]
+        await asyncio.sleep(0.2)
+        return working
+
+    async def _exclude_clients(self, cluster: Cluster) -> None:
+        """The first updates of two new clients take effect, but end with `Excluded`. One has an empty result."""
+        self._note("new clients, with other names, take the places of a and c")
+        self._new_clients(cluster, 4)
+        working = await self._unanswered(cluster, a=("put", "x", ""), c=("append", "empty", ""))
+        self._note("node 4 is partitioned, with the clients a and c; server 3 continues")
+        cluster.cut(4)
+        cluster.resume(3, only="application")
+        others = self._start(cluster, "b", ("append", "x"), ("append", "empty"))
+        await asyncio.sleep(2)
+        self._note("the partition ends")
+        cluster.heal()
+        await self._finish([*working, others])
+        await self._in_turn(cluster, [("a", "get", "x"), ("b", "get", "empty")])
+
+    async def _stay_down(self, cluster: Cluster) -> None:
+        """The nodes stay up, so each try fails at once, and a client that counts its tries runs out of them.
+
+        The calls begin at different times, so a pause of much more than the patience is too long for one of them.
+        """
+        working = await self._unanswered(cluster, a=("append", "x"))
+        self._note(f"all servers are killed for {LONG_OUTAGE_SECONDS} s")
+        cluster.crash(*SERVERS, only="application")
+        end = asyncio.get_running_loop().time() + LONG_OUTAGE_SECONDS
+        for name, action, seconds in (("b", "get", 2), ("c", "put", 8), ("d", "append", 12)):
+            await asyncio.sleep(seconds)
+            working.append(self._start(cluster, name, (action, "y")))
+        await asyncio.sleep(end - asyncio.get_running_loop().time())
+        cluster.start(*SERVERS)
+        await self._finish(working)
 
     async def _lose_answers(self, cluster: Cluster) -> None:
         """Updates are logged but not answered. Their clients try again after others have written, and after joins."""
-        self._note("server 3 is paused, so the next updates are logged by the others, but not answered")
-        cluster.pause(3, only="application")
-        working = [self._start(cluster, "a", ("put", "x")), self._start(cluster, "c", ("append", "y"))]
-        await asyncio.sleep(0.2)
+        working = await self._unanswered(cluster, a=("put", "x"), c=("append", "y", _ODD_TEXT * 60))
         self._note("the clients a and c are paused; all servers are killed, and start again")
         cluster.pause(4, only="application")
         cluster.crash(*SERVERS, only="application")
         cluster.start(*SERVERS)
         await self._calm(cluster)
-        if self._seed == 0:
-            self._note(f"the clients b and d make {2 * BUSY_CALLS} updates of another key")
-            await self._finish([self._start(cluster, name, *[("put", "z")] * BUSY_CALLS) for name in "bd"])
+        self._note(f"the clients b and d write {BUSY_CALLS * 2} other keys")
+        puts = [("put", f"z{number}") for number in range(BUSY_CALLS * 2)]
+        await self._finish(
+            [self._start(cluster, "b", *puts[:BUSY_CALLS]), self._start(cluster, "d", *puts[BUSY_CALLS:])]
+        )
+        self._unread += [key for _, key in puts[::-9]]
         await self._finish([self._start(cluster, "b", ("append", "x"), ("append", "y"), ("put", "y"))])
         self._note("the clients a and c continue, and find that their updates have no answer")
         cluster.resume(4, only="application")
@@ -364,7 +433,7 @@ class _Run:
         return cluster.run_at(self._clients[name][0], work())
 
     async def _read_all(self, name: str) -> None:
-        for key in (*KEYS, *_ODD_VALUES) if self.faults and name == "a" else KEYS:
+        for key in (*KEYS, *self._unread) if name == "a" else KEYS:
             while not await self._call(name, "get", key):
                 await asyncio.sleep(0.5)
 
@@ -394,7 +463,8 @@ class _Run:
         if pending:
             latest = {operation.process: operation for operation in self._history}
             waiting = [f"  {each}" for each in latest.values() if each.outcome == "unknown"]
-            raise _Broken(f"clients get no answer for {PATIENCE_SECONDS} s, although all nodes run", *waiting)
+            advice = "Look for a call that is not tried again, or a pause between tries that has grown too long."
+            raise _Broken(f"clients get no answer for {PATIENCE_SECONDS} s, although all nodes run", *waiting, advice)
 
     def _check_history(self) -> None:
         verdict = check_linearizable(self._history, STORE_MODEL)

@@ -9,8 +9,8 @@ from support import effort
 from support.command_line import CommandLine
 from support.programs import require_program
 from support.solutions import mistakes, write_solution
-from vsync.conform.given_runs import first_failing
 from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.fixed_runs import first_fixed_failure
 from vsync.learn.course.stages import Search
 
 
@@ -100,13 +100,15 @@ def graded(vsync, tmp_path, name, mistake, stage):
 def searched_mistakes():
     found = [(key, ASSIGNMENTS[key[0]].stages[each["fails"][0] - 1].test) for key, each in mistakes().items()]
     found = [(*key, test) for key, test in found if isinstance(test, Search)]
-    return effort.sample(found, *found[::4], *(each for each in found if "through_an_ABCAST" in each[1]))
+    common = [each for each in found if not mistakes()[each[:2]].get("rare")]
+    named = [each for each in found if re.search("through_an_ABCAST|at_most_256|last_final", each[1])]
+    return effort.sample(found, *common[::4], *named)
 
 
 @pytest.mark.parametrize(("name", "mistake", "test"), searched_mistakes())
 def test_a_typical_mistake_is_found_without_chance(name, mistake, test, tmp_path):
     write_solution(name, tmp_path, mistakes()[name, mistake]["replace"])
-    assert first_failing([sys.executable, "-S", tmp_path / "node.py"], test.settings, test.fixed)
+    assert first_fixed_failure([sys.executable, "-S", str(tmp_path / "node.py")], test)
 
 
 def test_a_missing_key_is_read_in_the_first_stage_and_the_trace_says_what_is_wrong(vsync, tmp_path):
