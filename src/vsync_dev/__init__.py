@@ -29,7 +29,7 @@ What does it cost?
 - `driven` runs linked sites in virtual time, for measurements and tests.
 
 `evidence` derives what is specified, checked and proved for each behaviour, and `manual` generates the manual's tables.
-`checkout` finds the tests, for the tools that need them.
+`renewal` renews the stored records after a change. `checkout` finds the tests, for the tools that need them.
 """
 
 import vsync  # noqa: F401  (its import hook also has the old names of this package's modules)

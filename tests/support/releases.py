@@ -23,6 +23,8 @@ from collections.abc import Iterable, Iterator
 from importlib import import_module
 from pathlib import Path
 
+import pytest
+
 from support.pages import FENCE, Block, Example, manual
 from support.paths import ROOT
 from support.released_defaults import present_defaults
@@ -37,6 +39,11 @@ PICKLES = FOLDER / "pickles.json"
 
 _ONLY_REPORTS = re.compile(r"vsync (check|conform(?! --init)|demo|explain|import|models|replay|scenario|show)\b")
 _PRINTS_OUR_WORDS = re.compile(r"\bvsync |pytest |2>&1")
+
+for_a_release = pytest.mark.skipif(
+    "## Unreleased" in (ROOT / "docs" / "changelog.md").read_text(encoding="utf-8").splitlines(),
+    reason="this record is renewed for a release, and the changelog has unreleased changes",
+)
 
 
 def released_names() -> dict[str, list[str]]:

@@ -19,6 +19,7 @@ from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import described_steps
 from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.running import ModelResult
@@ -68,7 +69,7 @@ def recording_of(lesson: Lesson) -> bytes | None:
 
     Raises ``InputError`` for a change that TLC cannot check.
     """
-    checks = []
+    checks: list[dict[str, Any]] = []
     for step in (step for step in lesson.steps if "model" in step.keys):
         rule = Rule.of(step)
         for text in rule.texts:
@@ -77,7 +78,15 @@ def recording_of(lesson: Lesson) -> bytes | None:
                 with step.at("rule"):
                     raise InputError(f"correct the `try` that gives this rule:\n{text}{result['sentence']}")
             checks.append({"model": rule.model, "text": text, "result": result})
-    return (json.dumps(FORMAT | {"checks": checks}, indent=1) + "\n").encode() if checks else None
+    if not checks:
+        return None
+    digests = digests_of([each["model"] for each in checks], load_models(spec_directory()))
+    return (json.dumps(FORMAT | {"digests": digests, "checks": checks}, indent=1) + "\n").encode()
+
+
+def digests_of(names: Sequence[str], models: Sequence[Model]) -> dict[str, str]:
+    """Return the digests of the named models. A recorded run depends on all of a model, not only on the quoted rule."""
+    return model_digests([select(models, [name])[0] for name in dict.fromkeys(names)], module_folders())
 
 
 def _in_the_editor(message: str, module: str, text: str) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import textwrap
-from functools import cache
 
 from vsync.locate import spec_directory
 from vsync_dev.evidence import Evidence
@@ -12,15 +11,11 @@ from vsync_dev.manual.markdown import table
 
 def evidence() -> str:
     """The table of what is specified, checked and proved for each behaviour."""
-    return table(["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"], _evidence().overview())
+    rows = Evidence(spec_directory()).overview()
+    return table(["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"], rows)
 
 
 def unspecified() -> str:
     """The behaviours without a specification."""
-    *names, last = (each.name for each in _evidence().behaviours if not each.module)
+    *names, last = (each.name for each in Evidence(spec_directory()).behaviours if not each.module)
     return textwrap.fill(f"These have tests but no specification: {', '.join(names)}, and {last}.", 120)
-
-
-@cache
-def _evidence() -> Evidence:
-    return Evidence(spec_directory())

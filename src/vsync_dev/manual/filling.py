@@ -42,6 +42,11 @@ def filled(text: str) -> str:
     return PART.sub(lambda part: _generated(part["words"]), text)
 
 
+def forget_parts() -> None:
+    """Have each part generated again, because a record that it follows from may have changed."""
+    _generated.cache_clear()
+
+
 @cache
 def _generated(words: str) -> str:
     """Return a part with its marker and its end."""

@@ -34,6 +34,7 @@ from vsync_dev.mutants.catalogue import CODE, MODULES
 from vsync_dev.mutants.matrix import Row, kill_again, read_matrix, with_new_hints, write_matrix
 from vsync_dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
 from vsync_dev.mutants.unseen import UNSEEN
+from vsync_dev.renewal import RENEW
 
 #: Killers that are invariants of a specification and no guarantee of the service.
 INVARIANTS = {
@@ -73,7 +74,8 @@ def test_killers_exist() -> None:
 @pytest.mark.parametrize("name", effort.one_in(12, [name for name, row in MATRIX.items() if row.simulated_checks]))
 def test_a_mutant_is_killed_by_a_seeded_run(name: str) -> None:
     """Some run fails with the mutant as the matrix says, and is clean without it."""
-    assert kill_again(name, MATRIX[name]), f"if another check kills it now, run: vsync dev mutants --write {name}"
+    accept = f"if another check kills it now, run `vsync dev mutants --write {name}`"
+    assert kill_again(name, MATRIX[name]), f"{accept}; `bash .ci/renew --release` tries all rows"
 
 
 def test_runs_of_the_textbook_cbcast_pass_without_a_mutant() -> None:
@@ -147,7 +149,7 @@ def test_a_survivor_is_killed_by_a_test_of_its_own(mutant: str) -> None:
 
 def test_no_mutant_survives() -> None:
     """Each mutant is found by some check, or has a reason why none can find it."""
-    assert MATRIX.keys() == CODE.keys()
+    assert MATRIX.keys() == CODE.keys(), RENEW
     assert {name for name, row in MATRIX.items() if not row.killed_by} == UNSEEN.keys()
 
 
@@ -174,7 +176,7 @@ def test_the_matrix_is_stored_as_it_is_written(tmp_path: Path) -> None:
     """The file has a line for each mutant."""
     write_matrix(MATRIX, tmp_path / "matrix.json")
     assert (tmp_path / "matrix.json").read_bytes() == matrix.matrix_file().read_bytes()
-    assert MATRIX.keys() == CODE.keys()
+    assert MATRIX.keys() == CODE.keys(), RENEW
 
 
 # -- The command ------------------------------------------------------------------------------------------

@@ -63,6 +63,23 @@ def test_a_result_is_resumed_after_its_new_counts_were_pinned(vsync: CommandLine
     assert vsync.json["models"][0]["resumed"]
 
 
+@pytest.mark.long
+def test_the_full_check_repeats_no_model_that_was_just_pinned(
+    vsync: CommandLine, spec: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Neither one with new counts, nor a planted bug, nor its twin."""
+    tables = spec / "models.toml"
+    tables.write_text(tables.read_text().partition("[CounterEndless]")[0] + 'fix = { "Limit = 5" = "Limit = 1" }\n')
+    (spec / "CounterEndless.cfg").unlink()
+    (spec / "results.toml").touch()
+    words = ("--full", "--resume", "--spec-directory", spec, "--json")
+    assert vsync("models", "--all", "--pin", *words) == 0
+    assert vsync.json["pinned"] == ["CounterSmall"]
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    vsync("verify", "--runs", "1", "--sample", "0", *words)
+    assert [(each["resumed"], each["as_expected"]) for each in vsync.json["models"]] == [(True, True)] * 3
+
+
 def test_the_recorded_time_is_not_that_of_the_clock(spec: Path) -> None:
     """A busy host does not make a model look expensive."""
     (spec / "results.toml").touch()

@@ -10,10 +10,10 @@ import pytest
 
 from support.command_line import CommandLine, as_process
 from support.effort import sample
+from support.releases import for_a_release
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
-from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
 from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
@@ -21,15 +21,9 @@ from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.run import run_spec
 from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
 from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, OPEN, REASONED, Survey
+from vsync_dev.renewal import RENEW_FOR_RELEASE
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="mutants of the code run in forks")
-for_a_release = [
-    pytest.mark.long,
-    pytest.mark.skipif(
-        "## Unreleased" in (checkout_tests().parent / "docs" / "changelog.md").read_text(encoding="utf-8").splitlines(),
-        reason="the records of mutants are renewed for a release, and the changelog has unreleased changes",
-    ),
-]
 
 TANK = r"""---- MODULE Tank ----
 EXTENDS Naturals
@@ -485,7 +479,7 @@ def test_each_checked_property_has_a_kind():
     assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
 
 
-@pytest.mark.parametrize("side", [pytest.param(side, marks=for_a_release) for side in KILLERS])
+@pytest.mark.parametrize("side", [pytest.param(side, marks=[pytest.mark.long, for_a_release]) for side in KILLERS])
 def test_exactly_the_survivors_are_explained(side):
     """So is each weakened guard of the views, the multicasts and the node that only a rule kills.
 
@@ -494,7 +488,7 @@ def test_exactly_the_survivors_are_explained(side):
     survey = Survey(spec_directory(), Store())
     mutants = survey.mutants(side)
     stale = {each.protocol for each in mutants if survey.status(each) == NOT_RUN}
-    assert not stale, f"run: vsync dev mutants --by-rule --{side} {' '.join(sorted(stale))}"
+    assert not stale, RENEW_FOR_RELEASE
     assert [each.key for each in mutants if survey.is_unexplained(each)] == []
     explained = [mutant for mutant in mutants if survey.store.explanation(mutant)]
     killed = [each for each in explained if survey.status(each) in KILLERS[side]]
@@ -505,8 +499,8 @@ def test_exactly_the_survivors_are_explained(side):
 @pytest.mark.parametrize(
     "words",
     [
-        pytest.param(("--code", "--sample", "20"), marks=[needs_fork, *for_a_release], id="code"),
-        pytest.param(("--spec", "--sample", "4"), marks=[pytest.mark.java, *for_a_release], id="spec"),
+        pytest.param(("--code", "--sample", "20"), marks=[needs_fork, for_a_release], id="code"),
+        pytest.param(("--spec", "--sample", "4"), marks=[pytest.mark.java, for_a_release], id="spec"),
     ],
 )
 @pytest.mark.long

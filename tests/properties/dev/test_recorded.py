@@ -13,6 +13,7 @@ from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync_dev.recorded.catalogue import recipes
 from vsync_dev.recorded.draft import Draft
 from vsync_dev.recorded.recipes import RUNS, state_of, write, written
+from vsync_dev.renewal import RENEW
 
 OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 
@@ -20,7 +21,7 @@ OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 def test_the_files_are_what_the_recipes_make() -> None:
     """Each recorded trace in the tree is, byte for byte, what its recipe gives."""
     states = {file: state_of(traces_directory(), recipe) for file, recipe in recipes().items()}
-    assert {file: state for file, state in states.items() if state != "same"} == {}, "vsync dev recorded --write"
+    assert {file: state for file, state in states.items() if state != "same"} == {}, RENEW
 
 
 def test_each_recorded_trace_has_its_recipe() -> None:

@@ -17,6 +17,7 @@ from vsync.sim.scenario import FACTS, STEPS
 from vsync.testing import simulate
 from vsync_dev.manual import restart_figure
 from vsync_dev.manual.figure import figure, figures
+from vsync_dev.renewal import RENEW
 
 
 def test_the_daemon_protocol_has_each_call_and_notice() -> None:
@@ -84,11 +85,12 @@ def test_troubleshooting_quotes_real_messages() -> None:
 
 
 def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
-    """If not, draw them again with `python -m vsync_dev.manual.figure`."""
+    """And no other figure is stored beside them."""
     stored = {path.relative_to(DOCS.parent).as_posix() for path in (DOCS / "images" / "how").iterdir()}
     drawn = figures()
     assert stored <= drawn.keys()
-    assert [path for path, text in drawn.items() if (DOCS.parent / path).read_text(encoding="utf-8") != text] == []
+    outdated = [path for path, text in drawn.items() if (DOCS.parent / path).read_text(encoding="utf-8") != text]
+    assert not outdated, RENEW
     assert "Flush for view 2: update" in figure()
 
 

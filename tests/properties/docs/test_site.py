@@ -17,13 +17,14 @@ from vsync.learn.export import exported
 from vsync.learn.lesson import lessons_in
 from vsync_dev.manual.__main__ import outdated_pages, write_pages
 from vsync_dev.manual.filling import PART, PARTS
+from vsync_dev.renewal import RENEW
 
 
 def test_the_generated_parts_are_up_to_date(monkeypatch: pytest.MonkeyPatch) -> None:
     """What a reader of the repository sees is what the source says."""
     monkeypatch.chdir(DOCS.parent)  # where an installed vsync looks for the tests
     outdated = [path.relative_to(DOCS).as_posix() for path in outdated_pages(DOCS)]
-    assert not outdated, f"generated tables are out of date in {outdated}: run `python -m vsync_dev.manual --write`"
+    assert not outdated, RENEW
 
 
 def test_each_part_is_shown_and_none_is_empty() -> None:

@@ -18,20 +18,27 @@ from vsync.learn.server import Server
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.configurations import Configuration
+from vsync_dev.renewal import RENEW
+from vsync_dev.renewal.lessons import recorded_runs
 
-RULES = {
-    lesson.folder.name: (Rule.of(step), {each["text"]: each["result"] for each in recorded_in(lesson.folder)})
-    for lesson in ALL
-    for step in lesson.steps
-    if "model" in step.keys
-}
+RULES = {lesson.folder.name: (lesson, step) for lesson in ALL for step in lesson.steps if "model" in step.keys}
+
+
+def rule_and_results(name: str) -> tuple[Rule, dict]:
+    """The rule of a lesson, and the recorded result for each of its texts."""
+    lesson, step = RULES[name]
+    rule, recorded = Rule.of(step), {each["text"]: each["result"] for each in recorded_in(lesson.folder)}
+    assert [*recorded] == rule.texts, RENEW
+    return rule, recorded
+
+
+def test_the_runs_are_recorded_on_the_present_specification():
+    assert [*recorded_runs()] == [], RENEW
 
 
 @pytest.mark.parametrize("name", RULES)
 def test_each_rule_is_explained_and_its_checks_are_recorded(name):
-    """If a definition has changed, run `vsync learn --lessons src/vsync/learn/lessons --record`."""
-    rule, recorded = RULES[name]
-    assert [*recorded] == rule.texts
+    rule, recorded = rule_and_results(name)
     more = ["violated", "holds", "holds", "violated"] if name == "05-total" else []  # each conjunct in turn
     assert [result["verdict"] for result in recorded.values()] == ["holds", "violated", *more]
     assert sum(bool(why) for _, why in rule.lines) > len(rule.lines) // 2
@@ -40,7 +47,7 @@ def test_each_rule_is_explained_and_its_checks_are_recorded(name):
 @pytest.mark.parametrize("lesson", [each for each in ALL if each.folder.name in RULES], ids=[*RULES])
 def test_each_suggested_counterexample_is_explained(lesson):
     """The checker explains one that violates a guarantee of the service; for any other, the lesson has to."""
-    rule, recorded = RULES[lesson.folder.name]
+    rule, recorded = rule_and_results(lesson.folder.name)
     for place, text in enumerate(rule.texts[1:]):
         assert recorded[text].get("violations") or rule.whys[place]
 
@@ -51,7 +58,7 @@ def test_each_suggested_counterexample_is_explained(lesson):
     ("09-crashes", ["says Ready for view 2", "Ready for view 2 from p3 to p1: arrived"]),
 ])  # fmt: skip
 def test_a_counterexample_is_drawn_with_its_mechanism(name, words):
-    rule, recorded = RULES[name]
+    rule, recorded = rule_and_results(name)
     playback = with_playback(recorded[rule.texts[1]])["playback"]
     assert [each for each in words if each not in json.dumps(playback["chunks"])] == []
 
@@ -67,9 +74,9 @@ def test_checks_that_an_earlier_release_has_recorded_are_drawn():
 @pytest.mark.java
 @pytest.mark.parametrize("name", ["08-flush"])
 def test_tlc_still_finds_the_recorded_counterexample(name):
-    rule, recorded = RULES[name]
+    rule, recorded = rule_and_results(name)
     found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
-    assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"]))
+    assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"])), RENEW
     assert found["violations"][0]["guarantee"] == found["violated"]
     assert "Flush for view 2" in all_words(with_playback(found)["playback"])
 
@@ -77,7 +84,7 @@ def test_tlc_still_finds_the_recorded_counterexample(name):
 @pytest.mark.java
 @pytest.mark.sockets
 def test_the_server_explains_a_change_that_is_no_tla():
-    rule, _ = RULES["04-causal"]
+    rule, _ = rule_and_results("04-causal")
     request = {
         "do": "check",
         "rule": rule.name,

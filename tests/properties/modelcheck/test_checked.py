@@ -14,6 +14,7 @@ from vsync.modelcheck.catalog.results import FILE
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tlc.tlc import find_jar
+from vsync_dev.renewal import RENEW
 
 FILES = {
     "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"
@@ -41,8 +42,9 @@ def test_tlc_has_checked_each_model_as_it_is_now() -> None:
     """And the record has no model that is gone."""
     models = including_twins(load_models(spec_directory()))
     changed = [model.name for model in CheckedModels(spec_directory(), models, module_folders()).changed()]
-    assert not changed, "run `vsync models --changed --pin`"
-    assert tomllib.loads((spec_directory() / FILE).read_text())["models"].keys() == {model.name for model in models}
+    assert not changed, RENEW
+    recorded = tomllib.loads((spec_directory() / FILE).read_text())["models"]
+    assert recorded.keys() == {model.name for model in models}, RENEW
 
 
 @pytest.mark.parametrize("used", ["== 3", "== 5", "<<x>>", "6>>", "7 > 0", "x # 2", "INVARIANT Inv"])

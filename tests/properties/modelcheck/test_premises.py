@@ -13,6 +13,7 @@ from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
+from vsync_dev.renewal import RENEW
 
 FILES = {
     "Clock.tla": "---- MODULE Clock ----\nEXTENDS Naturals\nCONSTANT Top\nVARIABLE x\nLate == x > 6\n"
@@ -107,7 +108,7 @@ def test_each_guarantee_of_each_model_has_a_premise(holding: tuple[Model, ...]) 
 
 def test_each_model_has_reached_the_premises_that_it_claims(holding: tuple[Model, ...]) -> None:
     """The record is of its present text."""
-    assert not unrecorded(holding), "run `vsync dev premises`"
+    assert not unrecorded(holding), RENEW
 
 
 def test_the_readme_lists_what_no_model_of_a_module_reaches(holding: tuple[Model, ...]) -> None:

@@ -19,6 +19,7 @@ from vsync.modelcheck.catalog.selection import QUICK_SECONDS, Selection
 from vsync.modelcheck.catalog.theorems import refuse_other_theorem, theorems_in
 from vsync.modelcheck.tla.tla_source import modules_used, read_module, reading_once
 from vsync_dev.mutants.kills import recorded_kills
+from vsync_dev.renewal import RENEW
 
 MODELS = load_models(spec_directory())
 PROTOCOLS = sorted(CORE - {"Service"})
@@ -68,7 +69,7 @@ def claims(module: str, models: list[Model]) -> set[str]:
 
 def test_the_ranking_has_the_recorded_kills() -> None:
     record = ranking.read_record(spec_directory() / ranking.FILE)
-    assert record.kills == recorded_kills(), "run python -m vsync_dev.mutants.kills"
+    assert record.kills == recorded_kills(), RENEW
 
 
 def test_an_edit_of_any_core_module_gets_the_killers_of_its_mutants() -> None:

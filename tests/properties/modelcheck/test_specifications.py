@@ -1,34 +1,24 @@
 """Each protocol module has its own specification and theorem, and the service stays short and complete."""
 
-import json
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
-import attrs
 import pytest
 
 from support.effort import sample
 from vsync.check.guarantees import GUARANTEES
 from vsync.locate import module_folders, spec_directory, spec_file
-from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
-from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, find_jar, find_java, run_tlc
+from vsync.modelcheck.tlc.tlc import find_jar, find_java
+from vsync_dev.renewal import RENEW
+from vsync_dev.renewal.ties import SERVICES, check_tie, checked_ties, models_to_tie
 
 MODELS = {model.name: model for model in load_models(spec_directory())}
-SERVICES = {"Service", "GroupService", "Store"}
 PROTOCOLS = sorted({model.checks for model in MODELS.values() if not model.checks.startswith("PR")} - SERVICES)
-TIED_ELSEWHERE = {"Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", "SiteViews", "Lifecycle", "System"}
-TIED_HERE = sorted(set(PROTOCOLS) - TIED_ELSEWHERE)
-TIES = Path(__file__).with_name("checked_ties.json")
-"""For each of these modules, a digest of the text on which TLC has last found that its model takes only its steps."""
-ARGUMENTS = {
-    "Link": "(Message)",
-    "Migration": "(Process)",
-    "Transactions": r"({Asked(t, m) : t \in Askers, m \in Modes})",
-}
+TIED = models_to_tie(MODELS)
 COMMAND = re.compile(r"^tlc (\S+) (\w+)(?: +(\w+))?", re.MULTILINE)
 RUNS_MIN = 1000
 README = (spec_directory() / "README.md").read_text(encoding="utf-8")
@@ -86,39 +76,16 @@ def test_a_protocol_has_a_specification_and_a_theorem_about_it(name: str) -> Non
     assert re.search(rf"^THEOREM\b.*\b{spec}\b.*=>", module.plain, re.DOTALL | re.MULTILINE)
 
 
-def tied(name: str, folder: Path) -> Model:
-    """The model of a module, with the further property that each step is one of that module."""
-    model, module, config = MODELS[f"MC{name}"], folder / f"Tied{name}.tla", folder / f"Tied{name}.cfg"
-    steps = f"StepsProp == [][{name}Next{ARGUMENTS.get(name, '')}]_vars"
-    module.write_text(f"---- MODULE {module.stem} ----\nEXTENDS {model.module.stem}\n{steps}\n====\n")
-    config.write_text(f"{model.config_text}\nPROPERTY StepsProp\n")
-    runs = RandomRuns(runs=10, steps=40, seed=1)
-    return attrs.evolve(model, name=name, module=module, config=config, random=runs, reaches=())
-
-
-def assert_holds(model: Model) -> None:
-    result = run_tlc(model.module, model.config, library=module_folders(), random=model.random, brief=True)
-    assert result.verdict is TlcVerdict.HOLDS, result
-
-
 @pytest.mark.java
-@pytest.mark.parametrize("name", sample(TIED_HERE, "Link"))
-def test_a_model_takes_only_steps_of_its_module(tmp_path: Path, name: str) -> None:
+@pytest.mark.parametrize("name", sample([*TIED], "Link"))
+def test_a_model_takes_only_steps_of_its_module(name: str) -> None:
     """Otherwise what TLC finds out about the model would say nothing about the theorem."""
-    assert_holds(tied(name, tmp_path))
+    check_tie(TIED[name])
 
 
-@pytest.mark.java
-def test_tlc_has_checked_the_steps_of_each_model_as_it_is_now(tmp_path: Path) -> None:
-    """Those that have changed are checked here, and only then are their new digests shown."""
-    models, recorded = [tied(name, tmp_path) for name in TIED_HERE], json.loads(TIES.read_text())
-    digests = model_digests(models, module_folders())
-    changed = [model for model in models if digests[model.name] != recorded.get(model.name)]
-    for model in changed:
-        assert_holds(model)
-    new = json.dumps({model.name: digests[model.name] for model in changed}, indent=0)
-    assert not changed, f"TLC has now checked these, so record them in {TIES.name}: {new}"
-    assert recorded.keys() == digests.keys()
+def test_tlc_has_checked_the_steps_of_each_model_as_it_is_now() -> None:
+    """And the record has no module that is gone."""
+    assert [work.parts for work in checked_ties()] == [], RENEW
 
 
 def test_the_commands_of_the_readme_name_written_models_that_hold() -> None:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 import pytest
 
 from vsync import public
+from vsync_dev.renewal import RENEW
 
 STORED = Path(__file__).with_name("public_api.txt")
 UPDATE = "python tests/properties/package/test_public_api.py"
@@ -170,6 +171,12 @@ def entries_of(names: dict[str, list[str]]) -> list[Entry]:
     return entries
 
 
+def changes_of(entries: list[Entry]) -> str:
+    """How the entries differ from the stored ones. `.ci/renew` shows this too."""
+    stored, now = STORED.read_text(encoding="utf-8").splitlines(), as_text(entries).splitlines()
+    return "\n".join(difflib.unified_diff(stored, now, "stored", "now", n=0, lineterm=""))
+
+
 def as_text(entries: list[Entry]) -> str:
     return f"# The public API, as declared in vsync.public. Update it with: {UPDATE}\n" + "".join(
         f"{entry.name}{entry.signature}\n" for entry in entries
@@ -215,9 +222,8 @@ def entries() -> list[Entry]:
 @pytest.mark.main
 def test_members_and_signatures_are_those_that_are_stored(entries: list[Entry]) -> None:
     """No change of the public API goes unnoticed."""
-    stored, now = STORED.read_text(encoding="utf-8").splitlines(), as_text(entries).splitlines()
-    changes = "\n".join(difflib.unified_diff(stored, now, "stored", "now", n=0, lineterm=""))
-    assert not changes, f"The public API has changed. If that is intended, run `{UPDATE}`.\n{changes}"
+    changes = changes_of(entries)
+    assert not changes, f"{RENEW}, or accept these changes of the public API with `{UPDATE}`:\n{changes}"
 
 
 def test_every_type_in_a_public_signature_is_public(entries: list[Entry]) -> None:

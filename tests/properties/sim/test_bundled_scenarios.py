@@ -31,6 +31,7 @@ from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded
 from vsync_dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
 from vsync_dev.exercised import Exercised
+from vsync_dev.renewal import RENEW
 
 Line = dict[str, Any]
 
@@ -57,7 +58,7 @@ def test_a_scenario_holds_and_matches_its_golden_trace(name: str) -> None:
     result = result_of(name)
     assert result.failures == ()
     assert result.met == result.scenario.expectations
-    assert golden_difference(golden_path(SCENARIOS[name]), result.lines) == ""
+    assert golden_difference(golden_path(SCENARIOS[name]), result.lines) == "", RENEW
 
 
 @pytest.mark.parametrize("name", effort.one_in(6, SCENARIOS))

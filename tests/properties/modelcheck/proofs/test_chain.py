@@ -13,6 +13,7 @@ from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import GROUPS, MULTICASTS, PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
+from vsync_dev.renewal import RENEW
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
 WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["durability"]]
@@ -79,8 +80,8 @@ def test_the_released_names_are_links() -> None:
 
 @pytest.mark.parametrize("proof", WHOLE, ids=lambda proof: proof.name)
 def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
-    """What TLC compares with the specification is what z3 is asked about; `vsync dev prove --write` makes it so."""
-    assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof)
+    """What TLC compares with the specification is what z3 is asked about."""
+    assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof), RENEW
 
 
 @pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS, GROUPS], ids=lambda proof: proof.name)
