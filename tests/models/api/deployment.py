@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 
 from vsync.testing import SteppedCluster
 
 from .history import NEVER, Fault
-from .program import Program
+from .program import Life, Program
 
 NODES = (1, 2, 3)
 QUIET_SECONDS = 0.15
 """If no call is open, and nothing is read for this long, the system is at rest. A packet takes at most 5 ms."""
 PATIENCE_SECONDS = 25
+UNREAD_SECONDS_MAX = 8
 
 
 class Deployment:
@@ -27,10 +27,11 @@ class Deployment:
         self.history, self.design, self.pace = history, design, pace
         self.programs: list[Program] = []
         self._spawned = {node: asyncio.Event() for node in NODES}
-        self._nodes = {}  # the latest `Node` of each number
-        self._done = []  # those that have called `stay_while_needed`
+        self.nodes = {}  # the latest `Node` of each number
+        self.done = []  # those that have called `stay_while_needed`
         self._fault: asyncio.Task | None = None
         delays = (0.0002, 0.005) if jitter else (0.002, 0.002)
+        self.options = options = {"unread_seconds_max": UNREAD_SECONDS_MAX, **options}
         self._stepped = SteppedCluster(self._main, nodes=len(NODES), seed=jitter, delay_seconds=delays, **options)
         self._cluster = self._stepped.cluster
 
@@ -42,7 +43,7 @@ class Deployment:
         self._stepped.__exit__(Exception)
 
     async def _main(self, node):
-        self._nodes[node.number], started = node, []
+        self.nodes[node.number], started = node, []
         async with asyncio.TaskGroup() as tasks:
             while True:
                 for program in self.programs:
@@ -70,9 +71,14 @@ class Deployment:
         self.wait(self.pace)
         return program
 
-    def begin(self, program, work, *arguments, **options):
-        program.begin(work, *arguments, **options)
+    def begin(self, program, work, *arguments, all_too=False, **options):
+        """Begin a method of `Life` in one program, or in all at the same moment."""
+        for each in self.programs if all_too else [program]:
+            each.begin(work, *arguments, **options)
         self.wait(self.pace)
+
+    def run_at(self, node, coroutine):
+        return self._stepped.step(lambda cluster: cluster.run_at(node, coroutine))
 
     # -- Faults ---------------------------------------------------------------------------------
 
@@ -101,10 +107,14 @@ class Deployment:
         self._inject(Fault(node, self.history.now(), ends_site=only != "application"), outage)
 
     def isolate(self, node, how, seconds):
-        """Partition or freeze a node for a while."""
+        """Partition a node for a while, or freeze it, or only its daemon or its application."""
+        only = how if how in ("daemon", "application") and self._cluster.has_daemons else None
 
         async def outage():
-            (self._cluster.cut if how == "partition" else self._cluster.pause)(node)
+            if how in ("partition", "reset"):
+                self._cluster.cut(node, reject=how == "reset")
+            else:
+                self._cluster.pause(node, only=only)
             await asyncio.sleep(seconds)
             if how == "partition" and seconds > 2:
                 for program in self.programs:
@@ -129,7 +139,7 @@ class Deployment:
 
         self.history.faults.append(fault)
         self._stepped.step(start)
-        self.wait(self.pace)
+        self.begin(None, Life.lookup, "a", all_too=True)  # with their habits
 
     # -- Rest -----------------------------------------------------------------------------------
 
@@ -149,42 +159,3 @@ class Deployment:
             and all(program.is_running and not program.life.pauses for program in self.programs)
             and all(call.ended < NEVER for call in self.history.calls)
         )
-
-    def check_staying(self, number):
-        """At rest, an embedded node that is done stays just if it would leave a single node without a majority."""
-
-        async def stays():
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._nodes[number].stay_while_needed(), QUIET_SECONDS)
-                return False
-            return True
-
-        self._done.append(self._nodes[number])
-        working = [n for n, node in self._nodes.items() if node not in self._done]
-        has_stayed = self._stepped.step(lambda cluster: cluster.run_at(number, stays()))
-        assert has_stayed == (len(working) == 1 and not self._cluster.has_daemons), (
-            f"stay_while_needed() of node {number} {'waits' if has_stayed else 'returns'} while {working} work"
-        )
-        self.wait(QUIET_SECONDS)
-
-    def check_queries(self):
-        """At rest, each program's node describes the cluster and the groups as the programs know them."""
-        views = {member.name: member.periods[-1].view.members for member in self.history.present()}
-
-        async def ask(life):
-            node, process = life.node, life.process
-            for name in "ab":
-                found = await node.lookup(name)
-                assert found == views.get(name, ()), f"lookup({name!r}) of {process} gives {found}"
-            assert node.has_majority, f"has_majority of {process} stays false"
-            assert process.majority[-1:] != [False], f"monitor_majority() of {process} misses the return"
-            assert node.number == process.node
-            assert node.address == node.cluster[node.number - 1] == node.status()["address"]
-            for other in self.programs:
-                assert node.address_of(other.process.address) == other.life.node.address
-                assert node.machine_of(other.process.address) == "127.0.0.1"
-            for block in life.blocks.values():
-                assert block.member.ended < NEVER or not block.group.behind, f"Group.behind of {block.member} is not 0"
-
-        for program in self.programs:
-            self._stepped.step(lambda cluster, program=program: cluster.run_at(program.node, ask(program.life)))

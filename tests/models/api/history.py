@@ -69,6 +69,7 @@ class Multicast:
     body: tuple
     times: int
     causes: frozenset[Multicast]
+    is_question: bool  # whether its next reader may answer
     sent: int = 0  # how many of the calls have returned
 
     def __repr__(self):
@@ -97,6 +98,7 @@ class Member:
     began: int
     leaving: float = NEVER
     ended: float = NEVER
+    left: float = NEVER  # after its block has ended, it stays until its joiners have the state
     has_read_to_the_end: bool = False
     periods: list[Period] = Factory(list)
 
@@ -134,8 +136,12 @@ class History:
         self.members: list[Member] = []
         self.monitors: list[Monitor] = []
         self.faults: list[Fault] = []
-        self.rested = 0  # when the system was last at rest
-        self.known_groups: dict[str, Address] = {}  # those of that time. A later one may be unknown at some node.
+        self.rests = [0]  # when the system was at rest
+        self.known_groups: dict[str, Address] = {}  # at the last rest. A later one may be unknown at some node.
+
+    @property
+    def rested(self) -> int:
+        return self.rests[-1]
 
     def present(self) -> list[Member]:
         """The members that have neither left nor failed."""
@@ -149,5 +155,5 @@ class History:
         return [call for call in self.calls if call.method in methods and group in call.groups]
 
     def note_rest(self):
-        self.rested = self.now()
+        self.rests.append(self.now())
         self.known_groups = {member.name: member.group for member in self.present()}

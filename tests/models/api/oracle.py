@@ -40,10 +40,12 @@ def check_integrity(history):
 def check_causal_order(history):
     """No stream has a message after one that it may have caused. That includes the order of each sender."""
     for reader, messages in _streams(history):
-        effects = {}
+        causes = set()
         for m in messages:
-            assert m not in effects, f"{reader} reads {effects[m].call} before the earlier {m.call}"
-            effects.update(dict.fromkeys(m.causes, m))
+            assert m not in causes, (
+                f"{reader} reads {next(e for e in messages if m in e.causes).call} before the earlier {m.call}"
+            )
+            causes |= m.causes
 
 
 def check_views(history):
@@ -88,6 +90,7 @@ def check_at_rest(history):
     for process in history.processes:
         if process.exclusion and process.ended > history.rested:
             assert _was_in_danger(history, process), f"{process} is excluded for no cause: {process.exclusion}"
+            _check_warning(history, process)
         assert process.majority == [n % 2 == 1 for n in range(len(process.majority))], (
             f"monitor_majority() of {process} yields {process.majority}"
         )
@@ -103,6 +106,17 @@ def check_at_rest(history):
     _check_total_order(history)
     for monitor in history.monitors:
         (_check_group_monitor if monitor.call.groups else _check_site_monitor)(history, monitor)
+
+
+def _check_warning(history, process):
+    """After an exclusion, `flush` raises if multicasts were not flushed. Only a non-member flushes by itself."""
+    own = [call for call in history.calls if call.process is process]
+    blocks = [member for member in history.members if member.process is process]
+    if process.flushed == process.ended and blocks and all(member.leaving == NEVER for member in blocks):
+        at_rest = min((time for time in history.rests if time > blocks[0].began), default=NEVER)
+        flushed = max([at_rest, *(call.began for call in own if call.method == "flush")])
+        unflushed = [call for call in own if call.method in KINDS and call.has_returned and call.began > flushed]
+        assert not unflushed, f"flush() returns after the exclusion of {process}, which has not flushed {unflushed}"
 
 
 def _check_members(history):
@@ -175,7 +189,7 @@ def _takes_effect(call):
 
 def _must_be_refused(history, call):
     if "by" in call.arguments:
-        return call.arguments["by"].ended < call.began
+        return call.arguments["by"].left < call.began
     if call.method in KINDS:
         return call.arguments["size"] > BODY_BYTES_MAX
     if call.arguments.get("credentials", SECRET) != SECRET:

@@ -7,68 +7,33 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import Counter
-from random import Random
 
 import msgspec
 from attrs import frozen
 
 import vsync
 
+from .data import Body, Replica, StateError, body_of
 from .history import INBOX, NEVER, Call, History, Member, Monitor, Multicast, Period, Process
 
 SECRET = "secret"  # the credentials of every group
-NOISE = Random(0).randbytes(5_000_000)  # unlike zeros, this shows pieces that are out of order
 POLL_SECONDS = 0.01
 
-
-class Body(msgspec.Struct, array_like=True):
-    """The type of all messages. Its error has the number, so that an `Unreadable` can be traced to its multicast."""
-
-    number: int
-    is_readable: bool
-    padding: bytes
-
-    def __post_init__(self):
-        if not self.is_readable:
-            raise ValueError(self.number)
-
-
-def body_of(number, is_readable, size):
-    """Return a body whose encoding has this size, or the least possible."""
-    overhead = len(msgspec.msgpack.encode((number, is_readable, NOISE[:size]))) - size
-    return number, is_readable, NOISE[: max(0, size - overhead)]
-
-
-class Replica:
-    """A state that counts the messages of its group."""
-
-    def __init__(self, origin, size):
-        self.origin, self.size, self.counts = origin, size, Counter()
-
-    def save(self):
-        return msgspec.msgpack.encode((self.origin, dict(self.counts), NOISE[: self.size]))
-
-    def load(self, data):
-        self.origin, counts, padding = msgspec.msgpack.decode(data)
-        self.counts = Counter(counts)
-        assert NOISE.startswith(padding), "load() gets other bytes than save() has returned"
-
-
-class StreamedReplica(Replica):
-    """The same in chunks, and slowly, so that much can happen during a transfer."""
-
-    async def save(self):
-        yield NOISE[: self.size]
-        yield b""
-        await asyncio.sleep(0.02)
-        yield msgspec.msgpack.encode((self.origin, dict(self.counts), b""))
-
-    async def load(self, chunks):
-        await asyncio.sleep(0.02)
-        *padding, last = [chunk async for chunk in chunks]
-        assert padding == [NOISE[: self.size], b""], "load() gets other chunks than save() has yielded"
-        super().load(last)
+#: Most mistakes need two things at once, such as a kill while a flush is open. Two rules rarely meet like that. But
+#: what the programs of a run do by habit meets each of its rules.
+HABITS = (
+    "sends before",  # each call that a rule asks for
+    "flushes before",
+    "sends after",
+    "greets views",
+    "answers messages",
+    "sends by name",  # with the methods of `Node`, even as a member
+    "monitors all",
+    "reads slowly",
+    "cancels reads",  # before each call, and during each save and load
+    "lingers",  # in the block of a group that it has left, until it joins again
+    "fails to save",  # the first time
+)
 
 
 @frozen
@@ -78,6 +43,8 @@ class Design:
     groups: tuple[str, ...]  # those that they join at each start
     replica: type[Replica]
     state_bytes: int
+    habits: frozenset[str]
+    usual_kind: str  # of the multicasts that they make by habit
 
 
 @frozen
@@ -108,7 +75,7 @@ class Program:
     def begin(self, work, *arguments, **options):
         """Begin a method of `Life`, unless the program is down."""
         if self.is_running:
-            self.life.begin(work, *arguments, **options)
+            self.life.begin_with_habits(work, *arguments, **options)
 
     async def run(self, parent: vsync.Node):
         while True:
@@ -138,6 +105,9 @@ class Life:
         self.blocks: dict[str, Block] = {}  # the latest of each name, even if it has ended
         self.is_aborted = False
         self.pauses = 0  # of its reading
+        self.ignored: set[str] = set()  # the groups, or the inbox, that it does not read
+        self._has_saved = False
+        self._lingering: dict[str, tuple[asyncio.Event, asyncio.Task]] = {}
         self._reads: list[asyncio.Timeout] = []
         self._requests = asyncio.Queue()
         self._blocks_by_group: dict[vsync.Group, Block] = {}
@@ -146,6 +116,7 @@ class Life:
         """Return when the process exits, or has been excluded."""
         for work in (Life._watch_majority, Life._read_node, Life._await_addition):
             self.begin(work)
+        self._by_habit("monitors all", Life.monitor, None, asyncio.Event())
         for name in self.design.groups:
             self.begin(Life.join, name)
         tasks = []
@@ -165,8 +136,19 @@ class Life:
         """Have a method called in a task of its own."""
         self._requests.put_nowait((work, arguments, options))
 
+    def begin_with_habits(self, work, *arguments, **options):
+        self._by_habit("cancels reads", Life.stop_reading, 0)
+        self._by_habit("sends before", Life.chat, self.design.groups[0])
+        self._by_habit("flushes before", Life.flush)
+        self.begin(work, *arguments, **options)
+        self._by_habit("sends after", Life.chat, self.design.groups[-1])
+
+    def _by_habit(self, habit, work, *arguments):
+        if habit in self.design.habits:
+            self.begin(work, *arguments)
+
     async def _do(self, work, arguments, options):
-        with contextlib.suppress(TimeoutError, vsync.Refused):  # `_call` has recorded it
+        with contextlib.suppress(TimeoutError, vsync.Refused, StateError):  # `_call` has recorded it
             await self._require_same_process()
             await work(self, *arguments, **options)
 
@@ -202,7 +184,11 @@ class Life:
         if "exit" in then or "abort" in then:
             await self.exit(abort="abort" in then)
 
-    async def _send(self, names, kind, timeout, *, receiver=None, size=0, times=1, is_readable=True):
+    async def chat(self, *names, timeout=None, **options):
+        """Make a multicast that nobody answers."""
+        await self._send(names, self.design.usual_kind, timeout, is_question=False, **options)
+
+    async def _send(self, names, kind, timeout, *, receiver=None, size=0, times=1, is_readable=True, is_question=True):
         await self._require_same_process()
         block = self.blocks.get(names[0]) if len(names) == 1 and not receiver else None
         if block and block.member.leaving < NEVER:
@@ -211,10 +197,11 @@ class Life:
         to = [*names, receiver.address] if receiver else names
         number = len(self.history.multicasts)
         async with self._call(kind, names, timeout, block=block, receiver=receiver, size=size) as call:
-            multicast = Multicast(number, call, body_of(number, is_readable, size), times, frozenset(self.process.past))
+            body = body_of(number, is_readable, size)
+            multicast = Multicast(number, call, body, times, frozenset(self.process.past), is_question)
             self.history.multicasts.append(multicast)
             for _ in range(times):
-                if block:
+                if block and "sends by name" not in self.design.habits:
                     await getattr(block.group, method)(multicast.body, **options)
                 else:
                     await getattr(self.node, method)(to[0] if len(to) == 1 else to, multicast.body, **options)
@@ -229,9 +216,20 @@ class Life:
 
     # -- Groups ---------------------------------------------------------------------------------
 
-    async def join(self, name, *, with_state=True, create=True, credentials=SECRET, timeout=None):
+    async def join(self, name, *, with_state=True, create=True, credentials=SECRET, load_fails=False, timeout=None):
+        def disturb(method):
+            self._by_habit("cancels reads", Life.stop_reading, 0)
+            had_saved, self._has_saved = self._has_saved, self._has_saved or method == "save"
+            if load_fails if method == "load" else "fails to save" in self.design.habits and not had_saved:
+                raise StateError(method)
+
+        if name in self._lingering:
+            release, task = self._lingering[name]
+            release.set()
+            await asyncio.wait([task])
+            await self._require_same_process()
         origin = self.history.now()
-        replica = self.design.replica(origin, self.design.state_bytes) if with_state else None
+        replica = self.design.replica(origin, self.design.state_bytes, disturb) if with_state else None
         options = {"create": create, "credentials": credentials}
         async with contextlib.AsyncExitStack() as stack:
             async with self._call("join", [name], timeout, with_state=with_state, **options) as call:
@@ -251,6 +249,7 @@ class Life:
         assert group.me == self.process.address
         member = Member(self.process, group.name, group.address, join, replica and replica.origin, self.history.now())
         self.history.members.append(member)
+        self._by_habit("monitors all", Life.monitor, group.name, asyncio.Event())
         try:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(None) as scope:
@@ -258,14 +257,18 @@ class Life:
                     self._blocks_by_group[group] = block
                     if self.process.reads_one_stream:
                         await asyncio.Event().wait()
-                    while event := await self._read(lambda: anext(group, None)):
+                    while event := await self._read(group.name, lambda: anext(group, None)):
                         self._note(block, event)
                     assert member.leaving < NEVER, f"the events of {member} end, though it has not left"
-                    member.has_read_to_the_end = True
+                    member.has_read_to_the_end, member.left = True, self.history.now()
         finally:
             member.ended = self.history.now()
+        if "lingers" in self.design.habits and member.has_read_to_the_end:
+            self._lingering[group.name] = (release := asyncio.Event()), asyncio.current_task()
+            await release.wait()
         async with self._call("end of block", [group.name], block=block):
             await stack.aclose()
+        member.left = min(member.left, self.history.now())
 
     async def leave(self, name, *, reads_on, returns, timeout=None):
         """Leave with `Group.leave`, and read the last events; or else just end the block."""
@@ -284,6 +287,12 @@ class Life:
                 await asyncio.sleep(POLL_SECONDS)
         if returns:
             self.begin(Life.join, name)
+
+    async def lookup(self, name):
+        async with self._call("lookup", [name]) as call:
+            members = await self.node.lookup(name)
+        if any(member.process is self.process for member in self.history.witnesses(call)):
+            assert self.process.address in members or not members, f"{call} lacks its caller: {members}"
 
     async def configure(self, name, key, value, timeout):
         if block := self.blocks.get(name):
@@ -336,11 +345,13 @@ class Life:
         await asyncio.sleep(seconds)
         self.pauses -= 1
 
-    async def _read(self, next_event):
+    async def _read(self, place, next_event):
+        if "reads slowly" in self.design.habits:
+            await asyncio.sleep(POLL_SECONDS)
         while True:
-            while self.pauses:
+            while self.pauses or place in self.ignored:
                 await asyncio.sleep(POLL_SECONDS)
-            with contextlib.suppress(TimeoutError):
+            with contextlib.suppress(TimeoutError, StateError):
                 async with asyncio.timeout(None) as read:
                     self._reads.append(read)
                     try:
@@ -353,9 +364,9 @@ class Life:
         events = self.node.events(Body)
         while True:
             if self.process.reads_one_stream:
-                group, event = await self._read(lambda: anext(events))
+                group, event = await self._read(INBOX, lambda: anext(events))
             else:
-                group, event = None, await self._read(lambda: self.node.receive(Body))
+                group, event = None, await self._read(INBOX, lambda: self.node.receive(Body))
             if group:
                 self._note(self._blocks_by_group[group], event)
             else:
@@ -370,6 +381,7 @@ class Life:
         member, group, replica = block.member, block.group, block.replica
         if isinstance(event, vsync.View):
             member.periods.append(Period(event, replica and replica.counts.copy(), dict(group.configuration)))
+            self._by_habit("greets views", Life.chat, group.name)
         assert member.periods, f"the first event of {member} is no view"
         period = member.periods[-1]
         if isinstance(event, vsync.Configured):
@@ -395,4 +407,7 @@ class Life:
         self.process.past |= multicast.causes
         if self.process.read.count((multicast, place)) == multicast.times:
             self.process.past.add(multicast)
+            if multicast.is_question and event.sender != self.process.address:
+                multicast.is_question = False
+                self._by_habit("answers messages", Life.chat, self.design.groups[-1])
         return multicast

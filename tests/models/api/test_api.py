@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from itertools import cycle
 
 import pytest
-from hypothesis import settings
+from hypothesis import seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     Bundle,
@@ -31,12 +32,14 @@ from vsync.node.site import driver, transfers
 from vsync.site import batching
 from vsync.wire.parts import PART_BYTES
 
-from . import oracle
+from . import experiments, oracle
+from .data import REPLICAS
 from .deployment import NODES, Deployment
-from .history import History
-from .program import SECRET, Design, Life, Replica, StreamedReplica
+from .history import INBOX, History
+from .program import HABITS, SECRET, Design, Life
 
 STEPS = 25
+RUNS_PER_SEARCH = 9
 
 #: The sizes of a body at which the code takes another path.
 THRESHOLDS = (
@@ -56,6 +59,7 @@ kinds = st.sampled_from(oracle.KINDS)
 nodes = st.sampled_from(NODES)
 sizes = st.just(0) | st.sampled_from([size + offset for size in THRESHOLDS for offset in (-200, 0, 1)])
 timeouts = st.none() | st.sampled_from([0, 0.005, 0.02, 0.05])
+rarely = st.sampled_from([False, False, True])
 durations = st.sampled_from([0, 0.05, 0.9, 2.5])  # a lease lasts 0.8 s, and a node is suspected after 1 s
 
 
@@ -67,20 +71,35 @@ class PublicApi(RuleBasedStateMachine):
         super().__init__()
         self.history = History()
         self.system = None
+        self.has_experimented = False  # once is enough, since that begins with a rest
 
     @initialize(
         target=programs,
         daemons=st.booleans(),
         groups=st.sampled_from(["a", "ab"]),
-        streamed=st.booleans(),
+        replica=st.sampled_from([*REPLICAS]),
+        habits=st.lists(st.sampled_from(HABITS), unique=True),
+        usual_kind=kinds,
         state_bytes=st.just(0) | st.sampled_from([transfers.PIECE_BYTES * n for n in (1, transfers.WINDOW + 1)]),
-        unread_bytes_max=st.sampled_from([2**25, 2**19]),
+        unread_bytes_max=st.sampled_from([2**25, experiments.SMALL_BUFFER]),
         pace=st.sampled_from([0.05, 0.01, 0.002, 0]),
         jitter=st.integers(0, 7),
     )
-    def start(self, daemons, groups, streamed, state_bytes, unread_bytes_max, pace, jitter):
+    def start(
+        self,
+        *,
+        daemons=False,
+        groups="a",
+        replica="plain",
+        habits=(),
+        usual_kind="cbcast",
+        state_bytes=0,
+        unread_bytes_max=2**25,
+        pace=0,
+        jitter=0,
+    ):
         """Each node has a program in the groups, so the first rule finds something to disturb."""
-        design = Design(tuple(groups), StreamedReplica if streamed else Replica, state_bytes)
+        design = Design(tuple(groups), REPLICAS[replica], state_bytes, frozenset(habits), usual_kind)
         self.system = Deployment(self.history, design, pace, jitter, daemons=daemons, unread_bytes_max=unread_bytes_max)
         programs = [self.system.spawn(node, one_stream=node == 2) for node in NODES]
         self.rest()
@@ -102,9 +121,7 @@ class PublicApi(RuleBasedStateMachine):
     def all_multicast(self, calls):
         """All programs send at the same moment. Some bodies have the wrong type."""
         posts = [{"names": [name], "kind": kind, "is_readable": not is_wrong} for name, kind, is_wrong in calls]
-        for program in self.system.programs:
-            program.begin(Life.multicast, posts)
-        self.system.wait(self.system.pace)
+        self.system.begin(None, Life.multicast, posts, all_too=True)
 
     @rule(sender=programs, receiver=programs, groups=st.lists(names, max_size=2), kind=kinds, count=st.integers(1, 3))
     def multicast_to_a_list(self, sender, receiver, groups, kind, count):
@@ -130,17 +147,26 @@ class PublicApi(RuleBasedStateMachine):
     def spawn(self, node, one_stream):
         return self.system.spawn(node, one_stream=one_stream)
 
-    @rule(program=programs, name=names, with_state=st.booleans(), create=st.booleans(), timeout=timeouts)
-    def join(self, program, name, with_state, create, timeout):
-        self.system.begin(program, Life.join, name, with_state=with_state, create=create, timeout=timeout)
+    @rule(
+        program=programs, name=names, with_state=st.booleans(), create=st.booleans(), timeout=timeouts, all_too=rarely
+    )
+    def join(self, program, name, **options):
+        self.system.begin(program, Life.join, name, **options)
+
+    @rule(program=programs, name=names, create=st.booleans(), load_fails=rarely, timeout=timeouts, all_too=rarely)
+    def join_again(self, program, name, all_too, **options):
+        """Most programs are members already. If all leave first, one of them makes a new group of the old name."""
+        self.leave(program, name, reads_on=True, returns=False, all_too=all_too)
+        self.system.wait(0.1)
+        self.join(program, name, **options)
 
     @rule(program=programs, name=names)
     def join_with_wrong_credentials(self, program, name):
         self.system.begin(program, Life.join, name, create=False, credentials="wrong")
 
-    @rule(program=programs, name=names, reads_on=st.booleans(), returns=st.booleans(), timeout=timeouts)
-    def leave(self, program, name, reads_on, returns, timeout):
-        self.system.begin(program, Life.leave, name, reads_on=reads_on, returns=returns, timeout=timeout)
+    @rule(program=programs, name=names, reads_on=st.booleans(), returns=st.booleans(), timeout=timeouts, all_too=rarely)
+    def leave(self, program, name, **options):
+        self.system.begin(program, Life.leave, name, **options)
 
     @rule(program=programs, name=names, other=programs, timeout=timeouts)
     def add(self, program, name, other, timeout):
@@ -166,6 +192,12 @@ class PublicApi(RuleBasedStateMachine):
         for value in values:
             self.system.begin(program, Life.configure, name, key, value, timeout)
 
+    @rule(name=names, values=st.lists(st.sampled_from(["on", ""]), min_size=2, max_size=6))
+    def all_configure(self, name, values):
+        for program, value in zip(cycle(self.system.programs), values):
+            program.begin(Life.configure, name, "x", value, None)
+        self.system.wait(self.system.pace)
+
     @rule(program=programs, name=names, credentials=st.sampled_from([None, SECRET, "wrong"]), timeout=timeouts)
     def kill(self, program, name, credentials, timeout):
         self.system.begin(program, Life.kill, name, credentials, timeout)
@@ -180,11 +212,24 @@ class PublicApi(RuleBasedStateMachine):
     def close_monitor(self, monitor):
         monitor.set()
 
+    # -- Experiments ----------------------------------------------------------------------------
+
+    @precondition(lambda self: not self.has_experimented)
     @rule(done=st.lists(nodes, min_size=1, unique=True))
     def stay_while_needed(self, done):
+        self.has_experimented = True
         self.rest()
         for node in done:
-            self.system.check_staying(node)
+            experiments.check_staying(self.system, node)
+
+    @precondition(lambda self: not self.has_experimented)
+    @precondition(lambda self: self.system.options["unread_bytes_max"] == experiments.SMALL_BUFFER)
+    @rule(reader=programs, places=st.permutations(["a", "b", INBOX]), for_good=rarely)
+    def fall_behind(self, reader, places, for_good):
+        self.has_experimented = True
+        self.rest()
+        sender = next(program for program in reversed(self.system.programs) if program is not reader)
+        experiments.check_backpressure(self.system, sender, reader, places, catches_up=not for_good)
 
     # -- Faults: one at a time, so that a majority is left and progress is promised ---------------
 
@@ -202,7 +247,7 @@ class PublicApi(RuleBasedStateMachine):
         self.system.crash(node, how, seconds)
 
     @precondition(lambda self: self.system.is_whole)
-    @rule(node=nodes, how=st.sampled_from(["partition", "freeze"]), seconds=durations)
+    @rule(node=nodes, how=st.sampled_from(["partition", "reset", "freeze", "daemon", "application"]), seconds=durations)
     def isolate(self, node, how, seconds):
         self.system.isolate(node, how, seconds)
 
@@ -222,7 +267,7 @@ class PublicApi(RuleBasedStateMachine):
         self.system.settle()
         self.is_safe()
         oracle.check_at_rest(self.history)
-        self.system.check_queries()
+        experiments.check_queries(self.system)
         self.history.note_rest()
 
     def teardown(self):
@@ -230,23 +275,34 @@ class PublicApi(RuleBasedStateMachine):
             with self.system:
                 if sys.exception() is None:  # else the run has failed, or Hypothesis has abandoned it
                     self.rest()
+                    experiments.use_everything(self.system)
+                    self.rest()
+
+
+def search(first_seed, runs, **options):
+    """Make many short searches. From its tenth run on, Hypothesis spends most runs on variations of an earlier one."""
+    __tracebackhide__ = True
+    brief = settings(
+        max_examples=RUNS_PER_SEARCH,
+        stateful_step_count=STEPS,
+        report_multiple_bugs=False,
+        derandomize=False,
+        **options,
+    )
+    for number in range(first_seed, first_seed + runs, RUNS_PER_SEARCH):
+        run_state_machine_as_test(seed(number)(PublicApi), settings=brief)
 
 
 @pytest.mark.main
 def test_the_public_api():
     """Every promise of `Node` and `Group` holds in every run."""
-    run_state_machine_as_test(
-        PublicApi,
-        settings=settings(max_examples=effort.runs(40, 400), stateful_step_count=STEPS, report_multiple_bugs=False),
-    )
+    search(effort.seed(), effort.runs(27, 400))
 
 
 def test_one_stream_has_a_batch_for_a_group_and_the_process_in_order():
     """`Node.events` has both copies of a message before the next message."""
     state = PublicApi()
-    p, q, _ = state.start(
-        daemons=False, groups="a", streamed=False, state_bytes=0, unread_bytes_max=2**25, pace=0, jitter=0
-    )
+    p, q, _ = state.start()
     state.multicast_to_a_list(sender=p, receiver=q, groups=["a"], kind="cbcast", count=2)
     state.teardown()
 
@@ -255,9 +311,7 @@ def test_one_stream_has_a_batch_for_a_group_and_the_process_in_order():
 def test_an_addition_overtakes_a_join(lag):
     """Either the join is refused, and the process stays a member; or it succeeds, and has the group's state."""
     state = PublicApi()
-    p, q, _ = state.start(
-        daemons=False, groups="a", streamed=False, state_bytes=0, unread_bytes_max=2**25, pace=0, jitter=0
-    )
+    p, q, _ = state.start()
     state.add_a_joiner(program=p, name="a", joiner=q, lag=lag, timeout=None)
     state.teardown()
 
@@ -266,7 +320,13 @@ def test_a_joiner_that_outlives_its_group_is_not_reported_as_failed():
     """The group is killed before anybody has welcomed the joiner, which keeps running."""
     state = PublicApi()
     p, q, r = state.start(
-        daemons=False, groups="ab", streamed=True, state_bytes=4456448, unread_bytes_max=2**25, pace=0.002, jitter=4
+        daemons=False,
+        groups="ab",
+        replica="streamed",
+        state_bytes=4456448,
+        unread_bytes_max=2**25,
+        pace=0.002,
+        jitter=4,
     )
     state.leave(program=q, name="a", reads_on=True, returns=False, timeout=0)
     state.spawn(node=1, one_stream=True)
@@ -274,4 +334,13 @@ def test_a_joiner_that_outlives_its_group_is_not_reported_as_failed():
     state.monitor(program=q, name="a")
     state.spawn(node=1, one_stream=False)
     state.kill(program=p, name="a", credentials=None, timeout=None)
+    state.teardown()
+
+
+def test_the_refusal_of_a_join_does_not_end_a_later_call():
+    """The site refuses the join, since the process has been added meanwhile. That is no answer to `configure`."""
+    state = PublicApi()
+    p, _, r = state.start(daemons=True, groups="ab", replica="streamed", jitter=3)
+    state.add_a_joiner(program=p, name="a", joiner=r, lag=0.003, timeout=0)
+    state.configure(program=r, name="b", key="x", values=[""], timeout=None)
     state.teardown()

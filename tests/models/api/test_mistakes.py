@@ -6,8 +6,7 @@ import inspect
 import textwrap
 
 import pytest
-from hypothesis import Phase, settings
-from hypothesis.stateful import run_state_machine_as_test
+from hypothesis import Phase
 
 from support import effort
 from vsync.node.client.group import Group
@@ -20,7 +19,7 @@ from vsync.node.server.memberships import Memberships
 from vsync.node.server.process_proxy import ProcessProxy
 from vsync.node.values import bodies
 
-from .test_api import STEPS, PublicApi
+from .test_api import PublicApi, search
 
 OVERTAKE = """
     if route == self._route and self._bytes_max < len(data) <= BODY_BYTES_MAX:
@@ -63,11 +62,8 @@ def plant(name, monkeypatch):
 
 
 def failure(*phases):
-    options = settings(
-        max_examples=400, stateful_step_count=STEPS, phases=phases, derandomize=True, report_multiple_bugs=False
-    )
     with pytest.raises(AssertionError) as raised:
-        run_state_machine_as_test(PublicApi, settings=options)
+        search(0, 400, phases=phases)
     return raised.value
 
 

@@ -1,0 +1,91 @@
+"""The promises that can be checked only if nothing else is in the way. Each function takes a `Deployment` at rest."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from .deployment import QUIET_SECONDS, UNREAD_SECONDS_MAX
+from .history import INBOX, NEVER, Fault
+from .program import Life
+
+SMALL_BUFFER = 2**19  # a value of `unread_bytes_max`
+
+
+def check_queries(system):
+    """Each program's node describes the cluster and the groups as the programs know them."""
+    views = {member.name: member.periods[-1].view.members for member in system.history.present()}
+
+    async def ask(life):
+        node, process = life.node, life.process
+        for name in "ab":
+            found = await node.lookup(name)
+            assert found == views.get(name, ()), f"lookup({name!r}) of {process} gives {found}"
+        assert node.has_majority, f"has_majority of {process} stays false"
+        assert process.majority[-1:] != [False], f"monitor_majority() of {process} misses the return"
+        assert node.number == process.node
+        assert node.address == node.cluster[node.number - 1] == node.status()["address"]
+        for other in system.programs:
+            assert node.address_of(other.process.address) == other.life.node.address
+            assert node.machine_of(other.process.address) == "127.0.0.1"
+        for block in life.blocks.values():
+            assert block.member.ended < NEVER or not block.group.behind, f"Group.behind of {block.member} is not 0"
+
+    for program in system.programs:
+        system.run_at(program.node, ask(program.life))
+
+
+def check_staying(system, number):
+    """An embedded node that is done stays just if it would leave a single node without a majority."""
+
+    async def stays():
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(system.nodes[number].stay_while_needed(), QUIET_SECONDS)
+            return False
+        return True
+
+    system.done.append(system.nodes[number])
+    working = [n for n, node in system.nodes.items() if node not in system.done]
+    has_stayed = system.run_at(number, stays())
+    assert has_stayed == (len(working) == 1 and not system.options["daemons"]), (
+        f"stay_while_needed() of node {number} {'waits' if has_stayed else 'returns'} while {working} work"
+    )
+    system.wait(QUIET_SECONDS)
+
+
+def check_backpressure(system, sender, reader, places, *, catches_up):
+    """Multicasts wait just for the places that a reader has let fill up, until it catches up or is excluded."""
+    life, history = reader.life, system.history
+    own = {INBOX, *(member.name for member in history.present() if member.process is life.process)}
+    places = [place for place in places if place in own][: 1 if reader.one_stream else None]
+
+    def can_send(place, size, seconds):
+        names, receiver = ([], life.process) if place == INBOX else ([place], None)
+        with contextlib.suppress(TimeoutError):
+            system.run_at(sender.node, sender.life.chat(*names, receiver=receiver, size=size, timeout=seconds))
+        system.wait(0.05)
+        return history.multicasts[-1].sent
+
+    for place in places:
+        assert can_send(place, 0, 0.1), f"a multicast to {place!r} waits, but {life.process} ignores {life.ignored}"
+        life.ignored.add(INBOX if reader.one_stream else place)
+        assert not all(can_send(place, SMALL_BUFFER // 2, 0.1) for _ in range(12)), (
+            f"multicasts to {place!r} do not wait, though {life.process} has stopped reading {places} in turn"
+        )
+    if catches_up:
+        for place in places:
+            life.ignored.remove(INBOX if reader.one_stream else place)
+            assert can_send(place, 0, 2), f"a multicast to {place!r} still waits after {life.process} has caught up"
+    else:
+        history.faults.append(Fault(reader.node, history.now(), ends_site=False))
+        system.wait(UNREAD_SECONDS_MAX + 2)
+        assert life.process.exclusion, f"{life.process} blocks {places}, and is not excluded"
+
+
+def use_everything(system):
+    """Begin the calls that would show stale leftovers of earlier ones: all multicast and flush, and one more joins."""
+    for program in system.programs:
+        for name in "ab":
+            program.life.begin(Life.chat, name)
+        program.life.begin(Life.flush)
+    system.spawn(3, one_stream=False)
