@@ -142,7 +142,8 @@ def many_causes(draw: Draw) -> Iterator[Move]:
     """A message has concurrent causes from several nodes, and an observer lacks only one of them."""
     observer, last, *senders = draw.members
     slow = draw.chance.choice((senders[0], max(senders)))
-    yield from (Delay(slow, observer, 20), *map(Multicast, senders))
+    yield Delay(slow, observer, 20)
+    yield from map(Multicast, senders)
     yield from (Burst(draw.anyone(slow, last), draw.chance.choice((1, 1, 10))), Wait(3), Multicast(last))
 
 

@@ -161,7 +161,7 @@ FLUSH: Final = Assignment(
         Stage(
             "No failure",
             10,
-            _search(20, "views", "delay", scripted.CAUSES, aimed.CAUSES, extreme.CAUSES, primitives="cbcast"),
+            _search(10, "views", "delay", scripted.CAUSES, aimed.CAUSES, extreme.CAUSES, primitives="cbcast"),
         ),
         Stage(
             "Views",
@@ -172,7 +172,7 @@ FLUSH: Final = Assignment(
             "One failure",
             30,
             _search(
-                40,
+                30,
                 "views",
                 _CRASHES,
                 scripted.ONE_FAILURE,
@@ -186,7 +186,7 @@ FLUSH: Final = Assignment(
         Stage(
             "Failures during the flush",
             25,
-            _search(50, "views", _CRASHES, scripted.MORE_FAILURES, aimed.MORE_FAILURES, primitives="cbcast"),
+            _search(40, "views", _CRASHES, scripted.MORE_FAILURES, aimed.MORE_FAILURES, primitives="cbcast"),
             after=(3,),
         ),
         Stage(

@@ -15,6 +15,7 @@ from vsync.learn.course.stages import Search
 
 EXTREME_STEPS_MAX: Final = 20_000
 SHRINK_STEPS_MAX: Final = 10_000
+FEW_MOVES: Final = 10
 
 
 def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult, str] | None:
@@ -26,7 +27,8 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
         for scenario in (*test.fixed, *test.aimed):
             run = first_run(nodes, test.settings, scenario)
             if run.failure:
-                return sliced(run if scenario in test.fixed else _shrunk(nodes, run)), ""
+                shrinks = test.runs and len(run.made) > FEW_MOVES
+                return sliced(_shrunk(nodes, run) if shrinks else run), ""
         for extreme in test.extreme:
             with contextlib.suppress(TooLong):
                 run = play(nodes, test.settings, extreme.scenario, steps_max=EXTREME_STEPS_MAX)

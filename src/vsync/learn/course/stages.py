@@ -23,7 +23,7 @@ class Extreme:
 class Search:
     """A stage that `vsync conform` tests with so many random runs, and then with the given ones.
 
-    A random or `aimed` run that fails is shrunk. A `fixed` one is not, since it may keep a promise of its stage.
+    A long run that fails is shrunk, except in a stage without random runs, where not every run would be fair.
     """
 
     settings: Settings
