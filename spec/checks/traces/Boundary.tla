@@ -129,7 +129,7 @@ Overdue(p) ==
 
 (* Site s has handled an input, and has kept no event to itself.            *)
 EndInput(s) ==
-    /\ \A p \in Groups!Local(s) : Overdue(p) = <<>>
+    /\ \A p \in {q \in Process : boundary[q].due # <<>> /\ SiteOf[q] = s} : Overdue(p) = <<>>
     /\ UNCHANGED boundary
 
 (* p stops. It asks for nothing more, and is told nothing more.             *)

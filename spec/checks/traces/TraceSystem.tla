@@ -291,7 +291,10 @@ IsAnnounced(p) ==
         /\ p \in Groups!Gone(x.step.epoch, Groups!NoGroup)
 
 (* The killed processes that end now. A site records no step for that.      *)
-Ending == {p \in Process : Groups!IsKilled(p) /\ (HasToEnd(p) \/ IsAnnounced(p))}
+(* TLC asks before each line, and a kill is an event that waits.            *)
+NothingWaits == [p \in RecordedLocals |-> <<>>]
+Ending ==
+    IF waiting = NothingWaits THEN {} ELSE {p \in Process : Groups!IsKilled(p) /\ (HasToEnd(p) \/ IsAnnounced(p))}
 
 EndKilled ==
     /\ UNCHANGED <<trace, line, facts, boundary>>

@@ -118,7 +118,7 @@ def read_module(path: Path) -> Module:
     """Returns the outline of the module in a file. Raises OSError if it cannot be read."""
     modules = _seen.get(_Seen()).modules
     if path not in modules:
-        modules[path] = _outline(path, path.read_text(encoding="utf-8-sig", errors="replace"))
+        modules[path] = outline(path, path.read_text(encoding="utf-8-sig", errors="replace"))
     return modules[path]
 
 
@@ -133,7 +133,8 @@ def files_named(name: str, folders: Sequence[Path]) -> Iterator[Path]:
 
 
 @lru_cache(maxsize=512)
-def _outline(path: Path, text: str) -> Module:
+def outline(path: Path, text: str) -> Module:
+    """Returns the outline of a module with this text."""
     plain = without_comments(text)
     header = _HEADER.search(plain)
     return Module(

@@ -88,7 +88,12 @@ _BRIEF_OPTIONS = (
     "-XX:+DisableExplicitGC",
     "-Xmn16m",  # new objects reuse the same pages
 )
-_FRUGAL_OPTIONS = ("-XX:+UseSerialGC", "-XX:+DisableExplicitGC", "-Xmn32m")
+_FRUGAL_OPTIONS = (
+    "-XX:+UseSerialGC",
+    "-XX:+DisableExplicitGC",
+    "-Xmn32m",
+    "-XX:MaxTenuringThreshold=0",  # what survives one collection is the parsed text, which need not be copied again
+)
 MODULES = ("java.se", "jdk.management", "jdk.unsupported")
 """The modules of Java that TLC may need."""
 _NOT_INSTALLED = {

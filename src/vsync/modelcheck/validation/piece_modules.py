@@ -24,6 +24,7 @@ from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tla.values import read_value
 from vsync.modelcheck.validation.by_value import OPERATORS, with_arguments_bound
+from vsync.modelcheck.validation.pruning import pruned
 from vsync.modelcheck.validation.recorded.numbering import PER_SITE, Kind, of_kind
 from vsync.modelcheck.validation.recorded.writing import Steps, Writer, counts, record
 from vsync.modelcheck.validation.scope import Lifetimes, Scope
@@ -86,16 +87,25 @@ class Piece:
         return f"[{steps.prologue}, lines |->\n   <<{lines}>>]"
 
 
-def write_modules(pieces: Sequence[Piece], folder: Path, *, telling: bool, by_value: bool = True) -> tuple[Path, Path]:
+def write_modules(
+    pieces: Sequence[Piece], folder: Path, *, telling: bool, by_value: bool = True, prune: bool = False
+) -> tuple[Path, Path]:
     """Writes the files for one piece, or for several whole traces. Returns the root module and its configuration.
 
-    Without `by_value`, all expressions keep their places in the modules, which coverage needs.
+    Without `by_value`, all expressions keep their places in the modules, which coverage needs. With `prune`, TLC gets
+    only the definitions that the steps can reach.
     """
     assert len(pieces) == 1 or all(piece.is_last and not piece.start for piece in pieces), "constants must not change"
     writer = pieces[0].recorded.writer
-    for name, module in modules_used(spec_file(f"{writer.module}.tla"), module_folders()).items():
-        if by_value and name in OPERATORS:
-            (folder / f"{name}.tla").write_text(with_arguments_bound(module), encoding="utf-8")
+    modules = tuple(modules_used(spec_file(f"{writer.module}.tla"), module_folders()).values())
+    if prune:
+        used = [_configuration(writer, telling), "TraceInit", writer.ended, *writer.shortened.values()]
+        modules = pruned(modules, " ".join(used))
+    for module in modules:
+        if by_value and module.path.stem in OPERATORS:
+            (folder / module.path.name).write_text(with_arguments_bound(module), encoding="utf-8")
+        elif prune:
+            (folder / module.path.name).write_text(module.text, encoding="utf-8")
     root, configuration = folder / f"{ROOT}.tla", folder / f"{ROOT}.cfg"
     (folder / "RecordedTraces.tla").write_text(_recorded_traces(pieces), encoding="utf-8")
     root.write_text(_replay(pieces[0]), encoding="utf-8")

@@ -3,8 +3,9 @@
 TLC parses all of its input before the first step, and that takes far more memory than the steps do. So a long trace is
 cut into pieces, each of which starts in the states in which TLC has ended the one before. Short traces share a run.
 
-The runs follow each other in one JVM, which has to compile TLC only once. A piece that is not accepted there is
-replayed in a JVM of its own, which finds the forbidden line. With another Java or TLC, each run has its own JVM.
+The runs follow each other in one JVM, which has to compile TLC only once, and gets pruned modules. A piece that is not
+accepted there is replayed on the whole modules in a JVM of its own, which finds the forbidden line. With another Java
+or TLC, each run has its own JVM.
 
 Spec: RecordedTraces.
 """
@@ -80,7 +81,9 @@ class Replayer:
         module = pieces[0].recorded.module
         with scratch_directory("vsync-") as scratch:
             with disk_needed():
-                root, configuration = write_modules(pieces, scratch, telling=telling, by_value=not self.on_evaluated)
+                root, configuration = write_modules(
+                    pieces, scratch, telling=telling, by_value=not self.on_evaluated, prune=self.jvm is not None
+                )
             try:
                 result = run_tlc(
                     root,
@@ -100,6 +103,9 @@ class Replayer:
                 if self.jvm is not None:
                     self.jvm.close()
                 return evolve(self, jvm=None, heap_mb=LARGE_HEAP_MB).run(pieces, telling=telling)
+        if self.jvm is not None and result.verdict in (TlcVerdict.PARSE_ERROR, TlcVerdict.CONFIG_ERROR):
+            self.jvm.close()  # an edited module may have a layout that pruning misreads
+            return evolve(self, jvm=None).run(pieces, telling=telling)
         if result.verdict is TlcVerdict.EVALUATION_ERROR:
             raise InputError(
                 f"a step of {module.removeprefix('Trace')} has an argument or variable that is missing or "

@@ -24,9 +24,9 @@ from vsync.modelcheck.validation.recorded.writing import Steps, function_of, rec
 
 Scope = frozenset[int]
 
-ENDS_MAX: Final = 40
+ENDS_MAX: Final = 70
 """A piece is cut when so many names have had their last line in it. More would cost more than starting TLC again."""
-SITE_WEIGHT: Final = 3
+SITE_WEIGHT: Final = 6
 """A site counts as so many, because there are channels and counts for each pair of sites."""
 PIECE_LINES_MIN: Final = 500
 _DEPARTED: Final = "departed"

@@ -1,0 +1,51 @@
+"""Leaves out of TLC's copies of the modules what no step of a trace can reach.
+
+TLC parses the specification again for each piece of a trace, and copies each definition into each instance of its
+module. Most of that is comments, guarantees and refinement mappings, which would cost more than the steps of a piece.
+
+A definition stays if its name is a word of anything that stays, in whichever module. What stays has its own text,
+line and column. If something is missing all the same, TLC cannot parse the copies, and gets the whole modules.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection
+from functools import lru_cache
+from typing import Final
+
+from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, outline
+
+_WORD: Final = re.compile(r"\w+")
+_STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
+
+
+@lru_cache(maxsize=16)
+def pruned(modules: tuple[Module, ...], user: str) -> tuple[Module, ...]:
+    """Returns the modules with only the definitions that the text `user` may depend on."""
+    bodies = defaultdict(list)
+    for module in modules:
+        for name, definition in module.definitions.items():
+            bodies[name].append(definition.body)
+    unread = [user, *(_with_only(module, ()) for module in modules)]
+    needed: set[str] = set()
+    while unread:
+        for word in set(_WORD.findall(_STRING.sub("", unread.pop()))) - needed:
+            needed.add(word)
+            unread += bodies[word]
+    return tuple(outline(module.path, _with_only(module, needed)) for module in modules)
+
+
+def _with_only(module: Module, names: Collection[str]) -> str:
+    """The text of a module with empty lines in place of its comments, its theorems and all other definitions."""
+    text = module.plain
+    for definition in sorted(module.definitions.values(), key=lambda each: -each.start):
+        if definition.name not in names:
+            start = text.rindex("\n", 0, definition.start)
+            while text[start + 1].isspace():  # its parameters take several lines
+                start = text.rindex("\n", 0, start)
+            end = definition.start + len(definition.body)
+            text = text[:start] + "\n" * text.count("\n", start, end) + text[end:]
+    text = UNNAMED_THEOREM.sub(lambda theorem: "\n" * theorem[0].count("\n"), text)
+    return "\n".join(line.rstrip() for line in text.split("\n"))
