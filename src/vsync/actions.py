@@ -24,7 +24,7 @@ ACTIONS: dict[str, str] = {}
 #: The arguments that a recorded step of each action has.
 ARGUMENTS: dict[str, list[str]] = {}
 #: The modules whose steps record to whom they send packets.
-SENDING: Final = ("SiteViews", "Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "StateTransfer")
+SENDING: Final = ("SiteViews", "Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "StateTransfer", "Lease")
 
 
 @frozen(kw_only=True)

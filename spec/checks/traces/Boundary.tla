@@ -39,6 +39,8 @@ Unstarted ==
      asked    |-> <<>>,   \* the multicasts that it has asked for, and that are not sent
      sent     |-> 0,      \* how many of its multicasts are sent
      flushes  |-> <<>>,   \* its open calls of flush, each made after `n` multicasts
+     unasked  |-> {},     \* <<t, n>>: its n-th is the first to reach site t since t was asked
+     askable  |-> {},     \* the sites of its multicasts that no finished flush has covered
      due      |-> <<>>,   \* the events that it has still to be told
      held     |-> {},     \* those of them that wait for its welcome to a group
      awaited  |-> {}]     \* the groups whose state it waits for
@@ -90,6 +92,9 @@ CallFlush(p, ticket) ==
     /\ boundary' = [boundary EXCEPT ![p].flushes =
             Append(@, [ticket |-> ticket, n |-> boundary[p].sent + Len(boundary[p].asked)])]
 
+(* The other sites of the view of s.                                        *)
+OtherSites(s) == Members(siteView[s]) \ {s}
+
 (* The next multicast of p comes back, because it would reach no site. The  *)
 (* calls of flush behind it cover one multicast fewer.                      *)
 LackDestinations(p, to) ==
@@ -113,6 +118,19 @@ IsKilled(p) == (Groups!IsKilled(p) \/ p \in failedProcesses) /\ ~ boundary[p].st
 (* The killed process p has been told all events before its kill, or has    *)
 (* crashed.                                                                 *)
 HasToEnd(p) == boundary[p].stopped \/ (Groups!MayStop(p) /\ boundary[p].due = <<>>)
+
+(* For a call of flush, site s asks whether the multicasts of p are         *)
+(* delivered. It asks each site that one has gone to since it last asked.   *)
+(* It may ask again those that an earlier call still waits for.             *)
+AskDelivery(s, p, recipients) ==
+    /\ SiteOf[p] = s
+    /\ boundary[p].recorded /\ ~ IsKilled(p) =>
+        /\ {x[1] : x \in boundary[p].unasked} \cap OtherSites(s) \subseteq recipients
+        /\ recipients \subseteq boundary[p].askable \cap OtherSites(s)
+    /\ boundary' = [boundary EXCEPT ![p].unasked = {}]
+
+(* The answer goes to the site of p.                                        *)
+ConfirmDelivery(p, recipients) == recipients = {SiteOf[p]} /\ UNCHANGED boundary
 
 (* p gets the state of g, or learns that it is lost. (TraceStateTransfer    *)
 (* checks when it may.)                                                     *)
@@ -143,6 +161,8 @@ ProcessStep(s, e) ==
       [] e.action = "Boundary!CallMulticast"    -> CallMulticast(e.p, e.request)
       [] e.action = "Boundary!CallFlush"        -> CallFlush(e.p, e.ticket)
       [] e.action = "Boundary!LackDestinations" -> LackDestinations(e.p, e.to)
+      [] e.action = "Boundary!AskDelivery"      -> AskDelivery(s, e.p, e.recipients)
+      [] e.action = "Boundary!ConfirmDelivery"  -> ConfirmDelivery(e.p, e.recipients)
       [] e.action = "Boundary!GetState"         -> GetState(e.p, e.g)
       [] e.action = "Boundary!EndInput"         -> EndInput(s)
       [] e.action = "Boundary!EndProcess"       -> EndProcess(e.p)
@@ -155,11 +175,14 @@ ProcessStep(s, e) ==
 (* A batch is sent. Each multicast in it is the next that its process has   *)
 (* asked for, of the same kind, to the same destinations, with the same     *)
 (* body. The multicast <<p, n>> is the n-th of p.                           *)
-SendAsAsked(ids, kind, to, bodies) ==
+(* The batch is for these `sites`, and a GBCAST `reaches` all others too.   *)
+SendAsAsked(ids, kind, to, bodies, sites, reaches) ==
     LET after(b, mine) ==
             IF mine = <<>> \/ b.stopped THEN b ELSE
             [b EXCEPT !.asked = SubSeq(@, Len(mine) + 1, Len(@)),
                       !.sent  = @ + Len(mine),
+                      !.unasked = @ \cup {<<t, b.sent + 1>> : t \in sites \ {x[1] : x \in b.unasked}},
+                      !.askable = @ \cup reaches,
                       !.due   = @ \o [i \in DOMAIN mine |-> WasSent(mine[i], kind, to)]]
     IN  /\ \A i \in DOMAIN ids : \A p \in {ids[i][1]} :
             boundary[p].recorded =>
@@ -172,13 +195,15 @@ SendAsAsked(ids, kind, to, bodies) ==
 
 (* The oldest call of flush by p is done, for the n multicasts before it. p *)
 (* is told so behind its other events; so never, if one of those is its     *)
-(* kill.                                                                    *)
-ReturnAsCalled(p, n, ticket) ==
+(* kill. Those of their sites that are among `questioned` have been asked.  *)
+ReturnAsCalled(p, n, ticket, questioned) ==
     IF ~ boundary[p].recorded \/ IsKilled(p) THEN UNCHANGED boundary ELSE
     /\ boundary[p].flushes # <<>>
     /\ Head(boundary[p].flushes) = [ticket |-> ticket, n |-> n]
     /\ n <= boundary[p].sent
-    /\ boundary' = [boundary EXCEPT ![p].flushes = Tail(@), ![p].due = Append(@, FlushDone(ticket))]
+    /\ {x \in boundary[p].unasked : x[1] \in questioned /\ x[2] <= n} = {}
+    /\ boundary' = [boundary EXCEPT ![p].flushes = Tail(@), ![p].due = Append(@, FlushDone(ticket)),
+                                    ![p].askable = IF n = boundary[p].sent THEN {} ELSE @]
 
 (* The entries that this step appends to the log of p.                      *)
 Appended(p) == SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p]))
@@ -220,9 +245,13 @@ QueueEvents(s, joiners, settings) ==
                       logged \in {NoticesIn(Appended(p))}, held \in {NoticesIn(BeforeKill(waiting'[p]))}} : TRUE]
 
 (* The queues follow the recorded step e of the groups of s.                *)
-FollowGroups(s, e) ==
-    CASE e.action = "Groups!Multicast"    -> SendAsAsked(e.ids, e.kind, e.to, e.bodies)
-      [] e.action = "Groups!ReturnFlush"  -> ReturnAsCalled(e.p, e.n, e.ticket)
+(* Only nodes record their questions, and only since 0.7.0.                 *)
+FollowGroups(s, e, recordsQuestions) ==
+    CASE e.action = "Groups!Multicast"    ->
+            \E sites \in {Groups!Resolved(s, e.to)} :
+                SendAsAsked(e.ids, e.kind, e.to, e.bodies, sites, IF e.kind = "gbcast" THEN OtherSites(s) ELSE sites)
+      [] e.action = "Groups!ReturnFlush"  ->
+            ReturnAsCalled(e.p, e.n, e.ticket, IF recordsQuestions THEN OtherSites(s) ELSE {})
       [] e.action = "Groups!ApplyChanges" -> QueueEvents(s, e.withState, e.settings)
       [] OTHER                            -> QueueEvents(s, {}, <<>>)
 =============================================================================

@@ -77,11 +77,22 @@ Takes ==
       [] line.action = "Lease!Tick"    -> (\A a \in line.out : MayExclude(Me, a)) /\ UNCHANGED vars
       [] line.action = "vote"          -> Votes
 
+(* The other sites that the packet of this step is for. In Lease, each site *)
+(* of the view may take a request, and only the asker a grant.              *)
+Addressees ==
+    CASE line.action = "Lease!Request" -> views[installed[Me]] \ {Me}
+      [] line.action = "Lease!Grant"   -> {m.asker : m \in {x \in net' : x.type = "grant"}} \ {Me}
+      [] OTHER                         -> {}
+
+(* Steps from before 0.7.0 have no recipients.                              *)
+SendsAsRecorded == "recipients" \in DOMAIN line => [s \in Addressees |-> 1] = line.recipients
+
 Differing ==
     LET Same(f, recorded) == \A s \in Site : f[s] = TimeOf(recorded, s)
     IN  IF line.action = "vote" THEN {}
         ELSE {x[1] : x \in {y \in {<<"promises", Same(promises'[Me], line.promises)>>,
                                    <<"grants",   Same(grants'[Me], line.grants)>>,
+                                   <<"recipients", SendsAsRecorded>>,
                                    <<"lease",    lease'[Me] = line.lease>>} : ~ y[2]}}
 
 Acts ==

@@ -132,11 +132,13 @@ Announced(s, e) ==
 (* The steps of the multicast layer that concern another layer.             *)
 Begins     == {"Abcast!MulticastAtOnce", "Abcast!MulticastInOrder", "Gbcast!MulticastAlone"}
 Delivers   == {"Abcast!DeliverAtOnce", "Abcast!DeliverInOrder", "Gbcast!DeliverRest"}
-Connecting == Begins \cup Delivers \cup {"Gbcast!End", "Gbcast!InstallNext", "Flush!Forward"}
+Connecting == Begins \cup {"Gbcast!End", "Gbcast!InstallNext", "Flush!Forward"}
 
 (* For such a step, s takes the action of the system that connects the two  *)
 (* layers, and that has to be the recorded one. (With `= TRUE`, TLC checks  *)
 (* it once, and does not search for successors again.)                      *)
+(* Of a delivery, the recorded action comes first, so that a rejection is   *)
+(* not explained by another way to deliver.                                 *)
 CastsStep(s, e) ==
     /\ e.action \notin Begins => Idle
     /\ CASE e.action \in Begins ->
@@ -144,7 +146,7 @@ CastsStep(s, e) ==
                 \/ /\ Idle /\ e.action = "Gbcast!MulticastAlone"
                    /\ \E changes \in {Announced(s, e)} : Announce(s, changes)
                 \/ e.action = "Abcast!MulticastAtOnce" /\ Hint(s, e.to)
-         [] e.action \in Delivers           -> \E m \in OfCasts!Held(e) : DeliverUp(s, m)
+         [] e.action \in Delivers           -> OfCasts!Step(e) /\ \E m \in OfCasts!Held(e) : DeliverUp(s, m)
          [] e.action = "Gbcast!End"         -> EndUp(s)
          [] e.action = "Gbcast!InstallNext" -> InstallUp(s)
          [] e.action = "Flush!Forward"      -> Below(Forward(s))
@@ -213,7 +215,7 @@ Step(x) ==
 (* What the same line does between the site and its processes.              *)
 BoundaryStep(x) ==
     CASE x.layer = "boundary" -> ProcessStep(x.s, x.step)
-      [] x.layer = "groups"   -> FollowGroups(x.s, x.step)
+      [] x.layer = "groups"   -> FollowGroups(x.s, x.step, x.s \in facts.questioners)
       [] OTHER                -> UNCHANGED boundary
 
 (****************************************************************************)

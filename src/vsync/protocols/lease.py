@@ -72,6 +72,11 @@ class SendGrant:
 
     request: Request  # the granted request, which names the site to tell
 
+    @property
+    def to(self) -> Address:
+        """The site that has asked."""
+        return self.request.site
+
 
 LeaseEffect = SendRequest | SendGrant | ActionTaken
 

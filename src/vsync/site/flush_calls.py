@@ -33,9 +33,11 @@ Paper: Birman and Joseph 1987, section 3.4.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from typing import Final
 
 from attrs import define, frozen
 
+from vsync.actions import ActionTaken
 from vsync.effects import SendToSite
 from vsync.errors import RemoteProtocolError
 from vsync.messages import DeliveryAsked, DeliveryConfirmed, FlushPacket
@@ -44,6 +46,8 @@ from vsync.types import Address, Kind
 Lacks = Callable[[Address, int], bool]
 """``lacks(sender, n)``: whether a local process has still to deliver one of the sender's first n multicasts."""
 
+ASK_DELIVERY: Final = "Boundary!AskDelivery"
+CONFIRM_DELIVERY: Final = "Boundary!ConfirmDelivery"
 _NO_EPOCH = (0, 0)  # a (view, epoch) that does not exist, since views are numbered from 1
 
 
@@ -175,3 +179,18 @@ class FlushCalls:
         for call in self.calls:
             if call.process == process and call.number <= number:
                 call.awaited.discard(site)
+
+
+def steps_of_questions(site: Address, process: Address, questions: Collection[SendToSite]) -> list[ActionTaken]:
+    """Return the record of whom a site asks for one call, even if that is nobody.  Spec: Boundary!AskDelivery."""
+    to = [str(question.to) for question in questions]
+    return [ActionTaken(name=ASK_DELIVERY, who=site, arguments={"p": str(process)}, variables={}, recipients=to)]
+
+
+def steps_of_answer(site: Address, answer: SendToSite) -> list[ActionTaken]:
+    """Return the record of whom a site answers.  Spec: Boundary!ConfirmDelivery."""
+    assert isinstance(answer.payload, DeliveryConfirmed)
+    arguments = {"p": str(answer.payload.process)}
+    return [
+        ActionTaken(name=CONFIRM_DELIVERY, who=site, arguments=arguments, variables={}, recipients=[str(answer.to)])
+    ]

@@ -83,6 +83,7 @@ class Site(SiteQueries):
         call_bytes_max: How many bytes a process may hand in with one call, up to 8 MiB.
         together: Has no effect. Each message is delivered by an effect of its own.
         wire_version: Behave as the releases with this wire version did, bugs included, to replay their recordings.
+        recording_flushes: Whether the recipients of the packets of ``flush`` are recorded too, as at a node.
 
     Raises:
         InputError: ``call_bytes_max`` is out of range.
@@ -101,6 +102,7 @@ class Site(SiteQueries):
         call_bytes_max: int = CALL_BYTES_MAX,
         together: bool = False,
         wire_version: int = WIRE_VERSION,
+        recording_flushes: bool = False,
     ) -> None:
         # `together` is accepted only so that existing callers keep working.
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
@@ -108,6 +110,7 @@ class Site(SiteQueries):
         super().__init__(
             Layers(who, initial_view, recording=recording, pace=pace, limits=limits, wire_version=wire_version)
         )
+        self._layers.recording_flushes = recording_flushes
         self.call_bytes_max = call_bytes_max  # how many bytes a process may hand in with one call
 
     # -- Membership of sites --------------------------------------------------------------------

@@ -38,6 +38,9 @@ ASK_TO_SAVE: Final = "TraceContents!AskToSave"
 CATCH_UP: Final = "TraceContents!CatchUp"
 HAND_OVER: Final = frozenset({HAND, SAVE_STATE, LOAD_STATE, GIVE_UP, ASK_TO_SAVE, CATCH_UP})
 
+#: The step with which a node records to whom it has announced its lifecycle and its watermarks.
+ANNOUNCE: Final = "TraceAnnouncements!Announce"
+
 #: The labels of the marks with which a trace records the answers to calls.
 FLUSH_RETURNS: Final = "flush returns"
 LACKS_DESTINATIONS: Final = "lacks destinations"
@@ -78,6 +81,11 @@ def reply_digest(sender: Address, to: Address, data: bytes) -> str:
 def records_contents(line: Mapping[str, Any]) -> bool:
     """Whether a line starts a process whose digests, replies and configurations are recorded, as since 0.7.0."""
     return line.get("action") == START and line.get("arguments") == {"contents": True}
+
+
+def records_packets(line: Mapping[str, Any]) -> bool:
+    """Whether a line shows that its site records the packets of leases and of `flush`, as nodes do since 0.7.0."""
+    return line.get("action") == "Lease!Install" and "recipients" in line
 
 
 def as_before_contents(line: Mapping[str, Any]) -> dict[str, Any] | None:

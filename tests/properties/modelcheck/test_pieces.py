@@ -9,6 +9,7 @@ import json
 import re
 from collections.abc import Iterator
 from functools import cache
+from pathlib import Path
 from typing import Any
 
 import attrs
@@ -16,7 +17,7 @@ import pytest
 
 from vsync import Node
 from vsync.locate import spec_file, traces_directory
-from vsync.modelcheck.tla.tla_source import read_module
+from vsync.modelcheck.tla.tla_source import outline, read_module
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import find_jar
 from vsync.modelcheck.validation import piece_modules, pieces, protocol
@@ -24,6 +25,7 @@ from vsync.modelcheck.validation.by_value import OPERATORS, with_arguments_bound
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.piece_modules import Piece, Recorded
 from vsync.modelcheck.validation.pieces import Replayer
+from vsync.modelcheck.validation.pruning import pruned
 from vsync.modelcheck.validation.recorded import system
 from vsync.modelcheck.validation.recorded.packed import BLOCK_ITEMS, OPEN_BLOCKS_MAX, PackedLines
 from vsync.modelcheck.validation.recorded.state_transfer import TRACE_STATE_TRANSFER
@@ -209,6 +211,32 @@ def test_arguments_are_bound_only_where_that_keeps_the_meaning() -> None:
             assert set(re.findall(r"(\w*)'", definition.body)) <= {"log", "waiting", "history"}
             assert not re.search("UNCHANGED|ENABLED", definition.body)
     assert "LET said == let_" in with_arguments_bound(read_module(spec_file("Groups.tla")))
+
+
+def test_pruning_keeps_what_is_reached_in_its_place() -> None:
+    """Also through an instance or an assumption, but not through a comment, a string or a theorem."""
+    text = (
+        "---- MODULE M ----\nI == INSTANCE N WITH x <- A\nA == 1\nB(p,\n  q) ==\n    2\nC == 3\nASSUME C > 0\n"
+        'THEOREM B(1, 2)\nNext == (* B *) I!Step("B")\n===='
+    )
+    (module,) = pruned((outline(Path("M.tla"), text),), "NEXT Next")
+    assert [*module.definitions] == ["I", "A", "C", "Next"]
+    assert module.text.splitlines()[3:10] == ["", "", "", "C == 3", "ASSUME C > 0", "", 'Next ==         I!Step("B")']
+
+
+@pytest.mark.java
+@pytest.mark.long
+def test_tlc_gets_the_whole_modules_only_if_it_cannot_parse_the_pruned_ones(monkeypatch) -> None:
+    """It can parse those of the specification."""
+    shared, run_tlc = [], pieces.run_tlc
+    monkeypatch.setattr(
+        pieces, "run_tlc", lambda *given, **named: shared.append(named["jvm"]) or run_tlc(*given, **named)
+    )
+    assert all(each.accepted for each in protocol.check_protocol_with_tlc([run_of(2)]))
+    assert None not in shared
+    monkeypatch.setattr("vsync.modelcheck.validation.piece_modules.pruned", lambda modules, _: pruned(modules, ""))
+    assert all(each.accepted for each in protocol.check_protocol_with_tlc(stored("good/link/*.jsonl")))
+    assert None in shared
 
 
 def test_packed_lines_equal_the_originals() -> None:

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from properties.modelcheck import test_contents
 from vsync.locate import spec_file, traces_directory
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.modelcheck.validation.rejection import OTHER_METHODS
@@ -56,6 +57,18 @@ def test_every_forbidden_trace_is_explained() -> None:
         assert lines[-1].startswith("Python: "), name
     assert "Flush!Confirm > Flush!HasFlushes" in explained["confirms_too_early"][0]
     assert explained["delivers_some_of_it"][1].strip() == "m.ids = e.ids"
+
+
+@pytest.mark.java
+@pytest.mark.long
+def test_an_early_abcast_of_a_site_is_explained_by_its_order() -> None:
+    """And not by the rule for the deliveries at the end of an epoch, which does not allow it either."""
+    lines = test_contents.lines_of()
+    delivery = next(line for line in lines if line.get("action") == "Abcast!DeliverInOrder")
+    order = next(place for place, line in enumerate(lines) if line.get("action") == "Abcast!Order")
+    (result,) = check_protocol_with_tlc([[*lines[:order], delivery]], explain=True)
+    assert "Abcast!DeliverInOrder" in result.explanation[0]
+    assert "ReadyInOrder" in result.explanation[1]
 
 
 def test_the_methods_that_explanations_name_exist() -> None:

@@ -32,6 +32,7 @@ def jvm():
 @pytest.fixture(autouse=True)
 def short_pieces(monkeypatch):
     monkeypatch.setattr(scope, "ENDS_MAX", 8)
+    monkeypatch.setattr(scope, "SITE_WEIGHT", 3)
     monkeypatch.setattr(scope, "PIECE_LINES_MIN", 30)
 
 

@@ -29,8 +29,8 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
 - With `--views`, `views` has objects with `group`, `view`, `line`, `members`, `multicasts`, `deliveries` and
   `violations`.
 - With `--spec`, `spec` has TLC's `accepted`, `violated`, `conflicts`, `steps`, `unjudged`, `unusable` and `rejected`
-  (null, or `module`, `line`, `reason` and `explanation`). `prefix` and `events_for_tlc` say how much TLC got,
-  if not all, and `disagreement` how the two checkers differ.
+  (null, or `module`, `line`, `reason`, `explanation` and the accepted `steps_before`). `prefix` and `events_for_tlc`
+  say how much TLC got, if not all, and `disagreement` how the two checkers differ.
 - In `spec`, `checked` and `not_checked` have the `steps` of each `module`. `lacks` and `not_compared` list what the
   verdict leaves out. The files `*.steps` of a run are one more trace, at the end.
 

@@ -7,9 +7,9 @@ A trace has two kinds of events, and each has its own check. Both write the trac
   of the guarantees on them. That is slow for many messages, so `parts` cuts a long trace into pieces.
 - *Protocol events* are the steps of the state machines, with their variables. `protocol` has TLC take the same steps in
   the specification, and finds the first one that is not allowed. The subpackage `recorded` translates the steps of each
-  protocol, and `node_steps` first merges the logs of real nodes into one run, with the help of `restarts`. `pieces`
-  gives TLC a few thousand steps at a time, in the modules that `piece_modules` writes, and `scope` says which names are
-  alive in each.
+  protocol, and `node_steps` first merges the logs of real nodes into one run, with the help of `restarts` and
+  `start_orders`. `pieces` gives TLC a few thousand steps at a time, in the modules that `piece_modules` writes, and
+  `scope` says which names are alive in each.
   `by_value` spares TLC from evaluating expensive arguments again and again, and `pruning` from parsing what no step
   uses. `rejection` explains why a line is not allowed, and `omissions` says what a verdict leaves out.
 

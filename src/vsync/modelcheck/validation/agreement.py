@@ -25,7 +25,7 @@ import attrs
 from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.errors import EngineStopped, InputError
-from vsync.modelcheck.validation.node_steps import MissingSite, as_one_run
+from vsync.modelcheck.validation.node_steps import MissingSite, possible_runs
 from vsync.modelcheck.validation.parts import Parts
 from vsync.modelcheck.validation.recorded.packed import PackedLines
 from vsync.modelcheck.validation.recorded.writing import MissingLog
@@ -98,6 +98,7 @@ class SpecCheckResult:
             "rejected": {
                 "module": self.protocol.module,
                 "line": self.protocol.line,
+                "steps_before": sum(self.protocol.before.values()),
                 "reason": self.protocol.reason,
                 "explanation": list(self.protocol.explanation),
             }
@@ -225,6 +226,7 @@ def _check_protocol(
     from vsync.modelcheck.validation.protocol import (
         check_protocol_with_tlc,  # only here, because it imports all the protocols
     )
+    from vsync.modelcheck.validation.start_orders import best_order
 
     numbers: list[list[int]] = []
     foreign: list[str] = []
@@ -240,11 +242,11 @@ def _check_protocol(
                 has_steps = any("action" in fields for _, objects in reader.chunks() for fields in objects)
             with open_trace(path) as reader:
                 packed = PackedLines(stop)
-                lines = (
-                    as_one_run([(n, packed.add(fields)) for n, fields in reader.objects()], prefix) if has_steps else []
-                )
+                lines = [(number, packed.add(fields)) for number, fields in reader.objects()] if has_steps else []
+            runs = possible_runs(lines, prefix)
             if not with_lifecycle:
-                lines = [(number, _unless_of_lifecycle(fields)) for number, fields in lines]
+                runs = ([(number, _unless_of_lifecycle(fields)) for number, fields in run] for run in runs)
+            lines = best_order(runs, stop)
             foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []

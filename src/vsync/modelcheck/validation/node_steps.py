@@ -9,13 +9,13 @@ Spec: SiteViews (Crash).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from vsync.actions import SENDING
 from vsync.errors import InputError
 from vsync.modelcheck.validation.recorded.writing import Line, site_of_line
-from vsync.modelcheck.validation.restarts import order_across_restarts
+from vsync.modelcheck.validation.restarts import orders_across_restarts
 from vsync.traces.calls import GETS_REPLY
 
 Numbered = tuple[int, Line]
@@ -41,18 +41,25 @@ def as_one_run(lines: Sequence[Numbered], prefix: int | None = None) -> list[Num
     With `prefix`, the run ends after so many lines of that order, as if all nodes had been killed at that moment.
     Raises MissingSite if the log of a site is missing from which others have received packets.
     """
+    return next(possible_runs(lines, prefix))
+
+
+def possible_runs(lines: Sequence[Numbered], prefix: int | None = None) -> Iterator[list[Numbered]]:
+    """Yields what `as_one_run` returns, and then the same for each other order that the nodes' starts may have had."""
     if not any("action" in fields and "clock" in fields for _, fields in lines):
-        return list(lines[:prefix])
+        yield list(lines[:prefix])
+        return
     try:
         by_clock = _by_clock(lines)
-        lines = [by_clock[place] for place in order_across_restarts([fields for _, fields in by_clock])][:prefix]
-        _require_senders([fields for _, fields in lines])
-        stops = _stops([fields for _, fields in lines])
+        for order in orders_across_restarts([fields for _, fields in by_clock]):
+            run = [by_clock[place] for place in order][:prefix]
+            _require_senders([fields for _, fields in run])
+            stops = _stops([fields for _, fields in run])
+            yield [(number, each) for place, (number, line) in enumerate(run) for each in (line, *stops.get(place, ()))]
     except MissingSite:
         raise
     except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
         raise InputError(f"{error} is missing or invalid in a log: record steps at all nodes") from None
-    return [(number, each) for place, (number, fields) in enumerate(lines) for each in (fields, *stops.get(place, ()))]
 
 
 def may_depend_on(line: Line, site: str) -> bool:
@@ -60,6 +67,8 @@ def may_depend_on(line: Line, site: str) -> bool:
     module, _, action = str(line.get("action", "")).partition("!")
     if module == "Durability":
         return action in ("Restart", "Claim", "Raise")  # the steps that are compared with those of other members
+    if module == "TraceAnnouncements":
+        return False
     if not site or module == "StateTransfer":
         return True
     if line.get("label") == GETS_REPLY:

@@ -27,10 +27,14 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
     yield "refusals, lookups and monitors"
     if calls.REPLY in actions:
         yield "whether the last replies arrive"
+    if calls.FLUSH in actions and not is_of_nodes:
+        yield "the packets of flush(), which only nodes record"
     if is_of_nodes:
         yield "whether a call, such as an ABCAST, reaches the site unchanged"
         yield "when a node answers calls, and what it says of its lease and of backpressure"
-        yield "the packets of leases, lifecycles, watermarks and flush()"
+        if not all(calls.records_packets(line) for line in trace if line.get("action") == "Lease!Install"):
+            yield "the packets of leases, lifecycles, watermarks and flush(), which releases before 0.7.0 do not record"
+        yield "the packets that open a connection, check a view or give up a lease"
         yield "what a process makes of its events, such as the results of tools"
         if sites := _without_leases(trace):
             yield f"the leases of {listed(sites)}, whose steps are missing"

@@ -5,8 +5,9 @@ process groups together. Of a trace with only one of these layers, ``TraceSiteVi
 ``TraceGbcast`` multicasts of sites, and ``TraceCbcast`` multicasts of processes. ``TraceStateTransfer`` checks state
 transfer, ``TraceLink`` links, ``TraceFailureDetector`` failure detectors, ``TraceLease`` leases,
 ``TraceWatermarks`` watermarks, ``TraceLifecycle`` how nodes become sites, and ``TraceDurability`` the members of logged
-services. ``TraceContents`` compares what processes receive with what was sent. The package ``recorded`` has a writer
-for each, which turns steps into TLA+. ``pieces`` hands those to TLC.
+services. ``TraceContents`` compares what processes receive with what was sent, and ``TraceAnnouncements`` checks to
+whom nodes announce themselves. The package ``recorded`` has a writer for each, which turns steps into TLA+. ``pieces``
+hands those to TLC.
 
 A trace is accepted if the specification allows each step with its arguments, and the step gives the variables their
 recorded values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ,
@@ -33,6 +34,7 @@ from vsync.modelcheck.validation.node_steps import is_recorded_step
 from vsync.modelcheck.validation.omissions import not_compared
 from vsync.modelcheck.validation.piece_modules import Piece, Recorded
 from vsync.modelcheck.validation.pieces import OTHER_VALUES, OnEvaluated, Replayer
+from vsync.modelcheck.validation.recorded.announcements import TRACE_ANNOUNCEMENTS
 from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
 from vsync.modelcheck.validation.recorded.contents import TRACE_CONTENTS
 from vsync.modelcheck.validation.recorded.durability import TRACE_DURABILITY
@@ -55,6 +57,7 @@ __all__ = ["WRITERS", "OnEvaluated", "ProtocolResult", "Recorded", "accepted_par
 WRITERS: Final = (
     TRACE_SYSTEM, TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
     TRACE_FAILURE_DETECTOR, TRACE_LEASE, TRACE_WATERMARKS, TRACE_LIFECYCLE, TRACE_DURABILITY, TRACE_CONTENTS,
+    TRACE_ANNOUNCEMENTS,
 )  # fmt: skip
 BRIEF_LINES_MAX: Final = 20_000
 """For more lines than these, the optimizing compiler of the JVM saves more time than it takes."""

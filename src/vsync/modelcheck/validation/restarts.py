@@ -15,13 +15,15 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, S
 from itertools import pairwise
 from typing import Any, NamedTuple
 
+from attrs import define, field
+
 from vsync.modelcheck.validation.recorded.lifecycle import hellos_in
 from vsync.modelcheck.validation.recorded.writing import Line, site_of_line
 from vsync.protocols.site_views import WITNESSES, earlier
 from vsync.types import Address
 
 _Start = tuple[str, int]
-"""The address of a node, and its wall clock at the start."""
+"""The address of a node, and the number that tells this start from its others."""
 
 
 class _Disk(NamedTuple):
@@ -30,15 +32,31 @@ class _Disk(NamedTuple):
     promised: int
 
 
-def order_across_restarts(lines: Sequence[Line]) -> Iterable[int]:
-    """Returns the places of lines that are sorted by their clocks, in an order in which they can have happened."""
-    logs = _Logs()
-    _add_sites(logs, lines)
-    starts = _add_starts(logs, lines)
-    if all(cause < place for place, causes in logs.after.items() for cause in causes):
-        return range(len(lines))
-    _add_contacts(logs, lines, starts)
-    return logs.merged()
+@define
+class _Shown:
+    """What the lines of one start show of its place among the starts of its node."""
+
+    after: _Start | None = None  # a start whose file it has found
+    attempt: str = ""  # its first
+    disks: list[_Disk] = field(factory=list)
+    incarnations: dict[str, int] = field(factory=dict)  # of its first site in each system
+
+
+def orders_across_restarts(lines: Sequence[Line]) -> Iterator[Iterable[int]]:
+    """Yields the places of lines that are sorted by their clocks, in an order in which they can have happened.
+
+    There is one for each order of the nodes' starts that the lines allow.
+    """
+    shown = _starts_in(lines)
+    for starts in _orders_of(shown):
+        logs = _Logs()
+        _add_sites(logs, lines)
+        _add_starts(logs, lines, starts)
+        if all(cause < place for place, causes in logs.after.items() for cause in causes):
+            yield range(len(lines))
+        else:
+            _add_contacts(logs, lines, starts)
+            yield logs.merged()
 
 
 class _Logs:
@@ -116,41 +134,61 @@ def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
         logs.after[place] += [logs.places[site][-1] for site in each if site in logs.places]
 
 
-def _add_starts(logs: _Logs, lines: Sequence[Line]) -> list[_Start]:
-    """Each start of a node follows the end of the one before. Returns them all."""
-    stored: defaultdict[_Start, list[_Disk]] = defaultdict(list)
-    attempts: dict[_Start, str] = {}  # the first of each
+def _add_starts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) -> None:
+    """Each start of a node follows the end of the one before."""
     for place, line in enumerate(lines):
         if "node" in line:
-            start = line["node"], line["start"]
-            logs.places[start].append(place)
-            disks = stored[start]
-            if _is_of_lifecycle(line):
-                disk = line["variables"]["disk"]
-                attempts.setdefault(start, line["variables"]["attempt"]["name"])
-                disks.append(_Disk(disk["system"], disk["view"]["id"] if disk["view"] else 0, disk["promised"]))
-    for node in {node for node, _ in stored}:
-        order = _in_order({start: disks for start, disks in stored.items() if start[0] == node}, attempts)
-        for before, start in pairwise(order):
+            logs.places[line["node"], line["start"]].append(place)
+    for before, start in pairwise(starts):
+        if before[0] == start[0]:
             logs.after[logs.places[start][0]].append(logs.places[before][-1])
-    return [*stored]
 
 
-def _in_order(stored: Mapping[_Start, Sequence[_Disk]], attempts: Mapping[_Start, str]) -> Iterator[_Start]:
-    """Yields the starts of one node. Its wall clock may have been set back, so that decides only where disks do not."""
-    progress = {start: _progress(disks, attempts.get(start, "")) for start, disks in stored.items()}
-    left, promised = sorted(stored), {0}
+def _starts_in(lines: Sequence[Line]) -> dict[_Start, _Shown]:
+    starts: defaultdict[_Start, _Shown] = defaultdict(_Shown)
+    for line in lines:
+        if "node" not in line:
+            continue
+        shown = starts[line["node"], line["start"]]
+        if "after" in line:
+            shown.after = line["node"], line["after"]
+        if _is_of_lifecycle(line):
+            attempt, disk = line["variables"]["attempt"], line["variables"]["disk"]
+            shown.attempt = shown.attempt or attempt["name"]
+            shown.disks.append(_Disk(disk["system"], disk["view"]["id"] if disk["view"] else 0, disk["promised"]))
+            if attempt["phase"] == "running":
+                shown.incarnations.setdefault(attempt["system"], attempt["incarnation"])
+    return starts
 
-    def may_be_next(start: _Start) -> bool:
-        own = progress[start]
-        is_ahead = any(own[system] > progress[other].get(system, own[system]) for other in left for system in own)
-        return not is_ahead and all(disk.promised in promised for disk in stored[start][:1])
 
-    while left:
-        start = next(filter(may_be_next, left), left[0])
-        left.remove(start)
-        promised.update(disk.promised for disk in stored[start])
-        yield start
+def _orders_of(starts: Mapping[_Start, _Shown]) -> Iterator[tuple[_Start, ...]]:
+    """Yields each possible order of the starts, node by node. The wall clocks decide only which is yielded first."""
+    progress: dict[_Start, dict[str, Any]] = {
+        start: {**_progress(shown.disks, shown.attempt), **{f"site {k}": v for k, v in shown.incarnations.items()}}
+        for start, shown in starts.items()
+    }
+
+    def is_ahead(start: _Start, others: Iterable[_Start]) -> bool:
+        return any(own > progress[other].get(key, own) for other in others for key, own in progress[start].items())
+
+    def successors(order: Sequence[_Start]) -> list[_Start]:
+        node, _ = min(starts.keys() - order)
+        left = sorted(start for start in starts.keys() - order if start[0] == node)
+        # What a start has found counts for more than its disk, which a bug may have set back.
+        ready = [start for start in left if starts[start].after not in left] or left
+        if len(ready) == 1:
+            return ready
+        promised = {0, *(disk.promised for start in order if start[0] == node for disk in starts[start].disks)}
+        earliest = [start for start in ready if not is_ahead(start, left)] or ready
+        return [start for start in earliest if all(d.promised in promised for d in starts[start].disks[:1])] or earliest
+
+    beginnings: list[tuple[_Start, ...]] = [()]
+    while beginnings:
+        order = beginnings.pop()
+        if len(order) == len(starts):
+            yield order
+        else:
+            beginnings += [(*order, start) for start in reversed(successors(order))]
 
 
 def _progress(disks: Sequence[_Disk], attempt: str) -> dict[str, tuple[_Disk, bool, bool]]:

@@ -44,7 +44,7 @@ KEEPALIVE: Final = {"TCP_KEEPIDLE": 1, "TCP_KEEPALIVE": 1, "TCP_KEEPINTVL": 1, "
 class Clock:
     """A Lamport clock: each step of a node gets a greater number than all that it has heard of (Lamport 1978).
 
-    It never falls behind the wall clock, so it also increases across restarts of a node.
+    It never falls behind the wall clock, so it also increases across restarts of a node, unless that is set back.
     """
 
     def __init__(self, microseconds: Callable[[], int]) -> None:

@@ -138,12 +138,17 @@ class Peers:
         for connection in (*self._dialled.values(), *self._accepted):
             connection.silent = max(connection.silent, OVERDUE)
 
-    def announce(self, hello: Hello) -> None:
-        """Send a new ``Hello`` to all nodes, if it has changed."""
-        if hello != self.hello:
-            self.hello = hello
-            for connection in self._dialled.values():
-                connection.send(hello)
+    def unconnected(self, numbers: Iterable[int]) -> list[int]:
+        """Return those of these nodes to which nothing can be sent now."""
+        return sorted({*numbers} - self._dialled.keys())
+
+    def announce(self, hello: Hello) -> list[int]:
+        """Send a new ``Hello`` to all nodes, if it has changed, and return to which it was sent."""
+        recipients = [*self._dialled] if hello != self.hello else []
+        self.hello = hello
+        for number in recipients:
+            self._dialled[number].send(hello)
+        return recipients
 
     def send(self, number: int, frame: Frame) -> None:
         """Send a frame to a node, or drop it."""

@@ -140,8 +140,8 @@ class Leases:
                     self._peers.send_back(site.site, self._frame_of(request))
                     if hello := self._peers.hello_of(site, self._system):
                         self._attempts[site.site] = site, hello.attempt
-                case SendGrant(request=request):
-                    self._peers.send_back(request.site.site, LeaseGrant(self._site.who, self._frame_of(request)))
+                case SendGrant(to=site, request=request):
+                    self._peers.send_back(site.site, LeaseGrant(self._site.who, self._frame_of(request)))
                 case ActionTaken():
                     pass
                 case _:

@@ -129,7 +129,14 @@ def new_site(
 ) -> LinkedSite:
     """Create a site as a node runs it, and so as its recording must be replayed."""
     pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
-    site = Site(who, bootstrap_view, recording=with_actions, pace=pace, wire_version=wire_version)
+    site = Site(
+        who,
+        bootstrap_view,
+        recording=with_actions,
+        pace=pace,
+        wire_version=wire_version,
+        recording_flushes=with_actions,
+    )
     return LinkedSite(site, recording=False, wide=True, stream=True)
 
 

@@ -27,6 +27,11 @@ class Watermarks:
         self._peers = peers
         self._recorder = recorder
 
+    @property
+    def view(self) -> SiteView | None:
+        """The last view with which the node has announced its values."""
+        return self._machine.view
+
     def load(self) -> None:
         """Take what an earlier start has stored."""
         self.values, self.logs = self._storage.stored.watermarks, self._storage.stored.logs

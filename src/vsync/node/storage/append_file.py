@@ -81,6 +81,13 @@ class AppendFile:
         """Return the mark with which the file or a part ends, if its format has one."""
         return b""
 
+    def earlier_files(self) -> list[Path]:
+        """Return the uncompressed files that were recorded under the same name, as far as the folder can be read."""
+        try:
+            return [*_series_of(self._path)]
+        except OSError:
+            return []
+
     def write(self) -> None:
         """Pass the ``unwritten`` data to the operating system. It goes into one part."""
         if not (entries := self.unwritten):

@@ -18,6 +18,7 @@ text, compressed.
 - `lease`: leases, for each site separately.
 - `watermarks`: the watermarks of all nodes, for each name separately.
 - `lifecycle`: how nodes become sites, for each cluster separately.
+- `announcements`: the packets of those two, for each start of a node separately.
 - `durability`: the members of a logged service, for each service separately.
 - `tools`: the tools, whose steps are already recorded in the shape of the specification.
 

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from vsync.modelcheck.validation.recorded.groups import GroupNames, checksum, ticket_of
 from vsync.modelcheck.validation.recorded.writing import Line, quoted, record, word
+from vsync.site.flush_calls import ASK_DELIVERY, CONFIRM_DELIVERY
 from vsync.traces.calls import (
     BOUNDARY_CALLS,
     FLUSH,
@@ -94,7 +95,9 @@ def boundary_step(line: Line, known: GroupNames) -> str:
     """A step of Boundary as a TLA+ record."""
     action = line["action"]
     fields: dict[str, Any] = {"action": f'"{action}"'}
-    if action != END_INPUT:
+    if action in (ASK_DELIVERY, CONFIRM_DELIVERY):
+        fields |= {"p": known.process(line["arguments"]["p"]), "recipients": known.sites.set(line["recipients"])}
+    elif action != END_INPUT:
         fields["p"] = known.process(line["process"])
     if action == MULTICAST:
         asked = line["arguments"]

@@ -17,6 +17,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     Writer,
     actions,
     by_name,
+    recipients,
     record,
     truth,
     voters_of,
@@ -73,6 +74,7 @@ class _Site:
                 raise ValueError("the time goes back")
             fields = {"action": f'"{action}"', "elapsed": elapsed} | self._arguments(action, line["arguments"], now_ms)
             fields |= {name: self._by_site(variables[name]) for name in ("promises", "grants")}
+            fields |= recipients(line, self.names)
             self.steps.append((number, record(fields | {"lease": int(variables["lease"])})))
             if action == "Lease!Install" and line["arguments"]["view"]["id"] == self._voted_in:
                 self._vote(number, [])  # it has voted in this view before its leases have followed

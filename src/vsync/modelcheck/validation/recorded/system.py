@@ -27,7 +27,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     what_is_wrong,
 )
 from vsync.protocols.site_views import WITNESSES, earlier
-from vsync.traces.calls import records_contents
+from vsync.traces.calls import records_contents, records_packets
 from vsync.types import Address
 
 _LAYERS: Final = {
@@ -85,6 +85,8 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
     run.names.number_groups()
     steps = Packed(_with_shortening((number, step) for number, written in _each(run.write, lines) for step in written))
     names, rules = run.names, f"few |-> {_few(trace)}, older |-> {truth(run.has_older_site)}"
+    questioners = {line["site"] for line in trace if records_packets(line)} & run.sites
+    rules += f", questioners |-> {names.sites.set(sorted(questioners))}"
     return Steps(
         prologue=f"{rules}, {site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
         names=names.numbers(),
