@@ -60,7 +60,7 @@ _CONTRACT: Final = (
     ("put", "k", "7"), ("get", "k"), ("append", "k", "1"), ("append", "k", ""),
     ("put", "k", ""), ("get", "k"), ("put", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY), ("get", "k"),
     ("put", "k", ""), ("put", "p", ""), ("append", "q", ""), ("get", "p"), ("append", "q", "0"),  # empty, and no value
-    ("append", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY.strip()), ("append", "", "null"), ("append", "", "null"),
+    ("append", _ODD_KEY, _ODD_TEXT[::-1]), ("get", _ODD_KEY.strip()), ("append", "", "null"), ("get", ""),
 )  # fmt: skip
 """Calls of one client that try all that the handout says about the three methods."""
 _ODD_VALUES: Final = {_ODD_KEY: _ODD_TEXT, "": "007", "7": "", "long": "a€€" * 9_500}
@@ -69,7 +69,7 @@ _RESERVED_KEYS: Final = ("b", "sessions", "_sessions", "__sessions__")
 """Keys under which a store may keep its own records, such as the name of a client."""
 _STALE_CACHE: Final = (
     ("a", "put", "x", "same"), ("a", "get", "x"), ("b", "put", "x"), ("a", "get", "x"),
-    ("a", "put", "x", "same"), ("b", "append", "x"), ("a", "append", "x", ""),
+    ("a", "put", "x", "same"), ("b", "append", "x"), ("a", "append", "x", ""), ("b", "put", "x"),
     ("a", "put", "x", "same"), ("b", "put", "x"), ("a", "put", "x", "same"), ("b", "get", "x"),
     ("a", "get", "new"), ("b", "put", "new"), ("a", "get", "new"),
 )  # fmt: skip
