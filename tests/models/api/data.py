@@ -36,6 +36,9 @@ class StateError(Exception):
 class Replica:
     """A state that counts the messages of its group. It calls ``disturb`` in the middle of `save` and `load`."""
 
+    is_partial = False  # whether a load was interrupted
+    chunk_seconds = 0.01
+
     def __init__(self, origin, size, disturb):
         self.origin, self.size, self.disturb, self.counts = origin, size, disturb, Counter()
 
@@ -79,15 +82,18 @@ class ChunkedReplica(Replica):
 
 class StreamedReplica(ChunkedReplica):
     async def save(self):
-        yield NOISE[: self.size]
-        yield b""
+        for chunk in (NOISE[: self.size], b""):
+            await asyncio.sleep(self.chunk_seconds)
+            yield chunk
         self.disturb("save")
-        await asyncio.sleep(0.02)
+        await asyncio.sleep(self.chunk_seconds)
         yield self._encoded(b"")
 
     async def load(self, chunks):
+        self.is_partial = True
         await asyncio.sleep(0.02)
         super().load([chunk async for chunk in chunks])
+        self.is_partial = False
 
 
 REPLICAS = {"plain": Replica, "slow": SlowReplica, "chunked": ChunkedReplica, "streamed": StreamedReplica}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 from vsync.testing import SteppedCluster
 
@@ -12,7 +13,7 @@ from .program import Life, Program
 NODES = (1, 2, 3)
 QUIET_SECONDS = 0.15
 """If no call is open, and nothing is read for this long, the system is at rest. A packet takes at most 5 ms."""
-PATIENCE_SECONDS = 25
+PATIENCE_SECONDS = 40
 UNREAD_SECONDS_MAX = 8
 
 
@@ -117,15 +118,26 @@ class Deployment:
                 self._cluster.pause(node, only=only)
             await asyncio.sleep(seconds)
             if how == "partition" and seconds > 2:
-                for program in self.programs:
+                for program in [*self.programs]:
                     if program.node == node and program.is_running:
                         assert not program.life.node.has_majority, f"{program.process} is cut off, but has_majority"
                         assert program.process.majority[-1:] == [False], (
                             f"monitor_majority() of {program.process} is silent"
                         )
+                        await self._cluster.run_at(node, _check_late_monitor(program.life.node))
             self._cluster.resume(node)
 
         self._inject(Fault(node, self.history.now(), ends_site=False), outage)
+
+    def split(self, seconds):
+        """Partition each node from both others for a while, so that there is no majority."""
+
+        async def outage():
+            self._cluster.partition(*([node] for node in NODES))
+            await asyncio.sleep(seconds)
+
+        self.history.faults += [Fault(node, self.history.now(), ends_site=False) for node in NODES[1:]]
+        self._inject(Fault(NODES[0], self.history.now(), ends_site=False), outage)
 
     def _inject(self, fault, outage):
         async def until_recovered():
@@ -159,3 +171,11 @@ class Deployment:
             and all(program.is_running and not program.life.pauses for program in self.programs)
             and all(call.ended < NEVER for call in self.history.calls)
         )
+
+
+async def _check_late_monitor(node):
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(QUIET_SECONDS), node.monitor_majority() as events:
+            if not (await anext(events)).present:
+                return
+    raise AssertionError("a new monitor_majority() does not begin with the loss")

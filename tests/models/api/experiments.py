@@ -82,6 +82,28 @@ def check_backpressure(system, sender, reader, places, *, catches_up):
         assert life.process.exclusion, f"{life.process} blocks {places}, and is not excluded"
 
 
+def check_slow_donor(system, node, *, hangs):
+    """A donor that keeps a joiner waiting is excluded, unless it makes progress, or nobody else has the state."""
+    history = system.history
+    holders = [member for member in history.present() if member.name == "a" and member.origin]
+    if not holders:
+        return
+    oldest = min(holders, key=lambda member: member.periods[-1].view.rank).process
+    donor = next(program.life for program in system.programs if program.process is oldest)
+    replica, must_go = donor.blocks["a"].replica, hangs and len(holders) > 1
+    if hangs and oldest.reads_one_stream and "b" in system.design.groups:
+        return  # it may be needed for that group
+    history.faults += [Fault(oldest.node, history.now(), ends_site=False)] * must_go
+    donor.ignored |= {INBOX if oldest.reads_one_stream else "a"} if hangs else set()
+    donor.begin(Life.stop_reading, 0)
+    replica.chunk_seconds = UNREAD_SECONDS_MAX / 2
+    system.spawn(node, one_stream=False)
+    system.wait(UNREAD_SECONDS_MAX + 3)
+    assert bool(oldest.exclusion) == must_go, f"the slow donor {oldest} of {holders}: {oldest.exclusion or 'it stays'}"
+    donor.ignored.clear()
+    del replica.chunk_seconds
+
+
 def use_everything(system):
     """Begin the calls that would show stale leftovers of earlier ones: all multicast and flush, and one more joins."""
     for program in system.programs:

@@ -169,7 +169,7 @@ def _check_total_order(history):
 def _check_outcome(history, call):
     """A call ends. It is refused if it has to be, and only for a cause. Otherwise it has its effect."""
     assert call.ended < NEVER, f"{call} hangs"
-    if isinstance(call.error, vsync.Refused):
+    if isinstance(call.error, vsync.Refused | vsync.StateIncomplete):
         assert _may_be_refused(history, call), f"{call} is refused for no cause: {call.error!r}"
     elif call.has_returned:
         assert not _must_be_refused(history, call), f"{call} is not refused"
@@ -203,7 +203,7 @@ def _may_be_refused(history, call):
     may_lack_group = {member.name for member in witnesses} != call.groups.keys()
     if isinstance(call.error, vsync.NoGroup):
         return may_lack_group and not arguments.get("create")
-    if isinstance(call.error, vsync.StateLost):
+    if isinstance(call.error, vsync.StateLost | vsync.StateIncomplete):
         return not any(member.origin for member in witnesses)
     if arguments.get("credentials", SECRET) != SECRET or ("by" in arguments and arguments["by"].leaving < call.ended):
         return True

@@ -36,6 +36,15 @@ HABITS = (
 )
 
 
+WRONG_CALLS = {
+    "a body without an encoding": lambda node: node.abcast("a", [1, object()]),
+    "a number as its destination": lambda node: node.cbcast(["a", 1.5], 0),
+    "an unknown group among its destinations": lambda node: node.cbcast(["a", "c"], 0),
+    "a number as its credentials": lambda node: node.join("b", credentials=1).__aenter__(),
+    "a state without methods": lambda node: node.join("b", state=[]).__aenter__(),
+}
+
+
 @frozen
 class Design:
     """How the programs of a run are written."""
@@ -148,7 +157,9 @@ class Life:
             self.begin(work, *arguments)
 
     async def _do(self, work, arguments, options):
-        with contextlib.suppress(TimeoutError, vsync.Refused, StateError):  # `_call` has recorded it
+        with contextlib.suppress(
+            TimeoutError, vsync.Refused, vsync.StateIncomplete, StateError
+        ):  # `_call` has recorded it
             await self._require_same_process()
             await work(self, *arguments, **options)
 
@@ -235,6 +246,8 @@ class Life:
             async with self._call("join", [name], timeout, with_state=with_state, **options) as call:
                 group = await stack.enter_async_context(self.node.join(name, state=replica, messages=Body, **options))
             if replica:
+                assert not replica.is_partial, f"{call} returns with a part of a state"
+                assert create or not group.brought_state, f"{call} returns without the group's state"
                 assert group.brought_state == (replica.origin == origin), f"brought_state is wrong after {call}"
             await self._stay(group, call, replica, stack)
 
@@ -287,6 +300,11 @@ class Life:
                 await asyncio.sleep(POLL_SECONDS)
         if returns:
             self.begin(Life.join, name)
+
+    async def call_wrongly(self, name):
+        with contextlib.suppress(vsync.Refused):
+            await WRONG_CALLS[name](self.node)
+            raise AssertionError(f"a call with {name} is not refused")
 
     async def lookup(self, name):
         async with self._call("lookup", [name]) as call:

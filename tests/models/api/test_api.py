@@ -34,9 +34,9 @@ from vsync.wire.parts import PART_BYTES
 
 from . import experiments, oracle
 from .data import REPLICAS
-from .deployment import NODES, Deployment
+from .deployment import NODES, UNREAD_SECONDS_MAX, Deployment
 from .history import INBOX, History
-from .program import HABITS, SECRET, Design, Life
+from .program import HABITS, SECRET, WRONG_CALLS, Design, Life
 
 STEPS = 25
 RUNS_PER_SEARCH = 9
@@ -61,6 +61,7 @@ sizes = st.just(0) | st.sampled_from([size + offset for size in THRESHOLDS for o
 timeouts = st.none() | st.sampled_from([0, 0.005, 0.02, 0.05])
 rarely = st.sampled_from([False, False, True])
 durations = st.sampled_from([0, 0.05, 0.9, 2.5])  # a lease lasts 0.8 s, and a node is suspected after 1 s
+outages = st.sampled_from([0, 0.05, 0.9, 2.5, UNREAD_SECONDS_MAX + 3])
 
 
 class PublicApi(RuleBasedStateMachine):
@@ -140,6 +141,10 @@ class PublicApi(RuleBasedStateMachine):
     def stop_reading(self, program, seconds):
         self.system.begin(program, Life.stop_reading, seconds)
 
+    @rule(program=programs, name=st.sampled_from([*WRONG_CALLS]))
+    def call_wrongly(self, program, name):
+        self.system.begin(program, Life.call_wrongly, name)
+
     # -- Groups ---------------------------------------------------------------------------------
 
     @precondition(lambda self: len(self.system.programs) < 5)
@@ -159,6 +164,28 @@ class PublicApi(RuleBasedStateMachine):
         self.leave(program, name, reads_on=True, returns=False, all_too=all_too)
         self.system.wait(0.1)
         self.join(program, name, **options)
+
+    @rule(
+        joiner=programs,
+        create=st.booleans(),
+        lag=st.integers(0, 12),
+        count=st.sampled_from([1, 9]),
+        how=st.sampled_from(["abort", "exit", "leave", "end the block"]),
+    )
+    def lose_donors(self, joiner, create, lag, count, how):
+        """The oldest member goes, or all do, at some point of a state transfer."""
+        self.leave(joiner, "a", reads_on=False, returns=False)
+        self.system.wait(0.1)
+        lives = {program.process: program.life for program in self.system.programs if program is not joiner}
+        donors = [lives[m.process] for m in self.history.present() if m.name == "a" and m.process in lives]
+        joiner.begin(Life.join, "a", create=create)
+        self.system.wait(lag * 0.005)
+        for donor in donors[:count]:
+            if how in ("abort", "exit"):
+                donor.begin(Life.exit, abort=how == "abort")
+            else:
+                donor.begin(Life.leave, "a", reads_on=how == "leave", returns=True)
+        self.system.wait(self.system.pace)
 
     @rule(program=programs, name=names)
     def join_with_wrong_credentials(self, program, name):
@@ -231,7 +258,17 @@ class PublicApi(RuleBasedStateMachine):
         sender = next(program for program in reversed(self.system.programs) if program is not reader)
         experiments.check_backpressure(self.system, sender, reader, places, catches_up=not for_good)
 
-    # -- Faults: one at a time, so that a majority is left and progress is promised ---------------
+    @precondition(lambda self: not self.has_experimented)
+    @rule(joiners_node=nodes, hangs=st.booleans(), is_alone=st.booleans())
+    def donate_slowly(self, joiners_node, hangs, is_alone):
+        self.has_experimented = True
+        for program in self.system.programs[1:] if is_alone else ():
+            self.leave(program, "a", reads_on=False, returns=False)
+        self.rest()
+        experiments.check_slow_donor(self.system, joiners_node, hangs=hangs)
+        self.rest()
+
+    # -- Faults: one at a time, so that progress is promised afterwards --------------------------
 
     @precondition(lambda self: self.system.is_whole)
     @rule(sender=programs, name=names, kind=kinds, unlucky=nodes)
@@ -247,9 +284,14 @@ class PublicApi(RuleBasedStateMachine):
         self.system.crash(node, how, seconds)
 
     @precondition(lambda self: self.system.is_whole)
-    @rule(node=nodes, how=st.sampled_from(["partition", "reset", "freeze", "daemon", "application"]), seconds=durations)
+    @rule(node=nodes, how=st.sampled_from(["partition", "reset", "freeze", "daemon", "application"]), seconds=outages)
     def isolate(self, node, how, seconds):
         self.system.isolate(node, how, seconds)
+
+    @precondition(lambda self: self.system.is_whole)
+    @rule(seconds=durations)
+    def split(self, seconds):
+        self.system.split(seconds)
 
     # -- What must hold -------------------------------------------------------------------------
 
