@@ -5,5 +5,5 @@
   Its messages and states are in `data`, and `deployment` runs it on simulated nodes.
 - `oracle` has the promises of the manual, as functions of that history. A few need `experiments` instead.
 
-`test_mistakes` shows that the model can fail.
+`searching` runs Hypothesis, and `test_mistakes` shows that the model can fail.
 """

@@ -149,6 +149,7 @@ class Deployment:
         def start(cluster):
             self._fault = asyncio.create_task(until_recovered())
 
+        assert self.is_whole, "a shrunk program must keep the precondition of a fault"
         self.history.faults.append(fault)
         self._stepped.step(start)
         self.begin(None, Life.lookup, "a", all_too=True)  # with their habits

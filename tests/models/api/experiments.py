@@ -55,6 +55,7 @@ def check_staying(system, number):
 
 def check_backpressure(system, sender, reader, places, *, catches_up):
     """Multicasts wait just for the places that a reader has let fill up, until it catches up or is excluded."""
+    assert system.options["unread_bytes_max"] == SMALL_BUFFER
     life, history = reader.life, system.history
     own = {INBOX, *(member.name for member in history.present() if member.process is life.process)}
     places = [place for place in places if place in own][: 1 if reader.one_stream else None]
@@ -76,7 +77,7 @@ def check_backpressure(system, sender, reader, places, *, catches_up):
         for place in places:
             life.ignored.remove(INBOX if reader.one_stream else place)
             assert can_send(place, 0, 2), f"a multicast to {place!r} still waits after {life.process} has caught up"
-    else:
+    elif places:
         history.faults.append(Fault(reader.node, history.now(), ends_site=False))
         system.wait(UNREAD_SECONDS_MAX + 2)
         assert life.process.exclusion, f"{life.process} blocks {places}, and is not excluded"

@@ -12,7 +12,6 @@ import sys
 from itertools import cycle
 
 import pytest
-from hypothesis import seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     Bundle,
@@ -23,7 +22,6 @@ from hypothesis.stateful import (
     multiple,
     precondition,
     rule,
-    run_state_machine_as_test,
 )
 
 from support import effort
@@ -37,9 +35,7 @@ from .data import REPLICAS
 from .deployment import NODES, UNREAD_SECONDS_MAX, Deployment
 from .history import INBOX, History
 from .program import HABITS, SECRET, WRONG_CALLS, Design, Life
-
-STEPS = 25
-RUNS_PER_SEARCH = 9
+from .searching import search
 
 #: The sizes of a body at which the code takes another path.
 THRESHOLDS = (
@@ -321,24 +317,10 @@ class PublicApi(RuleBasedStateMachine):
                     self.rest()
 
 
-def search(first_seed, runs, **options):
-    """Make many short searches. From its tenth run on, Hypothesis spends most runs on variations of an earlier one."""
-    __tracebackhide__ = True
-    brief = settings(
-        max_examples=RUNS_PER_SEARCH,
-        stateful_step_count=STEPS,
-        report_multiple_bugs=False,
-        derandomize=False,
-        **options,
-    )
-    for number in range(first_seed, first_seed + runs, RUNS_PER_SEARCH):
-        run_state_machine_as_test(seed(number)(PublicApi), settings=brief)
-
-
 @pytest.mark.main
 def test_the_public_api():
     """Every promise of `Node` and `Group` holds in every run."""
-    search(effort.seed(), effort.runs(27, 400))
+    search(PublicApi, effort.seed(), effort.runs(27, 400))
 
 
 def test_one_stream_has_a_batch_for_a_group_and_the_process_in_order():

@@ -6,7 +6,6 @@ import inspect
 import textwrap
 
 import pytest
-from hypothesis import Phase
 
 from support import effort
 from vsync.node.client.group import Group
@@ -19,7 +18,8 @@ from vsync.node.server.memberships import Memberships
 from vsync.node.server.process_proxy import ProcessProxy
 from vsync.node.values import bodies
 
-from .test_api import PublicApi, search
+from .searching import error_of, first_failure, printed_program, search
+from .test_api import PublicApi
 
 OVERTAKE = """
     if route == self._route and self._bytes_max < len(data) <= BODY_BYTES_MAX:
@@ -61,33 +61,23 @@ def plant(name, monkeypatch):
     monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
 
 
-def failure(*phases):
-    with pytest.raises(AssertionError) as raised:
-        search(0, 400, phases=phases)
-    return raised.value
-
-
-def printed_program(error):
-    text = "\n".join(error.__notes__)
-    return text[text.index("state = ") : text.index("state.teardown()")]
-
-
 @pytest.mark.parametrize("name", effort.sample(MISTAKES, *[*MISTAKES][:2]))
 def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     """The program fails in the same way, and passes once the mistake is gone."""
     plant(name, monkeypatch)
-    found, variables = failure(Phase.generate), {"PublicApi": PublicApi}
-    program = f"try:\n{textwrap.indent(printed_program(found), '  ')}finally:\n  state.teardown()"
-    with pytest.raises(AssertionError) as again:
-        exec(program, variables)
-    assert str(again.value) == str(found)
+    found = first_failure(PublicApi, 0, 400)
+    assert isinstance(found, AssertionError)
+    program = printed_program(found)
+    assert str(error_of(PublicApi, program)) == str(found)
     monkeypatch.undo()
-    exec(program, variables)
+    assert error_of(PublicApi, program) is None
 
 
-@pytest.mark.long
 def test_a_failure_shrinks_to_the_rule_that_matters(monkeypatch):
     """Calls without arguments, such as those of the invariant, do not count."""
-    plant("a large body overtakes the open batch", monkeypatch)
-    program = printed_program(failure(Phase.generate, Phase.shrink))
+    plant("an unchanged setting is no event", monkeypatch)
+    with pytest.raises(AssertionError, match="less often than that was set") as raised:
+        search(PublicApi, 0, 400)
+    program = printed_program(raised.value)
     assert len([line for line in program.splitlines() if not line.endswith("()")]) <= 3, program
+    assert str(error_of(PublicApi, program)) == str(raised.value)
