@@ -33,6 +33,7 @@ HABITS = (
     "cancels reads",  # before each call, and during each save and load
     "lingers",  # in the block of a group that it has left, until it joins again
     "fails to save",  # the first time
+    "fails twice",  # after each exclusion, before it asks whether multicasts are lost
 )
 
 
@@ -101,6 +102,10 @@ class Program:
             await self.life.run()
             if not process.exclusion:
                 return
+            if "fails twice" in self.design.habits:
+                with contextlib.suppress(vsync.Excluded):
+                    async with node.join(f"of {process}") as group:
+                        await group.kill()
             with contextlib.suppress(vsync.Excluded):  # raised if multicasts may be lost
                 await node.flush()
                 process.flushed = process.ended

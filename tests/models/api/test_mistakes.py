@@ -49,6 +49,11 @@ MISTAKES = {
         "if ticket in self._monitors and not isinstance(event, effects.ProcessLeft)",
     ),
     "a monitor outlives its group": (Monitor.__anext__, "else -1", "else 0"),
+    "a second exclusion hides a loss": (
+        Node._running,
+        "self._process = process",
+        'self._process, self._lost = process, ""',
+    ),
     "a node does not stay": (Node.stay_while_needed, "await self._access.stay_while_needed()", "pass"),
 }
 
