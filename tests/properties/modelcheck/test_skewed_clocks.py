@@ -9,6 +9,7 @@ import shutil
 
 import pytest
 
+from support import effort
 from vsync import tools
 from vsync.errors import InputError
 from vsync.modelcheck.validation import protocol, start_orders
@@ -27,14 +28,21 @@ async def shop(node):
         await service.serve()
 
 
-def logs_of(faults, seed=1):
+async def member(node):
+    async with node.join("shop") as group:
+        async for _ in group:
+            pass
+
+
+def logs_of(faults, seed=1, *, directories=True):
     """The numbered lines of the files `*.steps`, and then those of each trace."""
 
     async def run():
         await faults(simulation.cluster)
         simulation.cluster.crash(1, 2, 3)
 
-    with Simulation(shop, 3, seed, (0.001, 0.005), True, False, {"steps": True}) as simulation:
+    main = shop if directories else member
+    with Simulation(main, 3, seed, (0.001, 0.005), directories, False, {"steps": True}) as simulation:
         simulation.run(run)
         texts = [path.read_text() for path in (simulation.node_steps(), *simulation.traces())]
     return [[*enumerate(json.loads(line) for line in text.splitlines()[1:] if line)] for text in texts]
@@ -92,6 +100,14 @@ def test_the_starts_of_a_node_follow_each_other() -> None:
     for lines in runs:
         assert lines != sorted(lines, key=lambda line: line["clock"])
     assert [(result.accepted, result.unchecked) for result in check_protocol_with_tlc(runs)] == [(True, 0)] * 4
+
+
+@pytest.mark.java
+def test_nodes_without_directories_may_restart_with_an_earlier_time() -> None:
+    """No disk shows their views."""
+    with without_site_steps():
+        runs = [in_order(logs_of(random_faults(seed), seed, directories=False)[0]) for seed in effort.seeds(2, 24)]
+    assert [result for result in check_protocol_with_tlc(runs) if not (result.accepted and result.steps)] == []
 
 
 @pytest.mark.java

@@ -222,13 +222,14 @@ def _add_contacts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) 
                 lists.setdefault(str(disk["list"]), place)
     for start in starts:
         contacts: frozenset[_Start] = frozenset()
-        first = logs.places[start][0]
+        first, system, view = logs.places[start][0], "", None
         for place in logs.places[start]:
             if _is_of_lifecycle(line := lines[place]):
                 disk = line["variables"]["disk"]
                 contacts = contacts.union(*(owners[hello["attempt"]] for hello in hellos_in(line)))
-                if line["action"] == "Lifecycle!Install":
-                    system, view = disk["system"], disk["view"]
+                system, view = line["variables"]["attempt"]["system"], disk["view"]
+                if line["action"] == "Lifecycle!Install" and view:
+                    system = disk["system"]
                     members = {each for site in view["sites"] for each in owners[system, *site]}
                     logs.last_view[start] = members
                     contacts = frozenset(members | owners[system, view["id"] - 1])
@@ -236,6 +237,10 @@ def _add_contacts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) 
                     logs.after[place] += [lists[str(disk["list"])]] if str(disk["list"]) in lists else []
                 elif line["action"] == "Lifecycle!Invite" and place < max(logs.after.get(first, [0])):
                     logs.after[place] += installs[disk["system"]]  # it has waited until the old leases were over
+            elif line.get("action") == "Watermarks!Enter" and not view:  # the node has no data directory
+                sites = map(Address.parse, line["arguments"]["view"]["sites"])
+                contacts = frozenset(each for site in sites for each in owners[system, site.site, site.incarnation])
+                logs.last_view[start] = contacts
             logs.contacts[place] = contacts
 
 
