@@ -13,6 +13,7 @@ from .program import Life, Program
 NODES = (1, 2, 3)
 QUIET_SECONDS = 0.15
 """If no call is open, and nothing is read for this long, the system is at rest. A packet takes at most 5 ms."""
+LEASE_SECONDS = 0.8
 PATIENCE_SECONDS = 40
 UNREAD_SECONDS_MAX = 8
 
@@ -31,6 +32,7 @@ class Deployment:
         self.nodes = {}  # the latest `Node` of each number
         self.done = []  # those that have called `stay_while_needed`
         self._fault: asyncio.Task | None = None
+        self._aftermath: asyncio.Task | None = None  # a lease that was not renewed during a fault may end after it
         delays = (0.0002, 0.005) if jitter else (0.002, 0.002)
         self.options = options = {"unread_seconds_max": UNREAD_SECONDS_MAX, **options}
         self._stepped = SteppedCluster(self._main, nodes=len(NODES), seed=jitter, delay_seconds=delays, **options)
@@ -145,6 +147,7 @@ class Deployment:
             self._cluster.heal()
             await asyncio.sleep(QUIET_SECONDS)  # a suspicion may be on its way
             await self._cluster.ready()
+            self._aftermath = asyncio.create_task(asyncio.sleep(LEASE_SECONDS))
 
         def start(cluster):
             self._fault = asyncio.create_task(until_recovered())
@@ -169,6 +172,7 @@ class Deployment:
     def _is_idle(self):
         return (
             self.is_whole
+            and (self._aftermath is None or self._aftermath.done())
             and all(program.is_running and not program.life.pauses for program in self.programs)
             and all(call.ended < NEVER for call in self.history.calls)
         )
