@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import re
 import shutil
 import sys
 import tempfile
@@ -19,6 +20,7 @@ import traceback
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
+from random import Random
 from typing import Final
 
 from attrs import frozen
@@ -37,10 +39,12 @@ from vsync_dev.machines.system import shrinking
 from vsync_dev.machines.system.environment import Environment
 from vsync_dev.machines.system.saved_runs import described
 from vsync_dev.machines.system.situations import AT_THREE_SITES, Situation
+from vsync_dev.machines.system.workload import SECRET
 
 ESSENTIALS: Final = frozenset({*AT_THREE_SITES.values(), "join_group", "crash_site"})
 """What the runs for TLC should have between them, after their groups are set up."""
 MOVES_SHOWN: Final = 80
+LINE_MAX: Final = 500
 TLC_PAYLOAD_MAX: Final = 100_000
 """A run with more bytes of messages than this does not go to TLC, since its trace repeats them in many steps."""
 
@@ -86,7 +90,7 @@ def report(found: Run, error: Exception, path: Path) -> str:
     run, error, is_finished = shrinking.shrink(found, error)
     run.write(path, has_failed=True)
     try:
-        verdict = _objection(check_by_spec([path], cores=1)[0]) or "TLC finds no wrong step in this run."
+        verdict = _objection(check_by_spec([path], cores=1)[0]) or "An oracle fails, though TLC finds no wrong step."
     except VsyncError as obstacle:
         verdict = f"TLC has not checked this run: {obstacle}"
     made = run.after_setup
@@ -100,8 +104,26 @@ def report(found: Run, error: Exception, path: Path) -> str:
         *(f"  {describe_move(move)}" for move in setup if isinstance(move, moves.Bootstrap | moves.JoinGroup)),
     ]
     lines += [f"Then {len(made)} moves, shrunk from {len(found.after_setup)}:", *["  ..."] * (len(made) > MOVES_SHOWN)]
-    lines += [f"  {describe_move(move):.200}" for _, move in made[-MOVES_SHOWN:]]
-    return "\n".join(lines)
+    lines += [f"  {_unpadded(text):.{LINE_MAX}}" for text in _told(run)[len(setup) :][-MOVES_SHOWN:]]
+    return _unpadded("\n".join(lines))
+
+
+def _unpadded(text: str) -> str:
+    return re.sub(r"\.{20,}", lambda padding: f"<{len(padding[0])} more bytes>", text)
+
+
+def _told(run: Run) -> list[str]:
+    """Describe each move. Only making them again shows what was in the packets."""
+    texts = [describe_move(move) for _, move in run.made]
+    environment = Environment(run.configuration, Random(0), only=None)
+    with contextlib.suppress(Exception):  # the run's own failure
+        for place, (at_ms, move) in enumerate(run.made):
+            if isinstance(move, moves.Arrive):
+                texts[place] += f": {environment.world.network.channels[move.source, move.destination][0]}"
+            elif isinstance(move, moves.JoinGroup) and move.credentials != SECRET:
+                texts[place] += " with wrong credentials"
+            environment.repeat([(at_ms, move)], rests=())
+    return texts
 
 
 class _Finished(BaseException):

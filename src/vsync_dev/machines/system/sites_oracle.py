@@ -27,6 +27,7 @@ class SitesOracle(SystemOracle):
         self.voted: dict[SiteView, set[Address]] = defaultdict(set)
         self.counted_on: set[Address] = set()  # witnesses and evicted sites
         self.doubted: set[Address] = set()  # the sites that have given cause for their exclusion
+        self.contacts: dict[Address, tuple[Address, ...]] = {}  # whom each joiner was told to ask
         self.was_partitioned = False  # since the system was last at rest
         self.restricted: dict[Address, moves.Restrict] = {}  # the last restriction of each site
         self.lists: list[moves.ChangeNodes] = []
@@ -35,6 +36,8 @@ class SitesOracle(SystemOracle):
         match move:
             case moves.Suspect(suspected=site):
                 self.doubted.add(site)
+            case moves.StartSite(site=site, contacts=contacts):
+                self.contacts[site] = contacts
             case moves.Cut():
                 self.was_partitioned = True
             case moves.Restrict(site=site):
@@ -51,8 +54,12 @@ class SitesOracle(SystemOracle):
         match effect:
             case effects.RecordSiteView(view=view) if self.seen.site_view[who].id not in (0, view.id - 1):
                 self.broken("NoViewSkipped", f"{who} goes from site view {self.seen.site_view[who].id} to {view.id}")
-            case effects.Cease() if who not in self.doubted and not self.was_partitioned:
+            case effects.Cease() if who not in self.doubted and not self.was_partitioned and not self._is_stranded(who):
                 self.broken("Accuracy", f"{who} shuts down without cause")
+
+    def _is_stranded(self, who: Address) -> bool:
+        """Whether a joiner has nobody left to ask. It shuts down, so that its node can start again."""
+        return who in self.contacts and who not in self.stored and self.seen.sites.keys().isdisjoint(self.contacts[who])
 
     def stepped(self, site: Site) -> None:
         votes, view = site.votes(), site.agreed_view()

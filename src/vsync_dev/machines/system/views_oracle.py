@@ -98,7 +98,8 @@ class ViewsOracle(SystemOracle):
             self.broken("Settling", f"the processes are in {told}, but the directory has {listed}")
         for who, site in seen.sites.items():
             if seen.directory_now(who) != first:
-                self.broken("Settling", f"the sites know different groups: {first} and {seen.directory_now(who)}")
+                both = f"\n  {min(seen.sites)} has {first}\n  {who} has {seen.directory_now(who)}"
+                self.broken("Settling", f"the sites know different groups:{both}")
             self._look_up(site)
 
 
