@@ -76,7 +76,9 @@ class ChunkedReplica(Replica):
         yield self._encoded(b"")
 
     def load(self, chunks):
-        assert chunks[:-1] == [NOISE[: self.size], b""], "load() gets other chunks than save() has yielded"
+        assert chunks[:-1] == [NOISE[: self.size], b""], (
+            f"load() gets other chunks than save() has yielded, of {[*map(len, chunks)]} bytes"
+        )
         super().load(chunks[-1])
 
 

@@ -22,7 +22,7 @@ class Deployment:
     """``pace`` is the time that passes after each call or fault has begun. The options are for `SteppedCluster`.
 
     ``jitter`` is the seed of the network's delays. With 0 they are all equal, so that deleting a rule does not change
-    the delays of later packets. Hypothesis shrinks towards that.
+    the delays of later packets. So that is the default.
     """
 
     def __init__(self, history, design, pace, jitter, **options):

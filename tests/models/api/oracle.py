@@ -140,9 +140,10 @@ def _check_delivery(history, m):
         is_own = member.process is sender and member.group in m.call.groups.values()
         if is_own and member.has_read_to_the_end and member.began < m.call.began < m.call.ended < member.leaving:
             owed.append((sender, member))
+    why = " before a flush that has returned" if m.call.ended < sender.flushed else ""
     for process, place in owed:
         times = process.read.count((m, place))
-        assert times == m.sent, f"{process} has {times} copies of {m.call}, which has sent {m.sent}"
+        assert times == m.sent, f"{process} has {times} copies of {m.call}, which has sent {m.sent}{why}"
 
 
 def _check_settings(history):

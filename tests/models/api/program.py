@@ -120,7 +120,7 @@ class Life:
         self.is_aborted = False
         self.pauses = 0  # of its reading
         self.ignored: set[str] = set()  # the groups, or the inbox, that it does not read
-        self._has_saved = False
+        self._has_saved = self._has_called = False
         self._lingering: dict[str, tuple[asyncio.Event, asyncio.Task]] = {}
         self._reads: list[asyncio.Timeout] = []
         self._requests = asyncio.Queue()
@@ -171,7 +171,10 @@ class Life:
     async def _require_same_process(self):
         """After an exclusion, a `Node` makes its calls as a new process. They must not be recorded as this one's."""
         if await self.node.ready() != self.process.address:
+            if not self._has_called:  # so no other task will be told
+                raise vsync.Excluded("it was excluded before its first call")
             await asyncio.Event().wait()
+        self._has_called = True
 
     @contextlib.asynccontextmanager
     async def _call(self, method, names=(), timeout=None, *, block=None, **arguments):
@@ -212,7 +215,8 @@ class Life:
         method, options = ("abcast", {"uniform": True}) if kind == "uniform" else (kind, {})
         to = [*names, receiver.address] if receiver else names
         number = len(self.history.multicasts)
-        async with self._call(kind, names, timeout, block=block, receiver=receiver, size=size) as call:
+        async with self._call(kind, names, timeout, block=block, number=number, receiver=receiver, size=size) as call:
+            call.arguments |= {} if is_readable else {"is_readable": False}
             body = body_of(number, is_readable, size)
             multicast = Multicast(number, call, body, times, frozenset(self.process.past), is_question)
             self.history.multicasts.append(multicast)

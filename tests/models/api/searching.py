@@ -3,6 +3,9 @@
 - From its tenth run on, Hypothesis spends most runs on variations of an earlier one. So the searches here are short.
 - It shrinks all the choices behind a run, and needs thousands of tries for that. So it is given far fewer choices to
   shrink: which parts of the printed program to keep.
+
+The machine needs one initializer, whose arguments have defaults. A part of a program may break a precondition, so
+assert those that matter.
 """
 
 from __future__ import annotations
@@ -68,7 +71,8 @@ def error_of(machine, program):
         try:
             exec(program, variables)
         finally:
-            variables["state"].teardown()
+            if "state" in variables:
+                variables["state"].teardown()
     except Exception as error:
         error.add_note(f"\n{program}\nstate.teardown()")
         return error

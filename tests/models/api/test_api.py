@@ -49,7 +49,7 @@ THRESHOLDS = (
     oracle.BODY_BYTES_MAX,
 )
 
-# Hypothesis shrinks towards the first of each list. The lists are short, so that calls meet and values repeat.
+# The lists are short, so that calls meet and values repeat.
 names = st.sampled_from("ab")
 kinds = st.sampled_from(oracle.KINDS)
 nodes = st.sampled_from(NODES)
@@ -367,4 +367,14 @@ def test_the_refusal_of_a_join_does_not_end_a_later_call():
     p, _, r = state.start(daemons=True, groups="ab", replica="streamed", jitter=3)
     state.add_a_joiner(program=p, name="a", joiner=r, lag=0.003, timeout=0)
     state.configure(program=r, name="b", key="x", values=[""], timeout=None)
+    state.teardown()
+
+
+def test_a_program_may_be_excluded_before_its_first_call():
+    """It starts at a frozen node, which learns of its exclusion a moment later."""
+    state = PublicApi()
+    _, _, r = state.start(habits=["monitors all"], replica="slow")
+    state.lose_donors(count=9, create=False, how="end the block", joiner=r, lag=7)
+    state.isolate(how="freeze", node=3, seconds=11)
+    state.spawn(node=3, one_stream=True)
     state.teardown()
