@@ -35,6 +35,7 @@ _NO_RELAY: Final = (
     "the sender has crashed before all had the message, and no other node relays it; or a uniform message is "
     "delivered before a majority has it"
 )
+FEWER_FAULTS: Final = "If the program relies on a reliable transport, test it with --faults"
 _WITHOUT_RETRANSMISSION: Final = ("delay", "partition", "crash", "suspicion")
 
 
@@ -161,4 +162,4 @@ def stall_of_group(run: Run) -> Iterator[str]:
     yield f"Usual causes: {_NO_RELAY if run.stuck.needs_relay else _GROUP_CAUSES[run.stuck.rule]}."
     if "loss" in run.extent().faults and not run.stuck.needs_relay:
         faults = [name for name in run.settings.possible_faults(run.features) if name in _WITHOUT_RETRANSMISSION]
-        yield f"If the program relies on a reliable transport, test it with --faults {','.join(faults) or 'none'}."
+        yield f"{FEWER_FAULTS} {','.join(faults) or 'none'}."

@@ -15,9 +15,9 @@ from vsync.tools.rpc.replies import Replies
 from vsync.types import Address
 
 RESULT_CHARACTERS: Final = 200
+SHARED_STATE: Final = "Simulated nodes share class attributes and globals, so create mutable state in __init__."
 ADVICE: Final = (
-    "Check that checkpoint() and restore() cover every field, and that update() is deterministic. "
-    "Simulated nodes share class attributes and globals, so create mutable state in __init__."
+    f"Check that checkpoint() and restore() cover every field, and that update() is deterministic. {SHARED_STATE}"
 )
 
 

@@ -30,6 +30,7 @@ from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
 from vsync.conform.search import check_program
 from vsync.conform.slicing import sliced
+from vsync.conform.stalls import FEWER_FAULTS
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.budgets import excesses
@@ -141,7 +142,8 @@ def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
     assert run.failure is not None
     sentence = run.failure.sentence.replace("(multicast_ok)", "(with begin)")  # as the handouts and starters call it
     sentence = _OPTION_OF_CONFORM.sub("", sentence)
-    failure = attrs.evolve(run.failure, sentence=sentence)
+    details = tuple(line for line in run.failure.details if not line.startswith(FEWER_FAULTS))  # the stage sets them
+    failure = attrs.evolve(run.failure, sentence=sentence, details=details)
     save(run := attrs.evolve(run, failure=failure), task.folder)
     with contextlib.redirect_stdout(io.StringIO()) as text:
         show_failure(run, Terminal(json=False))

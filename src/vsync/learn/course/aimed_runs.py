@@ -30,6 +30,7 @@ from vsync.conform.moves import (
     node_names,
 )
 from vsync.conform.protocol import HARNESS
+from vsync.learn.course.stages import Timed
 
 Primitives = tuple[Literal["cbcast", "abcast"], ...]
 CBCAST: Final[Primitives] = ("cbcast",)
@@ -119,6 +120,13 @@ def faults_in_a_row(draw: Draw) -> Iterator[Move]:
             yield from (chance.choice(losses), *draw.sometimes(Drop(sender, peer)))
             yield from (*[draw.multicast(sender)] * chance.randint(1, 3), *draw.pause(chance.choice((2, 120))))
         yield from (Settle(), *draw.sometimes(Wait(300)))
+
+
+def last_packet(nodes: int, first: Multicast, last: Move, rounds: int, node: str = "n1") -> Timed:
+    """Each packet that the last move makes n1 or n2 send is lost in turn, just before a timer of that node fires."""
+    peer = "n2" if node == "n1" else "n1"
+    endings = tuple((Drop(node, peer, skip), last) for skip in range(rounds))
+    return Timed(Scenario(nodes, (first,)), node, rounds, endings)
 
 
 # -- Order --------------------------------------------------------------------------------------------
@@ -288,6 +296,21 @@ def straggler(draw: Draw) -> Iterator[Move]:
         yield from _last_words(draw, chance.choice((behind, draw.anyone())))
 
 
+def abandoned_round(draw: Draw) -> Iterator[Move]:
+    """A member lacks one answer when the flush begins again, now with a new message. All that get this one then fail.
+
+    The survivor has answered in the first flush, and hears nothing in the second, so nobody may end that.
+    """
+    chance = draw.chance
+    yield Crash(draw.victim(draw.anyone()))
+    behind = draw.victim(draw.perhaps_leader())
+    slow = draw.victim(draw.perhaps_leader())
+    sender, survivor = draw.members
+    yield from (Wait(chance.choice((1, 1, 2, 3, 4))), Delay(slow, behind, 2 * ROUNDS_MAX), Wait(ROUNDS_MAX))
+    yield from (Delay(name, survivor, 5 * ROUNDS_MAX) for name in (sender, slow, behind))
+    yield from (Multicast(sender), Wait(1), Crash(sender), Wait(2 * ROUNDS_MAX), Crash(behind), Crash(slow))
+
+
 def lost_cause(draw: Draw) -> Iterator[Move]:
     """Two members fail, and one has answered the other. Each message has reached some survivors, or none."""
     senders = draw.victim(draw.anyone()), draw.victim(draw.anyone())
@@ -315,6 +338,11 @@ def cascade(draw: Draw) -> Iterator[Move]:
 
 
 # -- The runs of each stage ---------------------------------------------------------------------------
+
+_C1, _A1 = Multicast("n1"), Multicast("n1", "abcast")
+LAST_CBCAST: Final = (last_packet(2, _C1, _C1, 1), last_packet(2, _C1, Multicast("n2"), 1, "n2"))
+LAST_ABCAST: Final = (*LAST_CBCAST, *(last_packet(2, _A1, _A1, 3, node) for node in ("n1", "n2")))
+LAST_FLUSH: Final = (*LAST_CBCAST, last_packet(3, _C1, Crash("n3"), 4))
 
 LOST_PACKETS: Final = (*drawn(unreliable(faults_in_a_row), 12, (2, 3, 5)),)
 CAUSES: Final = (
@@ -349,6 +377,7 @@ ONE_FAILURE: Final = (*drawn(unstable, 12, (3, 4, 5)), *drawn(late_packet, 30, (
 MORE_FAILURES: Final = (
     *drawn(witness_fails, 60, (4, 5, 4, 5, 3)),
     *drawn(straggler, 70, (4, 5)),
+    *drawn(abandoned_round, 12, (5,)),
     *drawn(lost_cause, 20, (4, 4, 5)),
     *drawn(outdated_report, 8, (4,)),
     *drawn(cascade, 40, (4, 5)),

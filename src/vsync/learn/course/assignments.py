@@ -9,7 +9,7 @@ from vsync.conform.moves import Crash, Lose, Move, Multicast, Scenario, Wait, no
 from vsync.learn.course import aimed_runs as aimed
 from vsync.learn.course import extreme_runs as extreme
 from vsync.learn.course import scripted_runs as scripted
-from vsync.learn.course.stages import Assignment, Budget, Extreme, Search, Stage, StoreRuns
+from vsync.learn.course.stages import Assignment, Budget, Extreme, Search, Stage, StoreRuns, Timed
 
 STEP_SECONDS: Final = 5.0
 
@@ -25,9 +25,11 @@ def _search(
     fixed: tuple[Scenario, ...],
     aimed: tuple[Scenario, ...] = (),
     extreme: tuple[Extreme, ...] = (),
+    timed: tuple[Timed, ...] = (),
     **more: Any,
 ) -> Search:
-    return Search(settings=_settings(level, faults, **more), runs=runs, fixed=fixed, aimed=aimed, extreme=extreme)
+    settings = _settings(level, faults, **more)
+    return Search(settings=settings, runs=runs, fixed=fixed, aimed=aimed, extreme=extreme, timed=timed)
 
 
 def _rounds(count: int, nodes: int, primitive: Literal["cbcast", "abcast"], gap_ms: int) -> list[Move]:
@@ -72,6 +74,7 @@ CAUSAL: Final = Assignment(
                 scripted.LOST_PACKETS,
                 aimed.LOST_PACKETS,
                 extreme.LOST_PACKETS,
+                aimed.LAST_CBCAST,
                 concurrent=False,
             ),
             after=(2,),
@@ -136,6 +139,7 @@ TOTAL: Final = Assignment(
                 scripted.ORDER_UNDER_FAULTS,
                 aimed.ORDER_UNDER_FAULTS,
                 extreme.ORDER_UNDER_FAULTS,
+                aimed.LAST_ABCAST,
             ),
             after=(3,),
         ),
@@ -186,7 +190,7 @@ FLUSH: Final = Assignment(
         Stage(
             "Failures during the flush",
             25,
-            _search(40, "views", _CRASHES, scripted.MORE_FAILURES, aimed.MORE_FAILURES, primitives="cbcast"),
+            _search(30, "views", _CRASHES, scripted.MORE_FAILURES, aimed.MORE_FAILURES, primitives="cbcast"),
             after=(3,),
         ),
         Stage(
@@ -199,6 +203,7 @@ FLUSH: Final = Assignment(
                 scripted.FAILURES_UNDER_FAULTS,
                 aimed.FAILURES_UNDER_FAULTS,
                 extreme.FAILURES_UNDER_FAULTS,
+                aimed.LAST_FLUSH,
                 primitives="cbcast",
             ),
             after=(4,),

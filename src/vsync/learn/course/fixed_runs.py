@@ -1,14 +1,18 @@
-"""Plays the runs of a stage that do not depend on the seed: the scripted, the aimed and the extreme ones."""
+"""Plays the runs of a stage that do not depend on the seed: the scripted, the aimed, the timed and the extreme ones."""
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
 
+import msgspec
+
 from vsync.conform.given_runs import first_run
+from vsync.conform.moves import Scenario, Wait
 from vsync.conform.processes import Processes
+from vsync.conform.protocol import HARNESS
 from vsync.conform.results import RunResult, TooLong, play
 from vsync.conform.slicing import sliced
 from vsync.learn.course.stages import Search
@@ -16,6 +20,7 @@ from vsync.learn.course.stages import Search
 EXTREME_STEPS_MAX: Final = 20_000
 SHRINK_STEPS_MAX: Final = 10_000
 FEW_MOVES: Final = 10
+TIMERS_MAX: Final = 4
 
 
 def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult, str] | None:
@@ -24,8 +29,7 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
     An extreme run is abandoned if it exceeds the limits of the harness: a wasteful program is not a wrong one.
     """
     with Processes(command, test.settings.memory_mib) as nodes:
-        for scenario in (*test.fixed, *test.aimed):
-            run = first_run(nodes, test.settings, scenario)
+        for run in _ordinary_runs(nodes, test):
             if run.failure:
                 shrinks = test.runs and len(run.made) > FEW_MOVES
                 return sliced(_shrunk(nodes, run) if shrinks else run), ""
@@ -35,6 +39,32 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
                 if run.failure and not run.failure.is_costly:
                     return sliced(run), extreme.hint
     return None
+
+
+def _ordinary_runs(nodes: Processes, test: Search) -> Iterator[RunResult]:
+    def played(scenario: Scenario) -> RunResult:
+        return first_run(nodes, test.settings, scenario)
+
+    yield from map(played, (*test.fixed, *test.aimed))
+    for timed in test.timed:
+        size, opening = timed.opening.nodes, timed.opening.moves
+        yield (quiet := played(Scenario(size, (*opening, Wait(test.settings.patience_ms)))))
+        for ms in _firing_times(quiet, timed.node, timed.lead_ms):
+            for ending in timed.endings:
+                yield played(Scenario(size, (*opening, Wait(ms - timed.lead_ms), *ending)))
+
+
+def _firing_times(run: RunResult, node: str, after_ms: int) -> list[int]:
+    """Return a few times at which timers of a node fire: the first of each timer, and then the last of each."""
+    by_name: dict[str, list[int]] = {}
+    for step in run.steps:
+        source, body = step.source_and_body
+        is_candidate = (source, step.node) == (HARNESS, node) and step.at_ms > after_ms
+        if is_candidate and (fields := msgspec.json.decode(body))["type"] == "timer":
+            by_name.setdefault(fields["timer"], []).append(step.at_ms)
+    # A timer that still fires in the second half of the run never rests, so its last time is like any other.
+    lasts = (times[-1] for times in by_name.values() if times[-1] < run.settings.patience_ms / 2)
+    return [*dict.fromkeys((*(times[0] for times in by_name.values()), *lasts))][:TIMERS_MAX]
 
 
 def _shrunk(nodes: Processes, failed: RunResult) -> RunResult:

@@ -8,7 +8,7 @@ import attrs
 from msgspec import Struct
 
 from vsync.conform.levels import Settings
-from vsync.conform.moves import Scenario
+from vsync.conform.moves import Move, Scenario
 
 
 @attrs.frozen
@@ -17,6 +17,23 @@ class Extreme:
 
     scenario: Scenario
     hint: str
+
+
+@attrs.frozen
+class Timed:
+    """Runs that follow the program's own timers: an opening, silence, and an ending shortly before a timer fires.
+
+    Attributes:
+        opening: What starts the timers. It takes no time.
+        node: Whose timers count.
+        lead_ms: How long before the timer an ending begins.
+        endings: Each makes one run for each timer.
+    """
+
+    opening: Scenario
+    node: str
+    lead_ms: int
+    endings: tuple[tuple[Move, ...], ...]
 
 
 @attrs.frozen(kw_only=True)
@@ -31,6 +48,7 @@ class Search:
     fixed: tuple[Scenario, ...] = ()
     aimed: tuple[Scenario, ...] = ()
     extreme: tuple[Extreme, ...] = ()
+    timed: tuple[Timed, ...] = ()
 
 
 @attrs.frozen(kw_only=True)

@@ -31,10 +31,13 @@ def loaded(path: Path) -> ModuleType:
 
 def described(error: BaseException, path: Path) -> tuple[str, list[str]]:
     """Return a sentence about an exception, and the part of its traceback that is in the student's files."""
+    from vsync.testing.service_states import SHARED_STATE
+
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     lines = own_frames(traceback.extract_tb(error.__traceback__), path)
-    first, *more = f"{type(error).__name__}: {error}".rstrip(": .").splitlines()
+    text = str(error).replace(SHARED_STATE, "")  # here, each has its own copy of the module
+    first, *more = f"{type(error).__name__}: {text}".rstrip(": .").splitlines()
     return f"the run ends with {first[:300].rstrip('.:')}", [*more[:20], *lines]
 
 

@@ -48,6 +48,7 @@ def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, i
     (grade,) = vsync.json["grades"]
     (failed,) = [stage for stage in grade["stages"] if stage["stage"] == first]
     assert expected["says"] in failed["details"]
+    assert not re.search("--faults|share class attributes", failed["details"])  # true only outside the course
     assert len(failed["details"].splitlines()) < 70
     assert (tmp_path / f"grade-report/stage-{first}/run.jsonl").is_file()
     lost = {*expected["fails"]}
@@ -101,7 +102,7 @@ def searched_mistakes():
     found = [(key, ASSIGNMENTS[key[0]].stages[each["fails"][0] - 1].test) for key, each in mistakes().items()]
     found = [(*key, test) for key, test in found if isinstance(test, Search)]
     common = [each for each in found if not mistakes()[each[:2]].get("rare")]
-    named = [each for each in found if re.search("through_an_ABCAST|at_most_256|last_final", each[1])]
+    named = [each for each in found if re.search("through_an_ABCAST|at_most_256|last_final|are_young", each[1])]
     return effort.sample(found, *common[::4], *named)
 
 
