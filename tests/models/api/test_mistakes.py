@@ -54,6 +54,13 @@ MISTAKES = {
         "self._process = process",
         'self._process, self._lost = process, ""',
     ),
+    "a slow reader holds up nobody": (Process._has_capacity, "not self._congested", "True"),
+    "the last holder of a state is excluded": (
+        ProcessProxy.fail_unless_needed,
+        "is_needed(self.address)",
+        "is_needed(self.address) or reason",
+    ),
+    "an unknown group is skipped": (Node._multicast, "for each in listed", 'for each in listed if each != "c"'),
     "a node does not stay": (Node.stay_while_needed, "await self._access.stay_while_needed()", "pass"),
 }
 
