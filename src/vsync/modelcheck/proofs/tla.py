@@ -66,7 +66,7 @@ class _Writer:
         lines += ["", f"variables == <<{', '.join(self._variables)}>>", ""]
         lines += ["(* The axioms about the constant relations.                                 *)", "Axioms =="]
         for name, axiom in proof.axioms.items():
-            lines += [f"    /\\ \\* {name}", f"       {self._text(axiom, {})}"]
+            lines += [f"    /\\ \\* {name}", f"       {self._part(self._text(axiom, {}))}"]
         lines += [] if proof.axioms else ["    TRUE"]
         lines += ["", *self._assumed(), "Init ==", *self._initial(), ""]
         for action in proof.actions:
@@ -127,7 +127,7 @@ class _Writer:
         parameters = {name: name for name in (*domains, *(each.name for each in step.definitions))}
         for each in step.definitions:
             domains[each.name] = f"{{{self._set(each.sorts, each.holds, parameters)}}}"
-        parts = [(symbols(guard), self._text(guard, parameters)) for guard in step.guards]
+        parts = [(symbols(guard), self._part(self._text(guard, parameters))) for guard in step.guards]
         parts += [(self._symbols_of(change), self._change(change, parameters)) for change in step.changes]
         unbound, indent = set(domains), 4
         for name, domain in domains.items():
@@ -137,6 +137,8 @@ class _Writer:
             due = [text for words, text in parts if not words & unbound]
             parts = [(words, text) for words, text in parts if words & unbound]
             lines += [f"{' ' * indent}/\\ {text}" for text in due]
+        if lines[-1].endswith(":"):  # a projection has left out all that uses the last parameter
+            lines.append(f"{' ' * indent}TRUE")
         return lines
 
     def _symbols_of(self, change: Change) -> frozenset[str]:
@@ -165,7 +167,15 @@ class _Writer:
         if len(fixed) == len(sorts) and not rest:
             return f"{{{_tuple([fixed[i] for i in range(len(sorts))])}}}"
         product = " \\X ".join(f"{{{fixed[i]}}}" if i in fixed else _sort(sort.name) for i, sort in enumerate(sorts))
-        return f"{{{each} \\in {product} : {self._text(rest[0] if len(rest) == 1 else z3.And(*rest), names)}}}"
+        condition = self._text(rest[0] if len(rest) == 1 else z3.And(*rest), names)
+        return self._part(f"{{{each} \\in {product} : {condition}}}")
+
+    def _part(self, text: str) -> str:
+        """Returns an axiom, a guard or a set. In a projection, it is a definition of its own.
+
+        Projections are written for Apalache, whose type checker takes time quadratic in the size of a definition.
+        """
+        return f"(LET Part == {text} IN Part)" if self._proof.system else text
 
     # ---------------------------------------------------------------------------------------------- formulas
 

@@ -13,7 +13,7 @@ What earlier proofs establish is assumed before and after the step. The module's
 Apalache translate it for each action. So the wrapper takes the actions, and then a second step that changes nothing and
 needs those assumptions. As a premise of all invariants they would make one query, which is too hard for the solver.
 
-A table of `apalache.toml` may give the sizes. A sort that it leaves out has the size of the largest small state in
+A table of `apalache.toml` may give the sizes. A sort that it leaves out has its largest size in the small states in
 which z3 looks for counterexamples (`Proof.small`):
 
     [APProveSiteViews]
@@ -69,6 +69,8 @@ _ONLY_AFTER_THE_STEP: Final = "--tuning-options=search.invariant.mode=after:sear
 """Has Apalache translate the invariants once for all actions, and check them only in the last state."""
 _AT_FIRST: Final = Question(AT_FIRST, "Init", "Claim", 0)
 _STEP: Final = Question(STEP, "Before", "Claim", 2, (_ONLY_AFTER_THE_STEP,))
+_STEP_OF_PROJECTION: Final = _STEP._replace(options=(f"{_ONLY_AFTER_THE_STEP}:z3.smt.relevancy=0",))
+"""These queries are nearly propositional, and z3's filter of relevant terms only slows them down."""
 _IMPLIES: Final = Question(IMPLIES, "Before", "Consequences", 0)
 _STEP_BY_ACTION: Final = Question(STEP, "WithLemmas", "Invariants", 1)
 _KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "hints", "verdict", "apalache", "digest")
@@ -107,7 +109,8 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
     # Writing all projections takes seconds, so each is written when a model first needs it.
     projection = functools.cache(lambda: {module_name(proof): write(proof)}) if proof.system else None
     bounds = _bounds(proof, name, tables.get(name, {}))
-    step = _STEP_BY_ACTION if bounds.by_action else _STEP
+    two_steps = _STEP_OF_PROJECTION if proof.system else _STEP
+    step = _STEP_BY_ACTION if bounds.by_action else two_steps
     holds = SymbolicModel(
         name=name,
         module=module,
@@ -171,7 +174,7 @@ def _bounds(proof: Proof, name: str, table: Any) -> _Bounds:
     sizes, tuples, by_action = table.get("sizes", {}), table.get("tuples", {}), table.get("by_action", False)
     if type(by_action) is not bool or (by_action and proof.assumes):
         raise InputError(f"{name}: by_action must be true or false, and false if the proof has assumptions: correct it")
-    defaults = proof.small[-1] if proof.small else [SIZE] * len(proof.sorts)
+    defaults = [max(each) for each in zip(*proof.small, strict=True)] or [SIZE] * len(proof.sorts)
     return _Bounds(
         sizes={sort.name: sizes.get(sort.name, size) for sort, size in zip(proof.sorts, defaults, strict=True)},
         tuples={relation.name: tuples[relation.name] for relation in proof.relations if relation.name in tuples},
@@ -333,15 +336,28 @@ def _induction(
         " \\/ ".join([*(f'{PLANTED} = "{bug}"' for bug in dropped if dropped[bug] == name), f"Proved!{name}Inv"])
         for name in (each.name for each in proof.assumes)
     ]
-    unchanged = [f"UNCHANGED {relation.name}" for relation in proof.variables]
+    step = "Act" if bounds.by_action else "(Act \\/ Assume)"
+    unchanged = [f"UNCHANGED {name}" for name in kept]
     return [
         *_list("Established", assumed or ["TRUE"]),
         *_list("Before", ['stage = "before"', *before, "Established"]),
         *_list("Actions", actions, "\\/"),
         *_list("Act", ['stage = "before"', 'stage\' = "acted"', "Actions"]),
-        *_list("Assume", ['stage = "acted"', 'stage\' = "after"', "Established", *unchanged]),
-        *_list("Next", ["Act" if bounds.by_action else "(Act \\/ Assume)", *(f"UNCHANGED {name}" for name in kept)]),
+        *_list("Assume", ['stage = "acted"', 'stage\' = "after"', *_second_step(proof)]),
+        *_list("Next", [*unchanged, step] if proof.system else [step, *unchanged]),  # Established' reads them
     ]
+
+
+def _second_step(proof: Proof) -> list[str]:
+    """Returns the conjuncts of the step that changes no relation, and needs the assumptions.
+
+    Once Apalache has merged the actions, the tuples of a relation are unknowns. A projection has many actions, so each
+    of its relations is written again as a subset of all tuples, which leaves the solver one Boolean for each.
+    """
+    if not proof.system:
+        return ["Established", *(f"UNCHANGED {relation.name}" for relation in proof.variables)]
+    same = [f"{r.name}' = {{tuple \\in {_product(r.sorts)} : tuple \\in {r.name}}}" for r in proof.variables]
+    return [*same, "Established'"]
 
 
 def _actions(proof: Proof) -> list[str]:

@@ -14,6 +14,7 @@ from vsync.locate import spec_directory, spec_file
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.proofs.wrappers import proof_models
+from vsync.modelcheck.tlc.tlc import sany
 
 FLUSH = PROOFS["flush"]
 
@@ -28,7 +29,7 @@ def copy(tmp_path: Path) -> Path:
     return tmp_path / "spec"
 
 
-@pytest.mark.parametrize("name", sample(PROOFS, "flush"))
+@pytest.mark.parametrize("name", sample(PROOFS, "directories"))
 def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mistakes(name: str) -> None:
     """The model that holds and the one with the mistakes have the same bounds."""
     proof, models = PROOFS[name], proof_models(spec_directory() / "checks" / "apalache" / "apalache.toml")
@@ -42,6 +43,19 @@ def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mist
         assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
         bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))
     assert len(bounds) == 1
+    for small in proof.small:  # z3 finds each mistake in one of these, and the last need not be the largest
+        for sort, size in zip(proof.sorts, small, strict=True):
+            assert f'"{sort.letter}{size}_OF_{sort.name.upper()}"' in holds.generated[holds.name]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("name", sample([name for name, proof in PROOFS.items() if proof.system], "causal_order"))
+def test_the_module_of_a_projection_parses(name: str, tmp_path: Path) -> None:
+    """Also if it leaves out all that uses the last parameter of an action, as `causal_order` does."""
+    module = tmp_path / f"{module_name(PROOFS[name])}.tla"
+    module.write_text(write(PROOFS[name]), encoding="utf-8")
+    parsed = sany(module)
+    assert parsed.ok, parsed.message
 
 
 @pytest.mark.java
