@@ -274,6 +274,8 @@ class GroupRun:
             old = directory.before[g].view if g in directory.before else NO_VIEW
             new = [p for p in view.members if p in here and p not in old.members and old.members]
             left = frozenset(p for p in old.members if LeaveGroup(group=g, process=p) in changes)
+            failed = {p for p in old.members if FailProcess(process=p) in changes or p.at not in self.view.members}
+            left |= {*old.members} - {*view.members} - failed
             due += [effects.AwaitWelcome(process=p, group=g) for p in new]
             due += [effects.GroupViewInstalled(group=g, view=view, previous=old, left=left, with_state=group.sharing)]
             for p in here:
