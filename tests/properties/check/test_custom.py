@@ -75,7 +75,7 @@ def test_a_function_breaks_a_guarantee(vsync: CommandLine, trace: Path, command:
     assert ended == 1
     assert "cluster:one_leader is broken. Only the oldest member leads." in vsync.out
     assert "line 5  b notes 'leads'" in vsync.out
-    assert "Here, b leads, but a is older." in vsync.out
+    assert "However, b leads, but a is older." in vsync.out
 
 
 def test_a_picture_marks_its_events(vsync: CommandLine, trace: Path) -> None:

@@ -11,7 +11,7 @@ Spec: VSProperties. Paper: 2.4.
 """
 
 import contextlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from math import inf
 
 import attrs
@@ -71,17 +71,7 @@ class Explanation:
     @property
     def short(self) -> str:
         """The argument in a few sentences."""
-        return ". ".join((*self.because, self.last_sentence))
-
-    @property
-    def last_sentence(self) -> str:
-        """What happened, as the sentence that ends the argument."""
-        return closing_sentence(self.because, self.however)
-
-
-def closing_sentence(because: Sequence[str], however: str) -> str:
-    """Returns the end of an argument. It is worded as an objection only if a step comes before it."""
-    return f"{'However' if because else 'Here'}, {however}."
+        return ". ".join((*self.because, f"However, {self.however}."))
 
 
 def explanations(

@@ -119,5 +119,5 @@ def _contradiction(explanation: Explanation, model: Model, *, numbered: bool) ->
     return (
         f'<section class="contradiction"><h2>{escape(explanation.guarantee)} is broken{escape(group)}</h2>'
         f'<p>{escape(explanation.rule)}</p><ol class="events">{items}</ol>'
-        f'{steps}<p class="however">{escape(explanation.last_sentence)}</p></section>'
+        f'{steps}<p class="however">However, {escape(explanation.however)}.</p></section>'
     )

@@ -122,4 +122,4 @@ def _argument(explanation: Explanation | None) -> Iterator[tuple[str, str]]:
     if explanation:
         yield f"{explanation.guarantee} is broken. {explanation.rule}", "bold bad"
         yield from ((f"{step}.", "") for step in explanation.because)
-        yield explanation.last_sentence, "bold"
+        yield f"However, {explanation.however}.", "bold"

@@ -168,8 +168,7 @@ def _exercise(name: str | None, given: Path | None, terminal: Terminal) -> Outco
         terminal.show(Text(f"A short run that shows it: {', '.join(frame['moves'])}."))
         terminal.show(*(Text(f"  line {line:2}  {event}") for line, event in enumerate(frame["events"], start=2)))
     for found in frame["violations"][:1]:
-        from vsync.check.explanations.explain import closing_sentence
-
-        terminal.show(*(Hanging("  - ", Text(f"{step}.")) for step in found["because"]))
-        terminal.show(Hanging("  - ", Text(closing_sentence(found["because"], found["however"]))))
+        terminal.show(
+            *(Hanging("  - ", Text(f"{step}.")) for step in (*found["because"], f"However, {found['however']}"))
+        )
     return Outcome(exit=exit, fields={"sentence": grade["sentence"], "moves": frame["moves"]})

@@ -180,7 +180,7 @@ def explanation_lines(found: Explanation) -> list[Hanging]:
         Hanging("", Text.assemble((found.guarantee, "bold red"), f" is broken{group}. {found.rule}")),
         *(Hanging(Text(f"  line {each.line:>{width}}  ", style="bold"), Text(each.sentence)) for each in found.events),
         *(Hanging("  - ", Text(f"{step}.")) for step in found.because),
-        Hanging("  - ", Text(found.last_sentence, style="bold")),
+        Hanging("  - ", Text(f"However, {found.however}.", style="bold")),
     ]
 
 

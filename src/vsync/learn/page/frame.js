@@ -53,7 +53,7 @@ function runShown(frame, title, { beside, ...options } = {}) {
 function explanation(found) {
   return box("bad", `${found.guarantee}: `, found.rule,
     list("ol", found.events.map(event => `${event.sentence} (line ${event.line})`)),
-    paragraph([...found.because, `${found.because.length ? "However" : "Here"}, ${found.however}.`].join(". ")));
+    paragraph([...found.because, `However, ${found.however}.`].join(". ")));
 }
 
 const cells = (tag, texts) => element("tr", {}, texts.map(text => element(tag, {}, text || "–")));
