@@ -73,7 +73,7 @@ def plant(name, monkeypatch):
     monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
 
 
-@pytest.mark.parametrize("name", effort.sample(MISTAKES, *[*MISTAKES][:2]))
+@pytest.mark.parametrize("name", effort.sample(MISTAKES, "a large body overtakes the open batch"))
 def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     """The program fails in the same way, and passes once the mistake is gone."""
     plant(name, monkeypatch)
@@ -85,6 +85,7 @@ def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     assert error_of(PublicApi, program) is None
 
 
+@pytest.mark.main
 def test_a_program_loses_the_rules_and_arguments_that_do_not_matter(monkeypatch):
     plant("an unchanged setting is no event", monkeypatch)
     program = """state = PublicApi()
