@@ -90,7 +90,7 @@ def test_steps_that_cannot_be_checked_are_named_and_fail_nothing(tmp_path: Path,
     shutil.copy(max((tmp_path / "all").rglob("*.steps")), tmp_path / "some")
     (tmp_path / "some" / "n.jsonl").write_text(WITHOUT_STEPS)
     assert main(["check", "--spec", str(tmp_path / "some")]) == 0
-    report = capsys.readouterr().out
+    report = " ".join(capsys.readouterr().out.split())
     assert "Not checked: the lifecycle steps of 1 file *.steps" in report
     assert "TraceWatermarks" in report
     assert "a log of node 1 is missing" in report
