@@ -5,6 +5,7 @@ module. Most of that is comments, guarantees and refinement mappings, which woul
 
 A definition stays if its name is a word of anything that stays, in whichever module. What stays has its own text,
 line and column. If something is missing all the same, TLC cannot parse the copies, and gets the whole modules.
+The pruning for Apalache, `vsync.modelcheck.tla.pruned`, cannot serve here: it moves lines, and gives up at an INSTANCE.
 """
 
 from __future__ import annotations
