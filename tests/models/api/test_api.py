@@ -25,6 +25,7 @@ from hypothesis.stateful import (
 )
 
 from support import effort
+from vsync import ProcessJoined, ProcessLeft
 from vsync.node.client import outbox
 from vsync.node.site import driver, transfers
 from vsync.site import batching
@@ -343,22 +344,16 @@ def test_an_addition_overtakes_a_join(lag):
 def test_a_joiner_that_outlives_its_group_is_not_reported_as_failed():
     """The group is killed before anybody has welcomed the joiner, which keeps running."""
     state = PublicApi()
-    p, q, r = state.start(
-        daemons=False,
-        groups="ab",
-        replica="streamed",
-        state_bytes=4456448,
-        unread_bytes_max=2**25,
-        pace=0.002,
-        jitter=4,
-    )
-    state.leave(program=q, name="a", reads_on=True, returns=False, timeout=0)
-    state.spawn(node=1, one_stream=True)
-    state.flush(program=r, timeout=None)
+    p, q, _ = state.start()
+    state.leave(program=q, name="a", reads_on=False, returns=False)
     state.monitor(program=q, name="a")
-    state.spawn(node=1, one_stream=False)
+    state.rest()
+    joiner = state.spawn(node=3, one_stream=False)
     state.kill(program=p, name="a", credentials=None, timeout=None)
     state.teardown()
+    (monitor,) = state.history.monitors
+    reported = [type(event) for event in monitor.events if event.process == joiner.process.address]
+    assert reported == [ProcessJoined, ProcessLeft]
 
 
 def test_the_refusal_of_a_join_does_not_end_a_later_call():
