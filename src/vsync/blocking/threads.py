@@ -96,6 +96,9 @@ class Flag(threading.Event):
         super().__init__()
         self.outcome = Outcome[None](ends_at_fork=True)
 
+    def __repr__(self) -> str:
+        return f"<Flag: {'set' if self.is_set() else 'unset'}>"
+
     def is_set(self) -> bool:
         return self.outcome.is_done
 

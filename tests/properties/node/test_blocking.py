@@ -45,7 +45,8 @@ def serving(socket: str, address: str = ""):
     address, started, stop = address or free_addresses(1)[0], threading.Event(), threading.Event()
 
     async def serve() -> None:
-        settings = vsync.Settings(address=address, cluster=(address,), socket=socket)
+        # The daemon shares the interpreter with the test, so a garbage collection could outlast the usual lease.
+        settings = vsync.Settings(address=address, cluster=(address,), socket=socket, lease_seconds=30)
         async with Daemon(settings), vsync.Node(socket=socket) as node:
             service = tools.Service(node, "s")
             tools.Replicated(service, "n", Counter, updates="abcast")
@@ -84,6 +85,7 @@ def test_a_thread_holds_a_lock_and_leads_in_a_session(socket: str) -> None:
             with pytest.raises(tools.Deadlock), election.lead(session=session):
                 pass
         assert (lock_lost.wait(30), lead_lost.wait(30)) == (True, True)
+        assert repr(lock_lost) == "<Flag: set>"
         with pytest.raises(tools.LockLost):
             blocks.close()
 
@@ -530,9 +532,11 @@ def test_a_node_that_is_dropped_closes_itself(socket: str) -> None:
     with serving(socket), blocking.Node(socket=socket) as node:
         node.status()
         before = set(threading.enumerate())
-        with blocking.Election(blocking.Node(socket=socket), "e").lead() as (_, lost):
+        with blocking.Election(blocking.Node(socket=socket), "e").lead() as (token, lost):
+            assert blocking.Election(node, "e").leader().token == token  # by now, the leader knows its whole lease
             gc.collect()
             assert not lost.wait(0.05)
+            assert repr(lost) == "<Flag: unset>"
         blocking.Client(blocking.Node(socket=socket), "s").call("echo", 1)
         gc.collect()
         for thread in set(threading.enumerate()) - before:
