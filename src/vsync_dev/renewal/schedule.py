@@ -48,8 +48,12 @@ class Record:
 
 def renew(records: Sequence[Record]) -> bool:
     """Renew the records, print what is left to the contributor, and return whether all are current."""
-    print(f"Examining {counted(len(records), 'kind')} of stored record.")
-    found = {record: _examined(record) for record in records}
+    print(f"Examining {counted(len(records), 'kind')} of stored record, to list the work with its time.")
+    found: dict[Record, list[Finding]] = {}
+    for record in records:
+        print(f"  {record.name}: ", end="", flush=True)
+        found[record] = _examined(record)
+        print("not current" if found[record] else "current")
     order = _in_order(found)
     _list({record: found[record] for record in order})
     renewed: list[Record] = []

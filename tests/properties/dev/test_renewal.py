@@ -37,6 +37,14 @@ def test_the_work_is_listed_and_the_quickest_comes_first_but_after_its_sources(c
     assert "2.0 h  slow: part" in capsys.readouterr().out.partition("== ")[0]
 
 
+def test_each_record_is_named_before_it_is_examined(capsys) -> None:
+    """That takes most of a minute for all of them, which should not look like a hang."""
+    printed = []
+    current = Record(name="second", examine=lambda: printed.append(capsys.readouterr().out) or [])
+    assert renew([record("first", 1, []), current])
+    assert printed[0].endswith("  first: not current\n  second: ")
+
+
 def test_a_record_that_other_work_outdates_is_renewed_too(tmp_path: Path) -> None:
     first, second = tmp_path / "first", tmp_path / "second"
     first.write_text("old"), second.write_text("old")

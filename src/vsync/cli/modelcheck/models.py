@@ -30,6 +30,7 @@ from typing import Any
 
 from rich.text import Text
 
+from vsync.cli.layout import counted
 from vsync.cli.modelcheck import (
     apalache_models,
     counterexamples,
@@ -196,11 +197,12 @@ def _check(
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
     pinned: list[str] = []
+    recorded: list[str] = []
 
     def pin(result: ModelResult) -> None:
         if record:
             pinned.extend(update_pins([result]))
-            record.record(result)
+            recorded.extend(record.record(result))
             record_seconds(path, result)
             if result.model.name in pinned:  # a later --resume looks for a result with the new counts
                 check.save(as_pinned(result))
@@ -245,7 +247,9 @@ def _check(
     terminal.show(*model_report.files_read(each.files for each in results))
     if arguments.pin:
         fields["pinned"] = [model.name for model in models if model.name in pinned]
-        terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'nothing new'}")
+        terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'no new counts'}")
+        if recorded:
+            terminal.say(f"TLC's result is now recorded for the present text of {counted(len(recorded), 'model')}.")
     outcome = _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
     return _with_affected(outcome, affected, results, arguments, terminal)
 

@@ -43,21 +43,25 @@ class CheckedModels:
         digests = self._recorded()
         return tuple(model for model in self._models if digests.get(model.name) != self.digests[model.name])
 
-    def record(self, result: ModelResult) -> None:
-        """Records a result if it is as expected, apart from the counts, which are pinned with it."""
+    def record(self, result: ModelResult) -> list[str]:
+        """Records a result if it is as expected, apart from the counts, which are pinned with it.
+
+        Returns the name of the model if its digest is new, and otherwise nothing.
+        """
         if result.tlc is None or differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
-            return
+            return []
         if result.missed:
-            return
+            return []
         name = result.model.name
         if model_digests([result.model], self._library)[name] != self.digests[name]:
-            return  # it was edited before its turn, so TLC has seen another text
+            return []  # it was edited before its turn, so TLC has seen another text
         if self._results:
-            results.update_results(self._results, results.MODELS, {name: {"digest": self.digests[name]}})
+            new = results.update_results(self._results, results.MODELS, {name: {"digest": self.digests[name]}})
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})
-        elif (self._directory / FILE).exists():
-            update_tables(self._directory / FILE, {_TABLE: {name: self.digests[name]}})
+            return new
+        path = self._directory / FILE
+        return [name] if path.exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}) else []
 
     def _recorded(self) -> Mapping[str, object]:
         if self._results:
