@@ -361,7 +361,7 @@ class ScriptedMember(MemberInterface):
             address=A,
             on_list=[],
             raise_watermark=world._raise_watermark,
-            report_admission=noting("report admission"),
+            report_admission=lambda name, is_pending: world.note("admission is pending", is_pending),
             between_events=world._between_events,
             post=noting("post to"),
             raise_if_ended=noting("check process"),

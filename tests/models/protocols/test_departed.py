@@ -7,20 +7,21 @@ from __future__ import annotations
 
 import asyncio
 from functools import partialmethod
+from types import NoneType
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 import vsync
-from vsync.messages import DirectoryWithDeparted, FailProcess
+from vsync.messages import DirectoryShown, DirectoryWithDeparted, FailProcess, Message
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.protocols.groups import HAS_FAILED, GroupsMachine
 from vsync.protocols.groups.departed import Departed
 from vsync.sim.environment import moves
 from vsync.site import Site
 from vsync.testing import simulate
-from vsync.types import NUMBER_MAX, Address
+from vsync.types import NUMBER_MAX, Address, MessageId, View
 from vsync_dev.mutants.catalogue import CODE
 from vsync_dev.recorded.groups import FIRST, GROUP, ONE, SECOND, THIRD, THREE, TWO
 from vsync_dev.recorded.scripted import ScriptedRun
@@ -40,6 +41,13 @@ def test_the_bitmaps_are_a_set(failed, asked) -> None:
     assert (asked in new) == (asked in failed and asked.at == TWO)
 
 
+def test_an_early_process_may_fail_after_a_late_one() -> None:
+    departed = Departed()
+    for number in (100, 1):
+        departed.add(TWO.process(number))
+    assert departed.bitmaps() == ((TWO, bytes([2, *[0] * 11, 16])),)
+
+
 @pytest.mark.parametrize(("wire_version", "remembers"), [(8, True), (7, False)])
 def test_no_failure_is_forgotten(wire_version, remembers) -> None:
     """Except in the replay of an older release, which kept 10,000."""
@@ -47,6 +55,52 @@ def test_no_failure_is_forgotten(wire_version, remembers) -> None:
     groups.apply_changes(tuple(FailProcess(process=TWO.process(n)) for n in range(1, 10_002)))
     assert TWO.process(2) in groups.departed
     assert (TWO.process(1) in groups.departed) == remembers
+
+
+def when_a_site_has_joined(who: Address, *, has_failure: bool = True, has_older_node: bool = True) -> GroupsMachine:
+    groups = GroupsMachine(who, recording=False)
+    groups.bootstrap(View(id=1, members=(ONE, TWO)))
+    groups.has_older_peers = has_older_node
+    groups.apply_changes((FailProcess(process=SECOND),) if has_failure else ())
+    groups.site_view_installed(View(id=2, members=(ONE, TWO, THREE)))
+    return groups
+
+
+def directory_sent(groups: GroupsMachine) -> DirectoryShown | None:
+    """Return what a site sends next, after which it must have nothing more to send."""
+    was_idle = groups.is_idle()
+    sent, more = (groups.take_up(may_begin=lambda kind, to: True) for _ in range(2))
+    assert (was_idle, more, groups.is_idle()) == (sent is None, None, True)
+    return sent[0].content if sent else None
+
+
+@pytest.mark.parametrize(
+    ("has_failure", "has_older_node", "at_first", "after_the_upgrade"),
+    [
+        (True, True, DirectoryShown, DirectoryWithDeparted),
+        (True, False, DirectoryWithDeparted, NoneType),
+        (False, True, DirectoryShown, NoneType),
+        (False, False, DirectoryShown, NoneType),
+    ],
+)
+def test_the_directory_is_sent_again_only_if_it_has_left_out_a_failure(
+    has_failure, has_older_node, at_first, after_the_upgrade
+) -> None:
+    groups = when_a_site_has_joined(ONE, has_failure=has_failure, has_older_node=has_older_node)
+    assert type(directory_sent(groups)) is at_first
+    groups.has_older_peers = False
+    assert type(directory_sent(groups)) is after_the_upgrade
+
+
+@pytest.mark.parametrize(("directories", "next_one"), [(1, DirectoryWithDeparted), (2, NoneType)])
+def test_the_next_oldest_site_tells_the_failures_if_the_oldest_has_crashed_before(directories, next_one) -> None:
+    """Otherwise the site that has joined during the upgrade would never hear of them."""
+    oldest, second = when_a_site_has_joined(ONE), when_a_site_has_joined(TWO)
+    for number in range(1, directories + 1):
+        second.delivered(Message(id=MessageId(ONE, number), view=2, payload=directory_sent(oldest)))
+        oldest.has_older_peers = second.has_older_peers = False
+    second.site_view_installed(View(id=3, members=(TWO, THREE)))
+    assert type(directory_sent(second)) is next_one
 
 
 def play(run: ScriptedRun, *made: moves.Move) -> ScriptedRun:
@@ -109,6 +163,13 @@ def test_a_process_that_comes_back_waits_until_a_member_has_seen_that() -> None:
     run.crash(THREE)  # the state is lost, which ends the wait
     run.settle()
     assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2, 3, 4], [2, 4])
+
+
+def test_the_replay_of_an_older_release_welcomes_that_process_at_once(monkeypatch) -> None:
+    """A recording has to replay as it was, with its bugs."""
+    monkeypatch.setattr(Site, "__init__", partialmethod(Site.__init__, wire_version=7))
+    run = comes_back_unseen()
+    assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2], [2, 4])
 
 
 def killed_while_waiting(*, crashes: bool) -> ScriptedRun:

@@ -154,6 +154,28 @@ def test_of_two_that_do_not_hear_each_other_a_non_voter_is_blamed_first(non_vote
     assert detector.blamed == {Address.of_site(blamed)}
 
 
+@pytest.mark.parametrize(
+    ("silent", "counts_voters", "reports"),
+    [
+        ({2, 3}, True, True),  # it hears most of the sites, but not of the voters
+        ({3, 4, 5}, True, True),  # the reverse
+        ({3, 4, 5}, False, False),  # the same in the replay of an older release
+        ({2, 3, 4}, True, False),
+    ],
+)
+def test_a_site_reports_others_if_it_hears_most_sites_or_most_voters(silent, counts_voters, reports) -> None:
+    """Of five sites, 4 and 5 have no vote."""
+    sites = {number: Address.of_site(number) for number in range(1, 6)}
+    detector = FailureDetectorMachine(sites[1])
+    detector.counts_voters = counts_voters
+    detector.watch(tuple(sites.values()), 0, non_voters=[sites[4], sites[5]])
+    for now_ms in range(100, 9000, 100):
+        for number in sorted({2, 3, 4, 5} - silent):
+            detector.heard(sites[number], now_ms)
+        detector.timer_fired(BEAT, now_ms)
+    assert {site.site for site in detector.missed()} == (silent if reports else set())
+
+
 @pytest.mark.parametrize(("non_voters", "is_blamed"), [((), False), ((2,), True), ((1,), False)])
 def test_only_voters_that_do_not_answer_show_a_site_that_it_is_at_fault(
     non_voters: tuple[int], is_blamed: bool

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from support.drivers import settle
-from vsync.effects import MulticastToSites, NeverJoined
+from vsync.effects import GroupViewInstalled, MulticastToSites, NeverJoined
 from vsync.messages import (
     AddMember,
     CreateGroup,
@@ -20,13 +20,14 @@ from vsync.messages import (
     WelcomeLeft,
 )
 from vsync.protocols.groups import GroupsMachine
-from vsync.protocols.groups.newcomers import Newcomers
+from vsync.protocols.groups.newcomers import Newcomers, as_known
 from vsync.protocols.state_transfer import Limits
 from vsync.requests import Changing, Joining, Multicasting
 from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
 from vsync.symbol_table import as_message
 from vsync.types import Address, Kind, MessageId, View
+from vsync.version import WIRE_VERSION
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 A, B, C = ONE.process(1), TWO.process(1), THREE.process(1)
@@ -111,9 +112,9 @@ def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> 
     assert [seen for seen in run.seen_by(B) if seen.startswith("deliver")] == [f"deliver {C}:2", f"deliver {C}:3"]
 
 
-def machine(who: Address, *members: Address) -> GroupsMachine:
+def machine(who: Address, *members: Address, wire_version: int = WIRE_VERSION) -> GroupsMachine:
     """The groups of one of three sites: A has created g, and these have joined; nobody has welcomed the last."""
-    groups = GroupsMachine(who, recording=False)
+    groups = GroupsMachine(who, recording=False, wire_version=wire_version)
     groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
     groups.apply_changes((CreateGroup(group=G, name="g", credentials="", process=A),))
@@ -133,6 +134,31 @@ def test_a_killed_newcomer_without_a_welcome_is_told_nothing_of_the_group() -> N
     assert NeverJoined(process=B, group=G, lost=frozenset({message.id})) in effects
 
 
+@pytest.mark.parametrize(("wire_version", "left"), [(WIRE_VERSION, {B}), (7, set())])
+def test_a_newcomer_whose_group_ends_has_not_failed(wire_version: int, left: set[Address]) -> None:
+    """Older releases said that it had, and their recordings replay as they were."""
+    effects = machine(TWO, B, wire_version=wire_version).apply_changes((FailProcess(process=A),))
+    assert [each.left for each in effects if isinstance(each, GroupViewInstalled)] == [left]
+
+
+def test_a_member_welcomes_only_whom_it_has_seen_in_a_view() -> None:
+    """A site that has heard of the newcomer with the directory does not know which view has added it."""
+    earlier, directory = machine(ONE).directory[G], machine(ONE, B).directory
+    newcomers = Newcomers()
+    newcomers.update(frozenset({(G, B)}))
+    assert newcomers.able(directory, {A}, as_known) == ((G, B),)
+    assert newcomers.able(directory, {A}, lambda group, process: earlier) == ()
+    assert newcomers.able(directory, {B}, as_known) == (), "nobody welcomes itself"
+
+
+def test_a_site_keeps_the_view_of_a_join_only_while_the_newcomer_waits() -> None:
+    welcomed, failed = machine(ONE, B), machine(ONE, B)
+    assert welcomed.newcomers.joined_in == {(G, B): 2}
+    welcomed.receive_welcome(((G, B),))
+    failed.apply_changes((FailProcess(process=B),))
+    assert welcomed.newcomers.joined_in == failed.newcomers.joined_in == {}
+
+
 def test_a_site_whose_member_leaves_does_not_wait_for_its_turn() -> None:
     """Else it could never leave, if others join again and again."""
     groups = machine(TWO, B, C)
@@ -142,6 +168,27 @@ def test_a_site_whose_member_leaves_does_not_wait_for_its_turn() -> None:
     assert [each.content for each in welcome if isinstance(each, MulticastToSites)] == [Welcome(newcomers=((G, C),))]
     assert leave == []
     assert groups.changes == [LEAVES.change]
+
+
+def test_a_welcome_waits_until_a_new_site_has_the_directory() -> None:
+    """If it overtook the directory, that site would take the newcomer to be waiting for ever."""
+    groups = machine(TWO, B, C)
+    groups.request(LEAVES)
+    groups.site_view_installed(View(id=2, members=(ONE, TWO, THREE, Address.of_site(4))))
+    assert groups.take_up(may_begin=at_once) is None
+    groups.inform(())
+    assert groups.take_up(may_begin=at_once)[-1].content == Welcome(newcomers=((G, C),))
+
+
+def test_a_site_is_not_idle_while_it_has_to_ask_a_further_site() -> None:
+    """The group has got a member there, which may come to decide on the join."""
+    groups = machine(TWO)
+    groups.request(Joining(process=B, name="g", credentials="", create=False, with_state=False))
+    groups.take_up(may_begin=at_once)
+    groups.apply_changes((AddMember(group=G, process=C),))
+    groups.receive_welcome(((G, C),))
+    assert not groups.is_idle()
+    assert groups.take_up(may_begin=at_once)[0].to == {THREE}
 
 
 def test_nothing_overtakes_a_leave_that_waits_for_a_welcome() -> None:

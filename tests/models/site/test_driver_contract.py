@@ -12,6 +12,7 @@ from vsync.protocols.failure_detector import BEAT, Pace
 from vsync.site import Site
 from vsync.site.arrivals import Arrivals
 from vsync.site.batching import BATCH_MESSAGES_MAX, BATCH_TIMER
+from vsync.site.flush_calls import ASK_DELIVERY, CONFIRM_DELIVERY
 from vsync.types import Address, Kind, ListedNode, NodeList, SiteView, View
 from vsync_dev.driven import LATENCY_MS, DrivenSites
 
@@ -223,3 +224,43 @@ def test_each_delivery_to_a_member_is_a_recorded_step_of_its_state_transfer() ->
     site.create_group(P, "g")
     effects = site.multicast(P, (site.group_named("g").address,), "m")
     assert [e.name for e in effects if isinstance(e, ActionTaken)].count("StateTransfer!HearUpdate") == 1
+
+
+def test_an_address_counts_as_failed_from_the_announcement_on() -> None:
+    """A node must not give it to a new process, neither before the sites have applied the failure nor afterwards."""
+    sites = DrivenSites(2)
+    sites.ask(P, lambda site: [*site.start(P), *site.create_group(P, "g")])
+    sites.run()
+    assert not sites.site(A).counts_as_failed(P)
+    sites.ask(P, lambda site: site.process_crashed(P))
+    assert sites.site(A).counts_as_failed(P)
+    sites.run()
+    assert sites.site(A).counts_as_failed(P)
+
+
+def test_a_new_site_hears_of_earlier_failures_only_once_no_older_node_is_left() -> None:
+    """Such a node would stop at that packet."""
+    sites = DrivenSites(2)
+    sites.ask(A, lambda site: site.allow_for_older_nodes(True))
+    sites.ask(P, lambda site: [*site.start(P), *site.create_group(P, "g")])
+    sites.run()
+    sites.ask(P, lambda site: site.process_crashed(P))
+    sites.run()
+    sites.begin(C)
+    sites.run()
+    assert (sites.site(C).has_directory(), sites.site(C).counts_as_failed(P)) == (True, False)
+    sites.ask(A, lambda site: site.allow_for_older_nodes(False))
+    sites.run()
+    assert sites.site(C).counts_as_failed(P)
+
+
+@pytest.mark.parametrize("recording_flushes", [False, True])
+def test_the_recipients_of_a_flush_are_recorded_on_request(recording_flushes: bool) -> None:
+    """Nodes ask for that, so that TLC can compare them."""
+    sites = {who: started(who, recording_flushes=recording_flushes) for who in (A, B, C)}
+    effects = [(A, effect) for effect in (*sites[A].multicast(P, (Q,), "m"), *sites[A].flush(P, 1))]
+    for source, effect in effects:
+        if isinstance(effect, SendToSite):
+            effects += [(effect.to, each) for each in sites[effect.to].received(source, effect.payload)]
+    steps = [(effect.who, effect.name, effect.recipients) for _, effect in effects if isinstance(effect, ActionTaken)]
+    assert steps == ([(A, ASK_DELIVERY, [str(B)]), (B, CONFIRM_DELIVERY, [str(A)])] if recording_flushes else [])

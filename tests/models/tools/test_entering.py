@@ -213,6 +213,21 @@ async def test_a_join_that_fails_is_given_up_and_tried_again_after_a_pause(world
     assert world.logged() == [b"1", b"2"]
 
 
+@pytest.mark.parametrize("is_refused", [False, True])
+@scripted
+async def test_the_node_knows_of_a_pending_admission_until_it_is_decided(world, is_refused):
+    """The node is not ready meanwhile. A member that has given up must not keep it from becoming ready."""
+    if is_refused:
+        world.answers["call"] = failing(Refused("no"))
+    world.hold("call")
+    await world.start()
+    if not is_refused:
+        assert world.calls["admission is pending"] == [(True,)]
+        await world.release("call")
+    assert (world.is_serving, world.calls["admission is pending"]) == (not is_refused, [(True,), (False,)])
+    assert not is_refused or isinstance(world.error(), Refused)
+
+
 @scripted
 async def test_a_node_has_only_one_member(world):
     world.first_view = (B, Address(1, 9), A)

@@ -132,6 +132,7 @@ TARGETS: Final = {
             "models/tools/test_session_calls.py",
             "models/tools/test_session_deadline.py",
             "models/tools/test_session_transactions.py",
+            "models/tools/test_session_waits.py",
         ),
     ),
     "QuorumRecovery": Target(
@@ -144,6 +145,7 @@ TARGETS: Final = {
             "models/tools/test_session_lock_rules.py",
             "models/tools/test_session_locks.py",
             "models/tools/test_grace_period.py",
+            "models/tools/test_session_waits.py",
         ),
     ),
     "Access": Target(
