@@ -405,9 +405,10 @@ ReceiveDeclined(p, q) ==
 
 (* A block arrives at the joiner p. It takes only the next block of its     *)
 (* current donor, because an earlier donor may split the state differently. *)
-(* It acknowledges all blocks but the last.                                 *)
+(* It acknowledges all blocks but the last. If p has left meanwhile, it has *)
+(* no donor, so its site drops the block.                                   *)
 ReceiveBlock(p, q) ==
-    /\ Member(p)
+    /\ p \notin crashed
     /\ net[q][p] # <<>>
     /\ \E x \in {net[q][p][1]} :
         /\ x.type = "block"
