@@ -327,6 +327,14 @@ def test_a_run_resumes_and_repeats_what_is_stale(tank, tmp_path):
     assert (code, [each["mutant"] for each in report["outdated"]]) == (1, ["Fill: always level >= 0"])
 
 
+def test_a_model_that_reads_the_length_of_its_run_takes_no_part(tank, tmp_path):
+    """TLC would fail on it even without a mutant, which would end the search."""
+    assert [*Survey(tank, Store(tmp_path)).models] == [*MODELS]
+    late = 'EXTENDS Tank, TLC\nIsLate == TLCGet("level") > 3'
+    (tank / "models" / "Tank" / "MCTank.tla").write_text(f"---- MODULE MCTank ----\n{late}\n====\n")
+    assert Survey(tank, Store(tmp_path)).models == {}
+
+
 def test_a_kill_is_stale_when_its_model_no_longer_checks_the_property(tank, tmp_path):
     store, (first, second, *_) = Store(tmp_path), spec_mutants(tank)
     put(store, first, Outcome.KILLED, "MCTank", "LevelInv")

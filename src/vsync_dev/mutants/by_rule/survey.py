@@ -35,6 +35,11 @@ def size_of(model: Model) -> int:
     return model.states or (model.random.steps if model.random else 0)
 
 
+def _reads_the_level(model: Model) -> bool:
+    """Whether a model's steps depend on the length of the run so far, which the search does not give to TLC."""
+    return 'TLCGet("level")' in model.module.read_text(encoding="utf-8")
+
+
 def _checks(model: Model, name: str) -> bool:
     """Whether a model still checks the property under whose name a kill is stored."""
     listed = model.configuration.listed
@@ -57,6 +62,7 @@ class Survey:
     def models(self) -> dict[str, Model]:
         """The models that can kill mutants, smallest first. A tie to a proof only compares two texts of a protocol."""
         holding = [model for model in protocol_models(self.directory) if model.verdict == "holds"]
+        holding = [model for model in holding if not _reads_the_level(model)]
         return {each.name: each for each in sorted(holding, key=lambda model: (size_of(model), model.name))}
 
     def mutants(self, side: Side, protocols: Collection[str] = ()) -> list[RuleMutant]:
