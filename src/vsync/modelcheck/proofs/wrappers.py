@@ -23,6 +23,7 @@ which z3 looks for counterexamples (`Proof.small`):
     orders = ["before"]              # this total order is that of the numbers of the elements
     by_action = true                 # one query for each action and each invariant that it may change
     hints = { Bug = ["Bound"] }      # with by_action: look for this mistake only in these invariants and actions
+    breaks = { Bug = "Members" }     # this mistake also breaks that assumption, which then holds only before the step
 
 Apalache compares a tuple with each one that a set may contain. So `tuples` makes a relation of many columns affordable,
 above all one that is `sparse`. The elements of a sort are interchangeable, so `orders` leaves out no case, and spares
@@ -73,7 +74,7 @@ _STEP_OF_PROJECTION: Final = _STEP._replace(options=(f"{_ONLY_AFTER_THE_STEP}:z3
 """These queries are nearly propositional, and z3's filter of relevant terms only slows them down."""
 _IMPLIES: Final = Question(IMPLIES, "Before", "Consequences", 0)
 _STEP_BY_ACTION: Final = Question(STEP, "WithLemmas", "Invariants", 1)
-_KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "hints", "verdict", "apalache", "digest")
+_KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "hints", "breaks", "verdict", "apalache", "digest")
 
 
 @attrs.frozen(kw_only=True)
@@ -85,6 +86,7 @@ class _Bounds:
     orders: Sequence[str]
     by_action: bool
     hints: Mapping[str, Sequence[str]]
+    breaks: Mapping[str, str]
 
     def __str__(self) -> str:
         sizes = ", ".join(f"{sort} {size}" for sort, size in self.sizes.items())
@@ -181,6 +183,7 @@ def _bounds(proof: Proof, name: str, table: Any) -> _Bounds:
         orders=_orders(proof, name, table.get("orders", [])),
         by_action=by_action,
         hints=_hints(proof, name, table.get("hints", {})),
+        breaks=_breaks(proof, name, table.get("breaks", {})),
     )
 
 
@@ -194,6 +197,19 @@ def _hints(proof: Proof, name: str, given: Any) -> dict[str, list[str]]:
             raise InputError(f"{name}: hints has the unknown mistake {bug!r}: choose from {', '.join(proof.planted)}")
         if unknown := [each for each in names if each not in known]:
             raise InputError(f"{name}: hints has the unknown name {unknown[0]!r}: choose from {', '.join(known)}")
+    return given
+
+
+def _breaks(proof: Proof, name: str, given: Any) -> dict[str, str]:
+    """Returns the table under `breaks`. Raises InputError for a name that the proof does not have."""
+    assumed = [each.name for each in proof.assumes]
+    if not isinstance(given, dict):
+        raise InputError(f"{name}: breaks is {given!r}, but must be a table of names")
+    for bug, broken in given.items():
+        if bug not in proof.planted:
+            raise InputError(f"{name}: breaks has the unknown mistake {bug!r}: choose from {', '.join(proof.planted)}")
+        if broken not in assumed:
+            raise InputError(f"{name}: breaks has the unknown assumption {broken!r}: choose from {', '.join(assumed)}")
     return given
 
 
@@ -296,6 +312,7 @@ def _with_mistakes(proof: Proof, bounds: _Bounds) -> list[str]:
         *_any_state(proof, bounds),
         f"{PLANTED} \\notin {_strings(lacks_axiom)} => Proved!Axioms",
         *(f'{PLANTED} = "{bug}" => With{bug}!Axioms' for bug in lacks_axiom),
+        *(f'{PLANTED} = "{bug}" => Proved!{broken}Inv' for bug, broken in bounds.breaks.items()),
     ]
     steps = [([bug], f"With{bug}!{each.operator}") for bug, each in proof.planted.items() if isinstance(each, Action)]
     names = [action.operator for action in proof.actions]
@@ -304,7 +321,7 @@ def _with_mistakes(proof: Proof, bounds: _Bounds) -> list[str]:
     return [
         *("", "VARIABLE", "    \\* @type: Str;", f"    {PLANTED}", f"Mistake == {PLANTED}"),
         *(f"With{bug} == INSTANCE {module_name(proof)}_{bug}" for bug in _written_out(proof)),
-        *_induction(proof, bounds, before, actions, dropped=dropped, kept=[PLANTED]),
+        *_induction(proof, bounds, before, actions, dropped={**bounds.breaks, **dropped}, kept=[PLANTED]),
         *(_hinted(proof, bounds) if bounds.by_action else ()),
     ]
 

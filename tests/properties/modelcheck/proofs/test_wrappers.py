@@ -48,6 +48,15 @@ def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mist
             assert f'"{sort.letter}{size}_OF_{sort.name.upper()}"' in holds.generated[holds.name]
 
 
+@pytest.mark.long
+def test_an_assumption_that_a_mistake_breaks_holds_for_it_only_before_the_step() -> None:
+    """Otherwise no run could take the wrong step. All other mistakes keep that assumption."""
+    [model] = (each for each in proof_models(spec_file("apalache.toml")) if each.name == "APProveFailureOrder_Planted")
+    definitions = dict(each.split(" ==\n", 1) for each in model.generated[model.name].split("\n\n") if " ==\n" in each)
+    assert 'planted = "FailsInOne" => Proved!MembersInv' in definitions["Before"]
+    assert 'planted = "FailsInOne" \\/ Proved!MembersInv' in definitions["Established"]
+
+
 @pytest.mark.java
 @pytest.mark.parametrize("name", sample([name for name, proof in PROOFS.items() if proof.system], "causal_order"))
 def test_the_module_of_a_projection_parses(name: str, tmp_path: Path) -> None:
@@ -95,6 +104,9 @@ def test_each_planted_mistake_needs_its_own_counterexample(
         "orders = 1",
         "by_action = 1",
         "hints = { Nothing = [] }",
+        "breaks = 1",
+        'breaks = { Nothing = "Members" }',
+        'breaks = { ForwardsNothing = "Nothing" }',
     ],
 )
 def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -> None:
