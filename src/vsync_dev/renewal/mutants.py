@@ -13,7 +13,8 @@ from vsync_dev.mutants.matrix import read_matrix, with_new_hints, write_matrix
 from vsync_dev.renewal.schedule import Finding, Work, command
 
 MUTANT_SECONDS: Final = 15
-"""A guess, since these times are not recorded. A survivor takes much longer than a mutant that is killed."""
+BY_RULE_SECONDS: Final = 3
+"""Guesses, since these times are not recorded. A survivor takes much longer than a mutant that is killed."""
 
 
 def matrix_rows() -> Iterator[Work]:
@@ -49,7 +50,7 @@ def results_by_rule() -> Iterator[Finding]:
             protocols = sorted({each.protocol for each in due})
             yield Work(
                 parts=tuple(f"{protocol} ({side})" for protocol in protocols),
-                seconds=len(due) * MUTANT_SECONDS,
+                seconds=len(due) * BY_RULE_SECONDS,
                 run=command("dev", "mutants", "--by-rule", f"--{side}", *protocols),
             )
         for each in filter(survey.is_unexplained, mutants):

@@ -19,7 +19,7 @@ from vsync_dev.renewal.schedule import Work, command, rewriting
 
 # Guesses for one model, since these times are not recorded.
 PREMISES_SECONDS: Final = 5
-APALACHE_SECONDS: Final = 180
+APALACHE_SECONDS: Final = 300
 
 
 def proof_modules() -> Iterator[Work]:
