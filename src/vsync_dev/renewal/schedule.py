@@ -140,6 +140,7 @@ def _list(found: Mapping[Record, Sequence[Finding]]) -> None:
     for record, work in due.items():
         parts = [part for each in work for part in each.parts]
         print(f"  {_duration(_seconds(work)):>7}  {record.name}: {_some(parts)}")
+    print("Starting the tools and examining their results takes about a minute more.")
     print("You can stop with Ctrl-C, and continue with the same command.")
 
 

@@ -53,7 +53,8 @@ def model_results(directory: Path | None = None) -> Iterator[Work]:
         command("models", "--changed", "--pin", "--resume", *where)()
 
     if changed:
-        first = next(iter(changed))
+        # A planted bug that is found in another way says less than a guarantee that is refuted.
+        first = min(changed.values(), key=lambda model: model.verdict != "holds").name
         advice = (
             f"`vsync models {first}` shows how that model's result differs from the expected one.\n"
             "To accept another verdict, change `verdict` and `by` in the model's table in its models.toml."

@@ -71,8 +71,8 @@ def check_tie(model: Model) -> None:
         result = run_tlc(tied.module, tied.config, library=module_folders(), random=tied.random, brief=True)
     if result.verdict is not TlcVerdict.HOLDS:
         raise InputError(
-            f"{model.name} must hold, and take only steps of {model.checks}Next (StepsProp). "
-            f"Correct the model or the module, since TLC reports: {result.message}"
+            f"{model.name} is violated, or takes a step that {model.checks}Next does not allow (StepsProp). "
+            f"`vsync models {model.name}` shows whether it is violated. TLC reports: {result.message}"
         )
 
 

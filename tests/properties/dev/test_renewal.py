@@ -127,6 +127,18 @@ def test_a_model_gets_new_counts_but_no_new_verdict(tmp_path: Path, capsys) -> N
     assert "`vsync models Clock` shows" in capsys.readouterr().out
 
 
+def test_the_advice_names_a_model_that_should_hold_before_a_planted_bug(tmp_path: Path) -> None:
+    (tmp_path / "Clock.tla").write_text("---- MODULE Clock ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====\n")
+    common = 'module = "Clock"\nchecks = "Clock"\ntier = "quick"\nnote = "x"\n'
+    bug = f'[Bug]\n{common}kind = "planted bug"\nverdict = "violated"\nby = "Init"\n'
+    (tmp_path / "models.toml").write_text(f'{bug}[Clock]\n{common}kind = "safety"\nverdict = "holds"\n')
+    for name in ("Bug", "Clock"):
+        (tmp_path / f"{name}.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Init\n")
+    (tmp_path / "results.toml").touch()
+    [work] = specification.model_results(tmp_path)
+    assert (work.parts, work.advice.partition(" shows")[0]) == (("Bug", "Clock"), "`vsync models Clock`")
+
+
 @pytest.mark.long
 def test_the_script_finds_nothing_in_a_checkout_that_passes_the_gate() -> None:
     assert [(each.name, found) for each in FOR_THE_GATE for found in each.examine()] == []
