@@ -142,3 +142,16 @@ def test_the_lists_of_the_specification_have_no_results() -> None:
     """A change of a module then touches only `results.toml`."""
     assert {model.pinned_in for model in load_models(spec_directory())} == {spec_directory() / "results.toml"}
     assert "digest =" not in (spec_directory() / "checks" / "apalache" / "apalache.toml").read_text(encoding="utf-8")
+
+
+def test_an_unchanged_record_is_parsed_once(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`--pin --resume` looks at it for each of a thousand earlier results. A caller's changes stay its own."""
+    results, parsed, loads = spec / "results.toml", [], tomllib.loads
+    results.touch()
+    update_results(results, MODELS, {"Small": {"digest": spec.name}})
+    monkeypatch.setattr(tomllib, "loads", lambda text: parsed.append(text) or loads(text))
+    read_results(results)[MODELS]["Small"].clear()
+    assert update_results(results, MODELS, {"Small": {"digest": spec.name}}) == []
+    assert len(parsed) == 1
+    results.write_text(results.read_text().replace("Small", "Large"))
+    assert read_results(results)[MODELS] == {"Large": {"digest": spec.name}}

@@ -22,8 +22,9 @@ import json
 import re
 import tomllib
 from collections.abc import Mapping
+from functools import lru_cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.toml_files import replace_file
@@ -71,7 +72,7 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
     """Returns the entries of each section. Raises InputError if the file is damaged or too new."""
     remedy = "restore it, or empty it and run `vsync models --changed --pin`"
     try:
-        content = tomllib.loads(path.read_text(encoding="utf-8"))
+        content = _parsed(path.read_text(encoding="utf-8"))
     except (OSError, ValueError) as error:
         raise InputError(f"cannot read {path} ({error}): {remedy}") from error
     if content and content.get("version") != VERSION:
@@ -82,7 +83,7 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
     for section, entries in sections.items():
         if not isinstance(entries, dict) or not all(_is_entry(section, entry) for entry in entries.values()):
             raise InputError(f"the table [{section}] of {path} is damaged: {remedy}")
-    return sections
+    return {section: {name: dict(entry) for name, entry in entries.items()} for section, entries in sections.items()}
 
 
 def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, int | str | None] | None]) -> list[str]:
@@ -98,6 +99,12 @@ def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, 
     if changed:
         replace_file(path, _HEADER + "".join(_text(*each) for each in sections.items()))
     return changed
+
+
+@lru_cache(maxsize=1)
+def _parsed(text: str) -> Mapping[str, Any]:
+    """Each pinned result reads the file three times, and seldom changes it."""
+    return tomllib.loads(text)
 
 
 def _is_entry(section: str, entry: object) -> bool:
