@@ -54,6 +54,24 @@ def test_one_majority_is_agreed_if_any_is_linked_and_none_has_more_fit_nodes(bro
     assert all(len({*choice} - unfit) >= len({*other} - unfit) for choice in agreed for other in linked)
 
 
+@settings(max_examples=60)
+@given(st.sets(st.sampled_from([*combinations(FIVE, 2)]), max_size=4), *[st.sets(st.sampled_from(FIVE))] * 2)
+def test_the_choice_is_the_best_majority_of_the_specification(broken, unfit, outside):
+    """Nodes of different releases must break ties alike, or they agree on none.  Spec: GivingWay!Best."""
+    links = {n: Links(unreached=tuple(b for a, b in broken if a == n), is_fit=n not in unfit) for n in FIVE}
+    hellos = {n: (hello if n in outside else member)(n, links=links[n]) for n in FIVE}
+    majorities = (each for size in (3, 4, 5) for each in combinations(FIVE, size))
+    linked = [{*each} for each in majorities if broken.isdisjoint(combinations(each, 2))]
+
+    def is_better(one, other):
+        ranks = [(len(each - unfit), len(each - outside), len(each)) for each in (one, other)]
+        return ranks[0] > ranks[1] or (ranks[0] == ranks[1] and min(one ^ other) in other)
+
+    for n in FIVE:
+        chosen = {*choice_of(hellos[n], hellos, listing(0, "vvvvv"))}
+        assert all(is_better(chosen, other) for other in linked if n in other and other != chosen)
+
+
 @pytest.mark.parametrize(
     ("first", "third", "roles", "expected"),
     [
