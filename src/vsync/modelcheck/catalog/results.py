@@ -83,6 +83,7 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
     for section, entries in sections.items():
         if not isinstance(entries, dict) or not all(_is_entry(section, entry) for entry in entries.values()):
             raise InputError(f"the table [{section}] of {path} is damaged: {remedy}")
+    # Callers change what they get, so they must not get the cached tables.
     return {section: {name: dict(entry) for name, entry in entries.items()} for section, entries in sections.items()}
 
 
@@ -103,7 +104,7 @@ def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, 
 
 @lru_cache(maxsize=1)
 def _parsed(text: str) -> Mapping[str, Any]:
-    """Each pinned result reads the file three times, and seldom changes it."""
+    """Returns the tables of a text. They are cached, because `--pin` reads the file three times for each model."""
     return tomllib.loads(text)
 
 
