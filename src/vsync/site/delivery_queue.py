@@ -86,8 +86,13 @@ class DeliveryQueue:
             group = event.group if isinstance(event, InstallView | Leave | Reconfigure) else None
             # Without the older copy, a lookup would show the process a view that it has not been told of yet. The first
             # copy is kept, since the process has seen none of the later changes.
-            if group is not None and group in before:
-                self.shown.setdefault((process, group), before[group])
+            if group is not None and group in before and (process, group) not in self.shown:
+                seen = before[group]
+                # New keys are reported before the views of the same changes. So a member whose first queued event is
+                # the view, or its leave, has been told of them.
+                if not isinstance(event, Reconfigure) and process in seen.view.members and after and group in after:
+                    seen = replace(seen, configuration=after[group].configuration)
+                self.shown[process, group] = seen
             # A joiner gets no event for the keys that were set up to its first view, so that view stands for them.
             if isinstance(event, InstallView) and after and group is not None:
                 self.configurations[process, event] = after[group].configuration

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from vsync.effects import InstallView, Leave
+from vsync.effects import InstallView, Leave, Reconfigure
 from vsync.messages import DeliveryAsked, DeliveryConfirmed
 from vsync.site.flush_calls import FlushCalls
 from vsync.types import Address
@@ -150,3 +150,20 @@ def test_the_last_member_leaves_a_group_while_it_is_added_to_another() -> None:
     sites.call("add_member", P, THIRD, sites.g, wait_ms=0)
     sites.call("leave_group", THIRD, old)
     assert [type(effect) for who, effect in sites.told if who == THIRD] == [InstallView, InstallView, Leave]
+
+
+@pytest.mark.parametrize("leaver", [QUICK, SLOW], ids=["another leaves", "it leaves"])
+def test_a_member_that_begins_to_wait_reads_the_key_of_which_it_was_just_told(leaver: Address) -> None:
+    """One epoch sets a key of h, adds ``SLOW`` to g, and ends a view of h. Only the last waits for the welcome."""
+    sites = Sites()
+    sites.call("join_group", THIRD, "h")
+    h = sites.site(B).group_named("h").address
+    sites.call("configure", THIRD, h, "key", "new", wait_ms=0)
+    sites.call("add_member", P, SLOW, sites.g, wait_ms=0)
+    sites.call("leave_group", leaver, h, wait_ms=0)
+    for _ in range(100):
+        if not sites.site(B).transfers.anyone_waits():
+            sites.run(1)
+    assert (SLOW, Reconfigure(group=h, key="key", value="new")) in sites.told
+    shown = sites.site(B).lookup("h", SLOW)
+    assert (shown.view.members, shown.configuration) == ((SLOW, QUICK, THIRD), (("key", "new"),))
