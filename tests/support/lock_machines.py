@@ -395,7 +395,12 @@ class InSessions(Actors):
         self.members = {}
 
     async def main(self, node: vsync.Node) -> None:
-        own, serving = {}, asyncio.create_task(self._serve(node))
+        """The member has closed its log when this ends, or the next `main` could not open it."""
+        async with in_background(partial(self._serve, node)):
+            await self._act(node)
+
+    async def _act(self, node: vsync.Node) -> None:
+        own = {}
         try:
             async with tools.Session(node, timeout=self.TIMEOUT, expire_if_frozen=True) as session:
                 tool = self.tool(client := tools.Client(node, "s", wait=True))
@@ -408,8 +413,8 @@ class InSessions(Actors):
                 ended.pop().result()
                 raise tools.LockLost("an actor has lost what it held")
         finally:
-            for task in (serving, *(actor.task for actor in own.values())):
-                task.cancel()
+            for actor in own.values():
+                actor.task.cancel()
 
     @precondition(inside)
     @rule(name=one_of(lambda self: 3 * inside(self) + waiting(self)), how=st.sampled_from([*FAULTS[:3], "daemon"]))

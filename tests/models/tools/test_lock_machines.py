@@ -32,6 +32,14 @@ def test_random_runs_in_sessions_agree_with_the_model(machine) -> None:
     machine.search(settings(max_examples=effort.runs(2, 6), stateful_step_count=12))
 
 
+def test_an_election_survives_the_failure_of_one_logged_member_after_the_other() -> None:
+    """The first is a member again by then, although its application was restarted at once."""
+    with SessionElectionMachine() as state:
+        state.begin(names=["b", "c", "a", "d"])
+        state.fail(how="application hangs", name="b")
+        state.fail(how="partition", name="c")
+
+
 def test_the_model_notices_a_restart_without_a_grace_period(monkeypatch) -> None:
     """The next candidate is elected while the leader is away."""
     monkeypatch.setattr(grace_period, "begin", lambda *_: asyncio.sleep(0, 0))
