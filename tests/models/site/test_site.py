@@ -12,9 +12,10 @@ from vsync.actions import ACTIONS
 from vsync.sim.configuration import Configuration
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS
+from vsync.site.flush_calls import ASK_DELIVERY, CONFIRM_DELIVERY
 from vsync.testing.campaign.configuration import NodeConfiguration
 from vsync.testing.campaign.run import run_nodes
-from vsync.traces.calls import CALL_ACTIONS
+from vsync.traces.calls import CALL_ACTIONS, HAND_OVER
 
 #: Actions that the protocols above take under a name of their own.
 OVERRIDDEN = {
@@ -37,12 +38,16 @@ def test_every_action_is_reached() -> None:
     )  # fmt: skip
     counts: Counter[str] = Counter()
     counts.update(Simulation(Configuration(sites=10), 1).run().counts)  # a large view
-    upgraded = run_nodes(NodeConfiguration(sites=4, scenario="upgrade", all_steps=True), 1)
-    counts.update(f"action {name}" for name in re.findall(r'"action": "(.*?)"', upgraded.trace.decode()))
+    upgraded = NodeConfiguration(sites=4, scenario="upgrade", all_steps=True)
+    with_replies = NodeConfiguration(workload="register", directories=True, all_steps=True)
+    for nodes in (upgraded, with_replies):
+        trace = run_nodes(nodes, 1).trace.decode()
+        counts.update(f"action {name}" for name in re.findall(r'"action": "(.*?)"', trace))
     modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer", "Lease")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}
     of_nodes = {"SiteViews!Summon", "SiteViews!Testify", "SiteViews!Overrule"}  # see test_witness and test_quorum_loss
-    expected = running - OVERRIDDEN - of_nodes | ENVIRONMENT_ACTIONS.keys() | CALL_ACTIONS
+    at_the_boundary = CALL_ACTIONS | HAND_OVER | {ASK_DELIVERY, CONFIRM_DELIVERY}
+    expected = running - OVERRIDDEN - of_nodes | ENVIRONMENT_ACTIONS.keys() | at_the_boundary
     for seed, configuration in product(range(1000), (rough, long_transfers)):  # the loss of a state is rare
         counts.update(Simulation(configuration, seed).run().counts)
         reached = {name.removeprefix("action ") for name in counts if name.startswith("action ")}
