@@ -202,6 +202,21 @@ def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
     assert wrong[rejected.line - 2]["action"] == "Groups!Enrol"
 
 
+@pytest.mark.java
+def test_a_donor_that_has_left_hears_of_views_but_not_of_the_updates_between_them() -> None:
+    """TLC must not expect those. FIRST still owes THIRD the state, when it comes back in the next view."""
+    run = ScriptedRun(3, {"late_states": True})
+    run.start(FIRST, SECOND, THIRD)
+    joins = {p: moves.JoinGroup(process=p, name="g", with_state=True) for p in (FIRST, SECOND, THIRD)}
+    play(run, joins[FIRST], joins[SECOND], moves.HandOverState(process=FIRST, group=GROUP), joins[THIRD])
+    update = moves.Multicast(process=SECOND, to=(GROUP,), payload="m")
+    play(run, moves.LeaveGroup(process=FIRST, group=GROUP), update, joins[FIRST])
+    ends = [line["arguments"]["view"]["id"] for line in run.lines if line.get("action") == "StateTransfer!HearEnd"]
+    assert ends == [4, 5]
+    [result] = check_protocol_with_tlc([run.lines])
+    assert result.accepted, result
+
+
 def test_nodes_hear_of_earlier_failures_when_the_last_one_is_upgraded(monkeypatch) -> None:
     """Until then no node sends the new packet, at which an older one would stop."""
     nodes, packets, refusals = {}, [], []

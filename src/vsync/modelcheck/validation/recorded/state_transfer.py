@@ -185,6 +185,8 @@ class _Group:
             self.heard[who][next(reversed(self.heard[who]))] += 1
         if action in ("HearView", "HearEnd"):
             fields |= self._next_views(who)
+            if who in self.left.get(p, ()):
+                fields["after"] = 0  # a former member hears of no updates, only of views
             self.heard.setdefault(who, {})[int(arguments["view"]["id"])] = 0
         if action == "HearEnd" and self.now.get(p) == who:
             self.left.setdefault(p, []).append(self.now.pop(p))
