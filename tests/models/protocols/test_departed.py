@@ -186,11 +186,24 @@ def killed_while_waiting(*, crashes: bool) -> ScriptedRun:
     return run
 
 
+def donor_comes_back() -> ScriptedRun:
+    """FIRST has left, and still owes THIRD the state. So it hears of the next view, but not of the update before it."""
+    run = ScriptedRun(3, {"late_states": True})
+    run.start(FIRST, SECOND, THIRD)
+    joins = {p: moves.JoinGroup(process=p, name="g", with_state=True) for p in (FIRST, SECOND, THIRD)}
+    play(run, joins[FIRST], joins[SECOND], moves.HandOverState(process=FIRST, group=GROUP), joins[THIRD])
+    update = moves.Multicast(process=SECOND, to=(GROUP,), payload="m")
+    play(run, moves.LeaveGroup(process=FIRST, group=GROUP), update, joins[FIRST])
+    ends = [line["arguments"]["view"]["id"] for line in run.lines if line.get("action") == "StateTransfer!HearEnd"]
+    assert ends == [4, 5]
+    return run
+
+
 @pytest.mark.java
 def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
     """An older site may add a departed process and welcome too early. A present one may not."""
     runs = [new_site_adds_the_failed(), new_site_adds_the_failed(has_older_node=True), comes_back_unseen()]
-    runs += [killed_while_waiting(crashes=False), killed_while_waiting(crashes=True)]
+    runs += [killed_while_waiting(crashes=False), killed_while_waiting(crashes=True), donor_comes_back()]
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Site, "__init__", partialmethod(Site.__init__, wire_version=7))
         runs += [new_site_adds_the_failed(), comes_back_unseen()]
@@ -200,21 +213,6 @@ def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
     *accepted, rejected = check_protocol_with_tlc([*(run.lines for run in runs), wrong])
     assert [result for result in accepted if not result.accepted] == []
     assert wrong[rejected.line - 2]["action"] == "Groups!Enrol"
-
-
-@pytest.mark.java
-def test_a_donor_that_has_left_hears_of_views_but_not_of_the_updates_between_them() -> None:
-    """TLC must not expect those. FIRST still owes THIRD the state, when it comes back in the next view."""
-    run = ScriptedRun(3, {"late_states": True})
-    run.start(FIRST, SECOND, THIRD)
-    joins = {p: moves.JoinGroup(process=p, name="g", with_state=True) for p in (FIRST, SECOND, THIRD)}
-    play(run, joins[FIRST], joins[SECOND], moves.HandOverState(process=FIRST, group=GROUP), joins[THIRD])
-    update = moves.Multicast(process=SECOND, to=(GROUP,), payload="m")
-    play(run, moves.LeaveGroup(process=FIRST, group=GROUP), update, joins[FIRST])
-    ends = [line["arguments"]["view"]["id"] for line in run.lines if line.get("action") == "StateTransfer!HearEnd"]
-    assert ends == [4, 5]
-    [result] = check_protocol_with_tlc([run.lines])
-    assert result.accepted, result
 
 
 def test_nodes_hear_of_earlier_failures_when_the_last_one_is_upgraded(monkeypatch) -> None:

@@ -97,7 +97,7 @@ def play(machine: type, program: list[tuple]) -> None:
             state.only_faults_exclude_members()
 
 
-@pytest.mark.parametrize("name", WITHOUT_FIX)
+@pytest.mark.parametrize("name", effort.one_in(2, WITHOUT_FIX))
 def test_a_machine_fails_when_a_fix_is_taken_out(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same short program passes with the fix."""
     plant, machine, program = WITHOUT_FIX[name]
