@@ -169,7 +169,7 @@ class _Group:
             self.joined[self.now[p]] = self.since[k][p]
         who = self._acting(p, action, arguments)
         before = self.before.get(who, {"pending": [], "asked": {}})
-        fields = {"action": f'"{line["action"]}"', "p": who, "stopped": truth(p in self.stopped)}
+        fields: dict[str, Any] = {"action": f'"{line["action"]}"', "p": who, "stopped": truth(p in self.stopped)}
         fields |= self._arguments(action, who, arguments, before)
         shown = {"shown": "TRUE"} | self._variables(who, variables)
         if "recipients" in line:
