@@ -51,9 +51,16 @@ def test_only_the_waiting_process_is_shown_an_old_group_and_only_while_it_waits(
     """Afterwards, no copy is left that a later wait could bring back."""
     site = waiting.site(B)
     assert [waiting.members_shown(process) for process in (SLOW, QUICK, None)] == [2, 3, 3]
+    waiting.call("join_group", Q, "h")
+    assert [waiting.members_shown(process) for process in (SLOW, QUICK, None)] == [2, 4, 4]
     waiting.call("state_taken", P, waiting.g, 2, (b"state",))
     assert site.lookup("h", SLOW) == site.lookup("h", QUICK)
     assert not any(leftovers(site).values())
+
+
+def test_nothing_is_kept_for_a_process_that_does_not_wait() -> None:
+    """``P`` has only created its group."""
+    assert not any(leftovers(Sites().site(A)).values())
 
 
 def test_a_process_that_crashes_while_it_waits_is_forgotten(waiting: Sites) -> None:
@@ -134,6 +141,7 @@ def test_a_waiting_member_reads_the_configuration_with_which_it_has_joined(waits
     sites.call("join_group", QUICK, "g")
     sites.call("join_group", THIRD, "g", with_state=True, wait_ms=LATENCY_MS)
     sites.call("configure", QUICK, sites.g, "key", "new")
+    assert sites.site(C).lookup("g", THIRD).configuration == (), "that of the view before its join"
     if waits == "still":  # as if it had been added to another group meanwhile
         sites.site(C).transfers.await_welcome(THIRD, sites.site(C).group_named("k").address)
     sites.call("state_taken", P, sites.g, 3, (b"state",))
