@@ -169,7 +169,7 @@ def test_a_member_that_begins_to_wait_reads_the_key_of_which_it_was_just_told(le
     sites.call("configure", THIRD, h, "key", "new", wait_ms=0)
     sites.call("add_member", P, SLOW, sites.g, wait_ms=0)
     sites.call("leave_group", leaver, h, wait_ms=0)
-    for _ in range(100):
+    for _ in range(100):  # stop as soon as the wait begins, since the welcome would end it
         if not sites.site(B).transfers.anyone_waits():
             sites.run(1)
     assert (SLOW, Reconfigure(group=h, key="key", value="new")) in sites.told

@@ -186,7 +186,7 @@ class _Group:
         if action in ("HearView", "HearEnd"):
             fields |= self._next_views(who)
             if who in self.left.get(p, ()):
-                fields["after"] = 0  # a former member hears of no updates, only of views
+                fields["after"] = 0  # a former member hears only of views, and there are no updates in a view 0
             self.heard.setdefault(who, {})[int(arguments["view"]["id"])] = 0
         if action == "HearEnd" and self.now.get(p) == who:
             self.left.setdefault(p, []).append(self.now.pop(p))
