@@ -142,6 +142,7 @@ def test_a_scheduler_that_dies_is_reported(tmp_path: Path) -> None:
     file = tmp_path / "scheduler.json"
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "cwd": tmp_path}
     on_loopback = ["--host", "127.0.0.1", "--no-dashboard", "--scheduler-file", str(file)]
+    on_loopback += ["--dashboard-address", "127.0.0.1:0"]  # even without a dashboard, Dask serves HTTP on all addresses
     words = [sys.executable, "-m", "distributed.cli.dask_scheduler", "--port", "0", *on_loopback]
     with subprocess.Popen(words, **quiet) as scheduler:
         words = [sys.executable, "-m", "distributed.cli.dask_worker", "--nthreads", "1", "--no-nanny", *on_loopback]
