@@ -2,9 +2,18 @@
 
 `tests/properties/package/released` has one list of names and one of defaults. For each release, it has pickles, the
 Python examples of the manual, files that the release has written, and facts about the `--json` of its commands.
-After taking `.dev0` off the version, add the new release with `python -m support.releases`, in the folder `tests`.
-Once it is out, add its commit to `release_commits.txt`, for the tests that run it beside the present code. Then raise
-the version to the next `.dev0` at once, since replays are strict with files of the same version.
+
+To make a release:
+
+1. Take `.dev0` off the version, and put the version in the place of the changelog's heading `Unreleased`.
+2. Run `python -m support.releases` in the folder `tests`, and add the count to `test_released_names.py`.
+3. Run `bash .ci/renew --release`, `bash .ci/run` and `bash .ci/long`.
+
+Once it is out, and before any change of behavior, since replays are strict with files of the same version:
+
+1. Add its commit to `release_commits.txt`, for the tests that run it beside the present code.
+2. Run `python -m support.released_modules` in the folder `tests`, and delete the entries of `.ci/left-out.txt`.
+3. Raise the version to the next `.dev0`, and begin the changelog with `## Unreleased`.
 """
 
 from __future__ import annotations

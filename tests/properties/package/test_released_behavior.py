@@ -7,17 +7,24 @@ import json
 
 import pytest
 
+from support.effort import sample
 from support.released_defaults import present_defaults
 from support.released_outputs import facts, facts_of, lost
 from support.releases import DEFAULTS, FOLDER, unpack_files
 
 OUTPUTS = {path.name.removesuffix(".outputs.json"): path for path in sorted(FOLDER.glob("*.outputs.json"))}
 MARKS = {"specification": [pytest.mark.java], "cluster": [pytest.mark.sockets]}
-SAMPLES = [
-    pytest.param(release, stored, id=f"{release}-{name}", marks=MARKS.get(name, []))
-    for release, path in OUTPUTS.items()
-    for name, stored in json.loads(path.read_bytes()).items()
-]
+OLDEST, *_, NEWEST = OUTPUTS
+
+
+def samples():
+    """The gate checks each fact once. An older sample whose facts the newest release has too is in the long tier."""
+    newest = json.loads(OUTPUTS[NEWEST].read_bytes())
+    for release, path in OUTPUTS.items():
+        for name, stored in json.loads(path.read_bytes()).items():
+            has_more = any(lost(stored[command], newest.get(name, {}).get(command, [])) for command in stored)
+            tier = [] if release == NEWEST or has_more else [pytest.mark.long]
+            yield pytest.param(release, stored, id=f"{release}-{name}", marks=MARKS.get(name, []) + tier)
 
 
 @pytest.mark.main
@@ -27,7 +34,7 @@ def test_no_default_has_changed():
     assert {name: f"{was} is now {present.get(name)}" for name, was in stored.items() if present.get(name) != was} == {}
 
 
-@pytest.mark.parametrize(("release", "stored"), SAMPLES)
+@pytest.mark.parametrize(("release", "stored"), list(samples()))
 def test_the_commands_write_the_same_keys_and_verdicts(release, stored, tmp_path, monkeypatch):
     """They may add keys."""
     monkeypatch.chdir(unpack_files(release, tmp_path))
@@ -51,7 +58,7 @@ def test_its_recordings_and_its_simulated_run_replay(release, tmp_path, vsync):
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("release", OUTPUTS)
+@pytest.mark.parametrize("release", sample(OUTPUTS, OLDEST))
 def test_tlc_checks_and_accepts_each_step_of_its_traces(release, tmp_path, vsync):
     logs = sorted(unpack_files(release, tmp_path).glob("*/logs"))
     assert vsync("check", "--spec", "--cores", "1", "--json", *logs, tmp_path / "simulated.jsonl") == 0, vsync.out

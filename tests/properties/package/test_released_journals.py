@@ -49,7 +49,9 @@ def change_program(old, new):
     Path("program.py").write_text(text.replace(old, new))
 
 
-def test_each_journal_gives_its_recorded_result(files, another_entry, vsync):
+def test_each_journal_gives_its_recorded_result(files, another_entry, vsync, monkeypatch):
+    """Under a later release with one more entry. So this also tries the journals of the present release."""
+    monkeypatch.setattr("vsync.testing.players.reader.__version__", "99.0.0")
     another_entry()
     programs, runs = runpy.run_path("program.py"), sorted(Path().glob("*/results.json"))
     assert len(runs) >= 2

@@ -13,7 +13,16 @@ from support.paths import ROOT
 from support.releases import operator_names, released_names, released_pickles, value_of
 from vsync import __version__, compat
 
-COUNTS = {"0.1.0-1": 422, "0.1.0-2": 491, "0.2.0": 610, "0.3.0": 847, "0.4.0": 258, "0.5.0": 55, "0.6.0": 61}
+COUNTS = {
+    "0.1.0-1": 422,
+    "0.1.0-2": 491,
+    "0.2.0": 610,
+    "0.3.0": 847,
+    "0.4.0": 258,
+    "0.5.0": 55,
+    "0.6.0": 61,
+    "0.7.0": 52,
+}
 
 
 @functools.cache
