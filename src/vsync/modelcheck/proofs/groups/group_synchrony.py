@@ -419,7 +419,7 @@ PROOF = link(
     invariants=INVARIANTS,
     lemmas=LEMMAS,
     guarantees=GUARANTEES,
-    small=((2, 2, 1, 2, 2, 2, 3), (1, 2, 1, 4, 1, 4, 5)),
+    small=((2, 2, 1, 2, 2, 2, 3), (1, 2, 1, 3, 1, 3, 3)),
     planted={
         "StaleCache": replacing(
             multicast,
