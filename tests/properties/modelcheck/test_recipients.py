@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from vsync.actions import _recorded
 from vsync.effects import SendToSite
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
-from vsync.modelcheck.validation import protocol
+from vsync.modelcheck.validation import pieces, protocol
 from vsync.modelcheck.validation.node_steps import as_one_run, may_depend_on
 from vsync.modelcheck.validation.omissions import not_compared
 from vsync.node.lifecycle.discovery import DiscoveryMachine
@@ -137,3 +137,11 @@ def test_announcements_reach_all_nodes_and_offers_name_the_invited(accepted):
         twice=with_recipients(lambda to: to * 2),
     ) == {"correct"}
     assert not may_depend_on({"action": "TraceAnnouncements!Announce"}, ""), "no other node's log can excuse it"
+
+
+def test_many_announcements_are_checked_in_pieces(accepted, monkeypatch):
+    """Their module has no variable that one piece hands to the next."""
+    lines = [line for line in run_with()[0] if line["node"] == run_with()[0][0]["node"]]
+    (start,) = protocol.TRACE_ANNOUNCEMENTS.steps(lines)
+    monkeypatch.setattr(pieces, "PIECE_LINES_MAX", len(start.steps) - 1)
+    assert accepted(protocol.TRACE_ANNOUNCEMENTS, correct=lines) == {"correct"}

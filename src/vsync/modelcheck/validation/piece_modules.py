@@ -126,14 +126,15 @@ def unended_in(printed: Sequence[str], scope: Scope) -> Scope:
 def _replay(piece: Piece) -> str:
     """The text of the root module."""
     writer = piece.recorded.writer
-    carried = [name for name in _variables(writer.module) if name not in ("trace", writer.counter)]
+    # That includes `trace`, although it is 1: a module may have no other variable, and a record needs a field.
+    carried = [name for name in _variables(writer.module) if name != writer.counter]
     definitions, start, report = "", "TraceInit", "TRUE"
     if piece.start:
         definitions, states = _with_shared_values(f"<<{', '.join(piece.states)}>>", "C")
         definitions += f"CarriedStates == {states}\n"
         values = "".join(f"\n        /\\ {name} = carried.{name}" for name in carried)
         each = "\\E which \\in DOMAIN CarriedStates : \\E carried \\in {CarriedStates[which]} :"
-        start = f"trace = 1 /\\ {writer.counter} = 0 /\\ {each}{values}"
+        start = f"{writer.counter} = 0 /\\ {each}{values}"
     if not piece.is_last:
         state = record({name: writer.shortened.get(name, name) for name in carried})
         end = (piece.end - piece.start) * writer.counts_per_line
