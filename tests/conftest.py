@@ -38,6 +38,14 @@ def _expected_failures_leave_no_files_and_no_lines(tmp_path_factory: pytest.Temp
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _commands_do_not_wrap_their_lines():
+    """The workers inherit COLUMNS from readline. Where a line breaks would then depend on the length of `tmp_path`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("COLUMNS", raising=False)
+        yield
+
+
 def pytest_configure(config: pytest.Config) -> None:
     """Prepare for the collection of the tests, which each worker repeats."""
     gc.set_threshold(20_000)

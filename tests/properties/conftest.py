@@ -6,7 +6,6 @@ from support.command_line import CommandLine
 
 
 @pytest.fixture
-def vsync(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> CommandLine:
+def vsync(capsys: pytest.CaptureFixture[str]) -> CommandLine:
     """The command line, with tables of any width."""
-    monkeypatch.delenv("COLUMNS", raising=False)
     return CommandLine(capsys)

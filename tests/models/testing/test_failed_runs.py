@@ -33,7 +33,6 @@ def saved(tmp_path, monkeypatch) -> Path:
     """The folder of the failing runs."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(failed_runs, "TRACES", Path("saved"))
-    monkeypatch.delenv("COLUMNS", raising=False)  # with it, the commands would wrap their lines
     return Path("saved")
 
 

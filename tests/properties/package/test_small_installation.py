@@ -43,7 +43,6 @@ def small(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     (tmp_path / "sitecustomize.py").write_text(HIDE.format(modules=hidden))
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     monkeypatch.delenv("VSYNC_JAVA", raising=False)
-    monkeypatch.delenv("COLUMNS", raising=False)
 
     def run(*commands: tuple[str | Path, ...]) -> list[tuple[int, str]]:
         words = json.dumps([[str(word) for word in command] for command in commands])
