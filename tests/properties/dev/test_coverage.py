@@ -29,7 +29,8 @@ def test_runs_reach_all_of_the_code_and_take_every_action() -> None:
     covered.run_scripted()
     assert covered.gaps().unexplained
     covered.search()
-    assert [*covered.gaps().sentences()] == []
+    gaps = [*covered.gaps().sentences()]
+    assert not gaps, "\n".join(gaps)  # pytest would show only the first
 
     reached = Explanation(kind="unreached", reason="none", where="FlushMachine.confirm")
     gone = Explanation(kind="unreached", reason="none", where="no_such_function")
