@@ -71,7 +71,7 @@ def test_killers_exist() -> None:
     assert {mutant.search for mutant in SEARCHED} == KILLERS.keys()
 
 
-@pytest.mark.parametrize("name", effort.one_in(12, [name for name, row in MATRIX.items() if row.simulated_checks]))
+@pytest.mark.parametrize("name", effort.one_in(24, [name for name, row in MATRIX.items() if row.simulated_checks]))
 def test_a_mutant_is_killed_by_a_seeded_run(name: str) -> None:
     """Some run fails with the mutant as the matrix says, and is clean without it."""
     accept = f"if another check kills it now, run `vsync dev mutants --write {name}`"

@@ -9,6 +9,7 @@ import pytest
 from distributed import LocalCluster
 
 from support.command_line import CommandLine
+from support.effort import sample
 from vsync.cli.modelcheck import verify
 from vsync.cli.simulation import campaigns
 from vsync.locate import spec_directory
@@ -39,6 +40,7 @@ def test_only_ones_own_results_for_the_same_text_are_resumed(
     (spec / "results.toml").touch()
     (spec / ranking.FILE).touch()
     assert vsync("models", "CounterSmall", "--pin", "--spec-directory", spec) == 0
+    assert "Deadlocks were not checked in CounterSmall" in vsync.out
     assert list(ranking.read_record(spec / ranking.FILE).seconds) == ["CounterSmall"]
     assert resumed(0) == [False, False]
     assert "2 models will take about 1 minute" in vsync.err
@@ -163,8 +165,16 @@ def test_a_configuration_of_any_name_and_encoding_is_checked_with_its_module(vsy
     assert "Name its module too" in vsync.err
     assert vsync("models", spec / "Counter.tla", config, "--cores", "1") == 0
     assert "Deadlocks were not checked" in vsync.out
-    assert vsync("models", spec / "Counter.tla", spec / "CounterLarge.cfg", "--cores", "1") == 1
-    assert f"vsync models {spec / 'Counter.tla'} {spec / 'CounterLarge.cfg'} --variables" in vsync.out
+
+
+@pytest.mark.parametrize("name", sample(["CounterLarge.cfg", "Counter.CFG", "large.config", "large"], "Counter.CFG"))
+def test_a_configuration_may_have_any_extension(vsync, spec, monkeypatch, name) -> None:
+    """Also if the module has a configuration of its own. The suggested command names both files."""
+    monkeypatch.chdir(spec)
+    Path("CounterSmall.cfg").rename("Counter.cfg")
+    Path("CounterLarge.cfg").rename(name)
+    assert vsync("models", "Counter.tla", name, "--cores", "1") == 1
+    assert f"vsync models Counter.tla {name} --variables" in vsync.out
 
 
 @pytest.mark.parametrize(
@@ -185,3 +195,21 @@ def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limi
     edit(spec / "CounterSmall.cfg", "= 2", f"= {limit}")
     assert vsync("verify", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec) == 1
     assert words in vsync.out.splitlines()[-1]
+    assert ("The code was not compared with Counter." in vsync.out.splitlines()[-1]) == (words == "only counts")
+    assert ("Deadlocks were not checked" in vsync.out) == (limit == 1)
+
+
+@pytest.mark.long
+def test_the_last_line_names_an_edited_module_that_no_run_has_used(vsync, spec, monkeypatch) -> None:
+    """TLC accepts a run, but that says nothing about a tool. It does count for the flush."""
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    ignored = shutil.ignore_patterns("models.toml", "results.toml", "ranking.toml")
+    shutil.copytree(spec_directory(), spec, ignore=ignored, dirs_exist_ok=True)
+    (spec / "results.toml").touch()
+    (spec / ranking.FILE).touch()
+    edit(spec / "models.toml", '"up to 2"', '"up to 2"\nstates = 4')
+    edit(spec / "tools/Migration.tla", "view' = v", "view' = v /\\ Len(v) <= 2")
+    edit(spec / "multicast/Flush.tla", r"<<q, k>> \in flushes[p]", r"{<<q, k>>} \subseteq flushes[p]")
+    assert vsync("verify", "--runs", "1", "--sample", "1", "--cores", "1", "--spec-directory", spec) == 1
+    assert "agrees on 1 of the runs" in vsync.out
+    assert "The code was not compared with Migration." in vsync.out.splitlines()[-1]

@@ -45,7 +45,7 @@ def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> 
     if model.listed_in:
         return command("vsync", "models", model.name, *where, *options)
     names_its_module = f"{model.config.with_suffix('')}_".startswith(f"{model.module.with_suffix('')}_")
-    files = [model.config] if names_its_module else [model.module, model.config]
+    files = [model.config] if names_its_module and model.config.suffix == ".cfg" else [model.module, model.config]
     return command("vsync", "models", *files, *where, *options)
 
 

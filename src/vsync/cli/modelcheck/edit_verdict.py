@@ -3,7 +3,7 @@
 A correct edit causes problems too: it changes the number of states, and the code has yet to follow it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.verdicts import verdict_of
@@ -19,8 +19,15 @@ def refutation(results: Sequence[ModelResult]) -> str:
     return f"{first.model.name} {verdict_of(first)}, so {meaning}"
 
 
-def sentence(results: Sequence[ModelResult], *, problems: int, compared: int, rejected: int) -> str:
-    """Return the verdict on an edit. TLC has `compared` some runs of the code with it, and `rejected` some of these."""
+def sentence(results: Sequence[ModelResult], *, problems: int, rejected: int, not_compared: Collection[str]) -> str:
+    """Return the verdict on an edit.
+
+    TLC has `rejected` so many runs of the code. No run has used the modules `not_compared`, so the code may differ
+    from them unnoticed.
+    """
+    unknown = f"The code was not compared with {', '.join(sorted(not_compared))}." if not_compared else ""
+    if not problems:
+        return unknown
     if refuted := refutation(results):
         return f"{refuted}."
     if not all(result.has_verdict for result in results):
@@ -28,6 +35,5 @@ def sentence(results: Sequence[ModelResult], *, problems: int, compared: int, re
     if rejected:
         return "No model has refuted the edit, but the code no longer matches the specification."
     if problems > len([result for result in results if not result.as_expected]):
-        return "No model has refuted the edit."
-    unknown = "" if compared else " The code was not compared with it."
-    return f"No model has refuted the edit: only counts or coverage have changed.{unknown}"
+        return f"No model has refuted the edit. {unknown}".rstrip()
+    return f"No model has refuted the edit: only counts or coverage have changed. {unknown}".rstrip()

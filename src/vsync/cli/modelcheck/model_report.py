@@ -86,6 +86,17 @@ def unclaimed(model: Model) -> Iterator[Text]:
         yield Text(f"Premises that it is not known to reach: {'; '.join(parts)}", style="dim")
 
 
+def unchecked_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield which of the author's own models hold without the check for deadlocks, which plain TLC makes by default."""
+    models = [result.model for result in results if _holds(result) and not result.model.deadlock]
+    written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
+    own = [model.name for model in models if not model.listed_in or written & {model.module, model.configured_in}]
+    if own:
+        which = ", ".join(own) if len(own) <= MODEL_LINES_MAX else counted(len(own), "model")
+        advice = "To check them, set CHECK_DEADLOCK TRUE in the configuration."
+        yield Text(f"Deadlocks were not checked in {which}. {advice}", style="dim")
+
+
 def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:
     """Yield which files the model checker has read: the author's, and those of the bundled specification."""
     files = list(dict.fromkeys(path for each in of_runs for path in each))

@@ -236,6 +236,7 @@ def _check(
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(shown))
+    terminal.show(*model_report.unchecked_deadlocks(results))
     if more:
         terminal.show(more)
     if arguments.distributed:

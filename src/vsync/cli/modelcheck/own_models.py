@@ -52,7 +52,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     unsupported = [f"--{name.replace('_', '-')}" for name in options if getattr(arguments, name)]
     if unsupported:
         raise InputError(f"{unsupported[0]} applies only to the models of the specification")
-    others = [name for name in arguments.name if not is_file(name)]
+    others = [name for name in arguments.name if not is_file(name) and not os.path.isfile(name)]
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
     models = [_model(*files, arguments.spec_directory) for files in _paired([*map(Path, arguments.name)])]
@@ -62,9 +62,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
-    if unchecked := [each.model.config.name for each in results if _ignores_deadlocks(each)]:
-        advice = f"set CHECK_DEADLOCK TRUE in {', '.join(unchecked)}"
-        terminal.show(Text(f"Deadlocks were not checked. To check them, {advice}.", style="dim"))
+    terminal.show(*model_report.unchecked_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
@@ -73,10 +71,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 def _paired(paths: Sequence[Path]) -> list[tuple[Path, Path]]:
     """Return the module and the configuration of each model that these files name."""
     modules = [path for path in paths if path.suffix == ".tla"]
-    configs = [path for path in paths if path.suffix == ".cfg"]
+    configs = [path for path in paths if path.suffix == ".cfg" or (path not in modules and path.is_file())]
     is_one_module = len(modules) == 1 and configs and len(configs) == len(paths) - 1
     # If each of the files stands for a whole model, as in `Ring.tla Star.cfg`, they are several models.
-    if not is_one_module or (modules[0].with_suffix(".cfg").is_file() and all(map(_module_of, configs))):
+    have_modules = all(config.suffix == ".cfg" and _module_of(config) for config in configs)
+    if not is_one_module or (modules[0].with_suffix(".cfg").is_file() and have_modules):
         return list(map(_files_of, paths))
     for path in paths:
         if not path.is_file():
@@ -200,11 +199,6 @@ def _parse_error(tlc: TlcResult) -> str:
 
 def _describe(result: ModelResult) -> Text:
     return Text(f"{result.model.name} {verdict_of(result)}.", style=model_report.style_of(result))
-
-
-def _ignores_deadlocks(result: ModelResult) -> bool:
-    """Whether a model holds without the check for deadlocks, which plain TLC makes by default."""
-    return _exit(result) is Exit.HOLDS and not result.model.deadlock
 
 
 def _exit(result: ModelResult) -> Exit:
