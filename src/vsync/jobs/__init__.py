@@ -11,6 +11,8 @@ one of two modules, each of which yields results as they arrive:
 - ``cluster``: the workers of a Dask cluster, after a check that they have the same source files. Otherwise a seed that
   fails there might pass here. This has nothing to do with a cluster of vsync nodes.
 
+``cores`` counts the cores that this process may use, which is what the commands mean by all cores.
+
 ``progress`` accompanies a search for a failing run: it shows the status, keeps the time limit, and lets the search
 report what it has found before Ctrl-C or SIGTERM takes effect. ``hypothesis_internals`` finds the private names of
 Hypothesis that searches use.

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import platform
 import subprocess
 import sys
 from pathlib import Path
 
 from attrs import frozen
+
+from vsync.jobs.cores import usable_cores
 
 
 @frozen(kw_only=True)
@@ -29,7 +30,7 @@ def this_host() -> Host:
     """Describe this host."""
     return Host(
         processor=_processor() or platform.processor() or platform.machine(),
-        cores=len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1,
+        cores=usable_cores(),
         system=f"{platform.system()} {platform.machine()}",
         python=f"{platform.python_implementation()} {platform.python_version()}",
     )

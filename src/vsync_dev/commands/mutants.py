@@ -26,7 +26,6 @@ Spec: the models of kind planted bug.
 
 import argparse
 import difflib
-import os
 import time
 from collections.abc import Iterable, Sequence
 from functools import partial
@@ -43,6 +42,7 @@ from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
+from vsync.jobs.cores import usable_cores
 from vsync.jobs.runner import run_seeds
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.reports import results_json
@@ -179,7 +179,7 @@ def _selected(arguments: argparse.Namespace) -> tuple[list[Mutant], list[Model]]
 
 
 def _cores(arguments: argparse.Namespace) -> int:
-    return arguments.cores or os.cpu_count() or 1
+    return arguments.cores or usable_cores()
 
 
 def _search_all(mutants: Sequence[Mutant], arguments: argparse.Namespace, terminal: Terminal) -> list[MutantResult]:

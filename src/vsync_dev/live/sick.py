@@ -28,6 +28,7 @@ from typing import Final
 import vsync
 from vsync import tools
 from vsync.errors import EngineError
+from vsync.jobs.cores import usable_cores
 from vsync.testing.local import LocalCluster
 from vsync_dev.live import faulty_disk
 from vsync_dev.live.commands import end_with_the_parent
@@ -117,7 +118,7 @@ class Experiment:
     async def overload(self, seconds: float) -> tuple[bool, str]:
         """Each processor has several busy processes. They end by themselves."""
         busy = f"import time\nends = time.monotonic() + {seconds}\nwhile time.monotonic() < ends: pass"
-        count = BUSY_PER_PROCESSOR * (os.cpu_count() or 1)
+        count = BUSY_PER_PROCESSOR * usable_cores()
         processes = [await asyncio.create_subprocess_exec(sys.executable, "-c", busy) for _ in range(count)]
         try:
             await asyncio.gather(*(each.wait() for each in processes))

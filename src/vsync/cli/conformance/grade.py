@@ -24,6 +24,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import TRACE
 from vsync.errors import EngineError, InputError
+from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.workers import results_of
 from vsync.learn.course.assignments import ASSIGNMENTS
@@ -152,7 +153,7 @@ def _grade_class(exam: Exam, folder: Path, arguments: argparse.Namespace, termin
     found = submissions_in(folder, arguments.output, arguments.csv)
     reports = exam.scratch / "reports"  # until all are there, those of an earlier grading stay
     tasks = [(name, path, reports / name) for name, path in found.items()]
-    cores = min(arguments.cores or os.cpu_count() or 1, len(tasks))
+    cores = min(arguments.cores or usable_cores(), len(tasks))
     by_name = {}
     with terminal.progress("submissions", len(tasks)) as meter:
         for grade in results_of(partial(_grade_and_report, exam), tasks, cores=cores):

@@ -1,13 +1,13 @@
 """Runs the models that `vsync models` and `vsync verify` have selected: here or on a cluster, afresh or resumed."""
 
 import argparse
-import os
 from collections.abc import Callable, Sequence
 
 from vsync.cli.layout import command, counted
 from vsync.cli.modelcheck import model_report
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import EngineError
+from vsync.jobs.cores import usable_cores
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.ranking import Ranking
@@ -127,7 +127,7 @@ def what_is_left(affected: Sequence[Model], results: Sequence[ModelResult], argu
 
 
 def _estimate(models: Sequence[Model], ranking: Ranking, arguments: argparse.Namespace) -> str:
-    cores = 1 if arguments.dask else min(len(models), arguments.cores or os.cpu_count() or 1)
+    cores = 1 if arguments.dask else min(len(models), arguments.cores or usable_cores())
     minutes = sum(map(ranking.seconds, models)) / cores / 60
     time = f"{minutes / 60:.1f} hours" if minutes > 90 else counted(max(1, round(minutes)), "minute")
     where = "divided among the workers" if arguments.dask else f"on {counted(cores, 'core')}"

@@ -22,6 +22,7 @@ from vsync.cli.modelcheck import counterexamples, exported_models, model_report
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.jobs.cores import usable_cores
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
@@ -150,7 +151,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
         tlc = run_tlc(
             model.module,
             model.config,
-            workers=cores or os.cpu_count() or 1,
+            workers=cores or usable_cores(),
             heap_mb=model.heap_mb,
             library=library,
             premises=events,

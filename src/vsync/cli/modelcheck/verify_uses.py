@@ -19,6 +19,7 @@ from vsync import conform
 from vsync.check.checker import check_file
 from vsync.cli.terminal import Terminal
 from vsync.conform.starters import write_starter
+from vsync.jobs.cores import usable_cores
 from vsync.jobs.workers import results_of
 from vsync.learn.checking import faults_of
 from vsync.learn.lesson import Lesson, lessons_in
@@ -91,7 +92,7 @@ def try_uses(chosen: Sequence[Use], terminal: Terminal, *, cores: int | None) ->
     checks = [(use.name, check) for use in chosen for check in use.checks]
     problems: dict[str, list[str]] = {use.name: [] for use in chosen}
     with terminal.progress("checks of conformance tests, lessons and traces", len(checks)) as meter:
-        for name, found in results_of(_run, checks, cores=cores or os.cpu_count() or 1):
+        for name, found in results_of(_run, checks, cores=cores or usable_cores()):
             problems[name] += found
             meter.advance()
     return [UseReport(use=use, problems=sorted(problems[use.name])) for use in chosen]

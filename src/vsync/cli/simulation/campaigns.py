@@ -1,7 +1,6 @@
 """A campaign whose samples TLC checks, as `vsync verify` and `vsync dev campaign` run and report it."""
 
 import argparse
-import os
 import shutil
 import tempfile
 import threading
@@ -17,6 +16,7 @@ from vsync.cli.layout import counted
 from vsync.cli.options import at_least, positive
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
+from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import stop_on_ctrl_c
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
@@ -102,7 +102,7 @@ def run_and_check(
     """
     began = time.monotonic()
     seeds = range(arguments.seed, arguments.seed + arguments.runs)
-    cores = arguments.cores or os.cpu_count() or 1
+    cores = arguments.cores or usable_cores()
     with stop_on_ctrl_c() as stop, tempfile.TemporaryDirectory(prefix="vsync-campaign-") as scratch:
         with terminal.progress("runs", len(seeds)) as meter:
 

@@ -7,7 +7,6 @@ Brief models whose result is known share a JVM for each core (see `vsync.modelch
 """
 
 import contextlib
-import os
 import threading
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -17,6 +16,7 @@ from pathlib import Path
 import attrs
 
 from vsync.errors import EngineError, InputError
+from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
@@ -132,7 +132,7 @@ def run_models(
     """
     find_java()
     find_jar()
-    cores = max(1, cores or os.cpu_count() or 1)
+    cores = max(1, cores or usable_cores())
     shares = not for_stories and can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares, watches=watches)
     remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}

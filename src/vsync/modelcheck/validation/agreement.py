@@ -12,7 +12,6 @@ Spec: TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 
 from __future__ import annotations
 
-import os
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -25,6 +24,7 @@ import attrs
 from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.errors import EngineStopped, InputError
+from vsync.jobs.cores import usable_cores
 from vsync.modelcheck.validation.node_steps import MissingSite, possible_runs
 from vsync.modelcheck.validation.parts import Parts
 from vsync.modelcheck.validation.recorded.packed import PackedLines
@@ -160,7 +160,7 @@ def checked_by_spec(
     events to check of each file, if not all. Of the protocol events, only those in the first `prefix` lines of each run
     are checked. `on_steps` is as for `check_protocol_with_tlc`.
     """
-    cores = max(1, cores or os.cpu_count() or 1)
+    cores = max(1, cores or usable_cores())
     asked = None if guarantees is None else tuple(guarantees)
     stop = stop or threading.Event()
     parts = _batches(len(paths), cores)
