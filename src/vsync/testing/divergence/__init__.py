@@ -1,0 +1,1 @@
+"""Compares the replicas of a run. ``watching`` records their states."""
