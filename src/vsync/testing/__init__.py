@@ -25,7 +25,7 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
 - ``node_faults`` has those faults as values, for whoever draws them at random.
 - ``stepping`` keeps the loop open between the steps of a ``SteppedCluster``.
 
-On top of that, ``searching`` draws the faults for ``search``. ``divergence/`` compares the members, and finds where they
+On top of that, ``searching`` draws the faults for ``search``. ``divergence/`` compares the members and finds where they
 diverged. ``states`` has the error for that, and ``service_states`` describes the state of a ``tools.Service``. For
 ``nodes_machine``, ``machine_search`` lets Hypothesis draw the faults and the calls, and ``programs`` records them,
 makes them again, and prints them as Python. ``draws`` keeps their arguments within their strategies. ``failures`` has
