@@ -79,10 +79,14 @@ def is_cancelled() -> bool:
 
 
 def fingerprint() -> str:
-    """Returns a digest of the source files, which differs even between installations of the same version."""
+    """Returns a digest of the source files, which differs even between installations of the same version.
+
+    It is the same on Windows, where lines may end with CRLF, and paths have backslashes and sort in another order.
+    """
     digest = hashlib.sha256()
-    for file in source_files():
-        digest.update(str(file.relative_to(PACKAGE.parent)).encode() + b"\0" + file.read_bytes() + b"\0")
+    files = {file.relative_to(PACKAGE.parent).as_posix(): file for file in source_files()}
+    for name, file in sorted(files.items()):
+        digest.update(name.encode() + b"\0" + file.read_bytes().replace(b"\r\n", b"\n") + b"\0")
     return digest.hexdigest()
 
 

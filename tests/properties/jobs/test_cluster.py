@@ -93,6 +93,18 @@ def test_the_trace_of_a_remote_failure_is_kept_locally(scheduler: str, tmp_path:
         assert not check_file(run.trace).accepted
 
 
+def test_the_fingerprint_ignores_line_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A checkout on Windows has the same code as one on Linux."""
+    monkeypatch.setattr(cluster, "PACKAGE", tmp_path)
+    monkeypatch.setattr(cluster, "source_files", lambda: [tmp_path / "a.py"])
+
+    def of(source: bytes) -> str:
+        (tmp_path / "a.py").write_bytes(source)
+        return cluster.fingerprint()
+
+    assert of(b"a = 1\r\n") == of(b"a = 1\n") != of(b"a = 2\n")
+
+
 def _other_fingerprint() -> None:
     cluster.fingerprint = lambda: "another"
 
