@@ -63,6 +63,8 @@ class _CompletingParser(argparse.ArgumentParser):
             action.complete = shtab.DIRECTORY  # type: ignore[attr-defined]
         elif action.choices is None:
             action.choices = _known_values(self.prog, action.dest)
+        else:
+            action.choices = list(action.choices)  # shtab 1.9 indexes them, which fails for a dict
         return action
 
 
