@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
@@ -13,7 +14,7 @@ from vsync.conform.given_runs import first_run
 from vsync.conform.moves import Scenario, Wait
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import HARNESS
-from vsync.conform.results import RunResult, TooLong, play
+from vsync.conform.results import Failure, RunResult, TooLong, play
 from vsync.conform.slicing import sliced
 from vsync.learn.course.stages import Search
 
@@ -21,12 +22,14 @@ EXTREME_STEPS_MAX: Final = 20_000
 SHRINK_STEPS_MAX: Final = 10_000
 FEW_MOVES: Final = 10
 TIMERS_MAX: Final = 4
+_TOO_MUCH_TRAFFIC: Final = re.compile("flood the network|floods its output|wrote a line of more than")
 
 
 def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult, str] | None:
     """Return the first run that fails, if any, and perhaps a hint for its reader.
 
-    An extreme run is abandoned if it exceeds the limits of the harness: a wasteful program is not a wrong one.
+    An extreme run is abandoned if it has more traffic than the harness allows: a wasteful program is not a wrong one.
+    But one that hangs, runs out of memory or violates a guarantee fails, as in any run.
     """
     with Processes(command, test.settings.memory_mib) as nodes:
         for run in _ordinary_runs(nodes, test):
@@ -36,9 +39,13 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
         for extreme in test.extreme:
             with contextlib.suppress(TooLong):
                 run = play(nodes, test.settings, extreme.scenario, steps_max=EXTREME_STEPS_MAX)
-                if run.failure and not run.failure.is_costly:
+                if run.failure and not _is_only_wasteful(run.failure):
                     return sliced(run), extreme.hint
     return None
+
+
+def _is_only_wasteful(failure: Failure) -> bool:
+    return failure.kind == "protocol" and failure.is_costly and bool(_TOO_MUCH_TRAFFIC.search(failure.sentence))
 
 
 def _ordinary_runs(nodes: Processes, test: Search) -> Iterator[RunResult]:
