@@ -1,8 +1,8 @@
 """`vsync grade`: runs the staged tests of an assignment on a submission, or on a class's (`vsync.learn.course`).
 
-JSON: `assignment`, `seed`, and `grades`: objects with `name`, `points`, `of`, `seconds`, `problem` (null, or why
-nothing could be tested) and `stages` (objects with `stage`, `title`, `status`, `points`, `sentence` and `details`).
-`status` is "passed", "failed" or "skipped".
+JSON: `assignment`, `seed`, and `grades`: objects with `name`, `file` (the program that was graded, or null), `points`,
+`of`, `seconds`, `problem` (null, or why nothing could be tested) and `stages` (objects with `stage`, `title`, `status`,
+`points`, `sentence` and `details`). `status` is "passed", "failed" or "skipped".
 """
 
 import argparse
@@ -28,7 +28,15 @@ from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.workers import results_of
 from vsync.learn.course.assignments import ASSIGNMENTS
-from vsync.learn.course.grading import Exam, Grade, evidence_folder, graded, remove_evidence
+from vsync.learn.course.grading import Exam, Grade, graded
+from vsync.learn.course.report_files import (
+    REPORT,
+    check_class_output,
+    check_report_folder,
+    evidence_folder,
+    heading,
+    remove_evidence,
+)
 from vsync.learn.course.spreadsheet import as_csv, has_other_content
 from vsync.learn.course.stages import Assignment, Budget
 from vsync.learn.course.submissions import (
@@ -64,7 +72,6 @@ EXIT_CODES = {
 }
 SECONDS: Final = 120
 MEMORY_MIB: Final = 2048
-REPORT: Final = "report.txt"
 WORKER: Final = (sys.executable, "-P", "-m", "vsync.cli.conformance.stage_worker")
 _IN_PLACE: Final = "To repeat it, run in the folder of the program"
 _IN_A_COPY: Final = "To repeat it, copy {place} into the folder of the program, and run there"
@@ -131,6 +138,7 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
 
 
 def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Grade:
+    check_report_folder(folder)
     with terminal.progress("grading", None):
         grade = _grade_and_report(exam, (readable(source.resolve().name), source, folder))
     if grade.lacks_compiler:
@@ -151,6 +159,7 @@ def _grade_class(exam: Exam, folder: Path, arguments: argparse.Namespace, termin
     if is_archive(folder):
         folder = unpack_class(folder, exam.scratch / "class")
     found = submissions_in(folder, arguments.output, arguments.csv)
+    check_class_output(arguments.output, folder, found)
     reports = exam.scratch / "reports"  # until all are there, those of an earlier grading stay
     tasks = [(name, path, reports / name) for name, path in found.items()]
     cores = min(arguments.cores or usable_cores(), len(tasks))
@@ -178,7 +187,7 @@ def _grade_and_report(exam: Exam, task: tuple[str, Submission, Path]) -> Grade:
     grade = graded(exam, name, source, folder)
     table = "\n".join(line for _, line in _summary(grade))
     failures = _failures(grade, folder, _IN_PLACE) if source == Path() else _failures(grade, Path(), _IN_A_COPY)
-    parts = [f"{name}: {exam.assignment.name}, with the seed {exam.seed}", table, *failures]
+    parts = [heading(name, exam.assignment, exam.seed), table, *failures]
     folder.mkdir(parents=True, exist_ok=True)
     write_whole(folder / REPORT, visible("\n\n".join(parts)).encode(errors="replace").decode() + "\n")
     return grade
@@ -195,7 +204,7 @@ def _summary(grade: Grade) -> Iterator[tuple[str, str]]:
             result.status,
             f"{number}. {stage.title:{width}}  {grade.points_of(number):3} of {stage.points:3}  {status}",
         )
-    tested = f"  for {Path(grade.program.run[-1]).name.replace('.bin', '.go')}" if grade.program else ""
+    tested = f"  for {grade.file}" if grade.file else ""
     yield "", f"   {'Total':{width}}  {grade.points:3} of {sum(stage.points for stage in stages.values()):3}{tested}"
 
 
@@ -234,6 +243,7 @@ def _as_json(grade: Grade) -> dict[str, Any]:
     ]
     return {
         "name": grade.name,
+        "file": grade.file,
         "points": grade.points,
         "of": grade.assignment.points,
         "seconds": round(grade.seconds, 1),

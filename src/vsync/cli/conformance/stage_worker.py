@@ -24,7 +24,7 @@ import msgspec
 
 from vsync.cli.conformance.conform_report import show_failure
 from vsync.cli.terminal import Terminal
-from vsync.conform.evidence import STEPS, save
+from vsync.conform.evidence import STEPS, TRACE, save
 from vsync.conform.given_runs import replayed
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
@@ -37,6 +37,7 @@ from vsync.learn.course.budgets import excesses
 from vsync.learn.course.fixed_runs import first_fixed_failure
 from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task
 from vsync.learn.course.ready_made import protocols_used, tools_used
+from vsync.learn.course.report_files import CALLS, OUTPUT, evidence_in
 from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
 from vsync.learn.course.store_module import described, loaded, own_frames
 from vsync.learn.course.submissions import STORE_FILE
@@ -60,7 +61,7 @@ def main() -> None:
             resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_BYTES_MAX, FILE_BYTES_MAX))
         for line in tasks:
             result = _result_of(task := msgspec.json.decode(line, type=Task))
-            files = tuple(sorted(path.name for path in task.folder.glob("*")))
+            files = tuple(path.name for path in evidence_in(task.folder))
             sentence, details = _shortened(result.sentence, SENTENCE_MAX), _shortened(result.details, TEXT_MAX)
             results.write(msgspec.json.encode(StageResult(result.status, sentence, details, files)) + b"\n")
 
@@ -172,9 +173,9 @@ def _store(task: Task, test: StoreRuns) -> StageResult:
     if failure is None:
         return PASSED
     (folder := task.folder).mkdir(parents=True, exist_ok=True)
-    for name, text in (("calls.txt", failure.calls), ("output.txt", failure.printed[-STDERR_BYTES_MAX:])):
+    for name, text in ((CALLS, failure.calls), (OUTPUT, failure.printed[-STDERR_BYTES_MAX:])):
         (folder / name).write_text(text, encoding="utf-8", errors="replace")
-    (folder / "run.jsonl").write_bytes(failure.trace)
+    (folder / TRACE).write_bytes(failure.trace)
     return StageResult("failed", failure.sentence, failure.details)
 
 

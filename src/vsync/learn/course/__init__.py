@@ -17,7 +17,7 @@ A submission is graded like this:
    `extreme_runs` long waits and large backlogs. A budget limits the packets, bytes and delays of a fixed
    run (`budgets`). For the store, `store_runs` injects faults and checks what the clients were told.
    `ready_made` notices the parts of vsync that would solve the exercise.
-4. `spreadsheet` writes the grades of the class as CSV.
+4. `spreadsheet` writes the grades of the class as CSV. `report_files` keeps the reports apart from students' work.
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading
 of the whole class; as it is, the worker is killed at its time or memory limit, and the next stage gets a new one.

@@ -7,7 +7,6 @@ exceeds a limit is killed with all that it has started, and the next stage gets 
 from __future__ import annotations
 
 import os
-import shutil
 import tempfile
 import time
 from collections.abc import Sequence
@@ -19,12 +18,14 @@ import msgspec
 
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour, shown
+from vsync.learn.course.report_files import evidence_folder, remove_evidence
 from vsync.learn.course.stages import PASSED, Assignment, StageResult
 from vsync.learn.course.submissions import (
     BadSubmission,
     MissingCompiler,
     Program,
     Submission,
+    main_file,
     program_in,
     readable,
     unpack,
@@ -86,7 +87,10 @@ class Exam:
 
 @attrs.frozen(kw_only=True)
 class Grade:
-    """The result of a submission. `problem` says why no stage could be tested, if that is so."""
+    """The result of a submission.
+
+    `problem` says why no stage could be tested, if that is so. `file` is the place of the program in the submission.
+    """
 
     name: str
     assignment: Assignment
@@ -94,6 +98,7 @@ class Grade:
     seconds: float
     problem: StageResult | None = None
     program: Program | None = None
+    file: str | None = None
     lacks_compiler: bool = False
 
     def points_of(self, number: int) -> int:
@@ -117,13 +122,18 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
     began, assignment = time.monotonic(), exam.assignment
     numbers = exam.only or range(1, len(assignment.stages) + 1)
     results: dict[int, StageResult] = {}
-    problem = program = None
+    problem = program = file = None
     lacks_compiler = False
     renamed: dict[str, str] = {}
+    origins: dict[Path, str] = {}
     remove_evidence(assignment, report)
     with tempfile.TemporaryDirectory(dir=exam.scratch, ignore_cleanup_errors=True) as scratch:
         try:
-            folder = unpack(source, Path(scratch, "copy"), is_in_python=assignment.is_in_python, renamed=renamed)
+            folder = unpack(
+                source, Path(scratch, "copy"), is_in_python=assignment.is_in_python, renamed=renamed, origins=origins
+            )
+            main = main_file(folder, is_in_python=assignment.is_in_python)
+            file = readable(origins.get(main, main.name))
             program = None if assignment.is_in_python else program_in(folder)
         except BadSubmission as error:
             problem = StageResult("failed", readable(str(error)))
@@ -144,19 +154,9 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
         seconds=seconds,
         problem=problem,
         program=program.with_names(renamed) if program else None,
+        file=file,
         lacks_compiler=lacks_compiler,
     )
-
-
-def evidence_folder(report: Path, number: int) -> Path:
-    """Return the folder for the failing run of a stage."""
-    return report / f"stage-{number}"
-
-
-def remove_evidence(assignment: Assignment, report: Path) -> None:
-    """Remove the failing runs of an earlier grading."""
-    for number in range(1, len(assignment.stages) + 1):
-        shutil.rmtree(evidence_folder(report, number), ignore_errors=True)
 
 
 def _skipped(exam: Exam, number: int, results: dict[int, StageResult]) -> StageResult | None:

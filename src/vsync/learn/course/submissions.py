@@ -11,7 +11,7 @@ import tarfile
 import tempfile
 import zipfile
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from itertools import chain, count
 from pathlib import Path
 from typing import IO, Final, NamedTuple
@@ -90,7 +90,7 @@ def looks_like_a_class(source: Path, reports: Path) -> bool:
         programs = 0
         for entry in folder.iterdir():
             if _counts(entry.name) and entry.resolve() != reports.resolve():
-                files = _regular_files(entry) if entry.is_dir() else [entry]
+                files = regular_files(entry) if entry.is_dir() else [entry]
                 programs += any(file.name in names or _is_starter(file) or _is_whole_program(file) for file in files)
         return programs > 1
     return False
@@ -185,16 +185,25 @@ def readable(text: str) -> str:
     return re.sub("[\udc80-\udcff]+", lambda found: os.fsencode(found[0]).decode("cp1252", errors="replace"), text)
 
 
-def unpack(source: Submission, target: Path, *, is_in_python: bool, renamed: dict[str, str] | None = None) -> Path:
+def unpack(
+    source: Submission,
+    target: Path,
+    *,
+    is_in_python: bool,
+    renamed: dict[str, str] | None = None,
+    origins: dict[Path, str] | None = None,
+) -> Path:
     """Copy a submission, and return the folder of the copy that has its program. Raises BadSubmission.
 
-    If the program has another name in the copy, `renamed` gets an entry from that name to the student's.
+    If the program has another name in the copy, `renamed` gets an entry from that name to the student's. `origins`
+    gets the place in the submission of each file of the copy, such as `work/mine.py in week1.zip`.
     """
     renamed = {} if renamed is None else renamed
+    origins = {} if origins is None else origins
     wanted = (STORE_FILE,) if is_in_python else _PROGRAMS
     try:
-        _copy(source, target, wanted, renamed)
-        _name_the_program(target, wanted, renamed)
+        origins.update(_copy(source, target, wanted, renamed))
+        _name_the_program(target, wanted, renamed, origins)
     except BadSubmission:
         raise
     except Exception as error:  # whatever a damaged archive raises, the other students must get their grades
@@ -211,27 +220,38 @@ def unpack(source: Submission, target: Path, *, is_in_python: bool, renamed: dic
             raise BadSubmission(f"there are programs in several folders ({names}): keep only one")
 
 
-def _copy(source: Submission, target: Path, wanted: tuple[str, ...], renamed: dict[str, str]) -> None:
+def _copy(source: Submission, target: Path, wanted: tuple[str, ...], renamed: dict[str, str]) -> dict[Path, str]:
+    """Copy a submission, and return where each file has come from."""
     copier = _Copier()
     if isinstance(source, dict):
         for name, path in source.items():
-            copier.copy(path, target / name)
+            copier.copy(path, target / name, path.name)
     elif source.is_dir():
-        copier.copy(source, target)
+        copier.copy(source, target, "")
     elif is_archive(source):
-        copier.extract(source, target)
+        copier.extract(source, target, source.name)
     elif _is_source(source):
         name = STORE_FILE if STORE_FILE in wanted else _SINGLE_FILES[source.suffix.lower()]
-        copier.copy(source, target / name)
+        copier.copy(source, target / name, source.name)
         renamed[name] = _student_and_file(source)[1] or source.name
     else:
         raise BadSubmission(f"{source.name} is neither a source file nor a ZIP or tar file: hand in one of those")
-    has_program = any(path.name in wanted and not _is_starter(path) for path in target.rglob("*"))
-    if not has_program and len(archives := [*filter(is_archive, target.rglob("*"))]) == 1:
-        copier.extract(archives[0], target)
+    # Beside a program, an archive is a backup. Otherwise it is what the student has uploaded.
+    archives = [*filter(is_archive, copier.origins)]
+    if len(archives) == 1:
+        own = {path for path in copier.origins if not _is_starter(path)}
+        if not any(path.name.lower() in wanted or _reads_like_a_program(path, wanted) for path in own):
+            copier.extract(archives[0], target, copier.origins[archives[0]], keep=own)
+    return copier.origins
 
 
-def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str]) -> None:
+def _reads_like_a_program(path: Path, wanted: tuple[str, ...]) -> bool:
+    if STORE_FILE in wanted:
+        return path.suffix == ".py" and _STORE_WORD in path.read_bytes()
+    return _is_source(path) and _NODE_WORD in path.read_bytes()
+
+
+def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str], origins: dict[Path, str]) -> None:
     """Remove untouched starters beside a solution, and give a solution of another name the one that is wanted."""
     if "run.sh" in wanted and (scripts := _folders_with(("run.sh",), top)):
         # A script may run any file, so nothing is renamed. But a starter nearer to the top would be graded.
@@ -244,9 +264,8 @@ def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str
     own = [path for path in sources if path not in starters]
     named = [path for path in own if path.name in wanted]
     if not named:
-        word = _STORE_WORD if STORE_FILE in wanted else _NODE_WORD
         named = [path for path in own if path.name.lower() in wanted] or (
-            own if len(own) == 1 and not starters else [path for path in own if word in path.read_bytes()]
+            own if len(own) == 1 and not starters else [path for path in own if _reads_like_a_program(path, wanted)]
         )
         if len(named) != 1:
             return
@@ -256,6 +275,7 @@ def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str
         name = STORE_FILE if STORE_FILE in wanted else _SINGLE_FILES[program.suffix.lower()]
         program.rename(program.with_name(name))
         renamed[name] = program.name
+        origins[program.with_name(name)] = origins[program]
 
 
 def _is_source(path: Path) -> bool:
@@ -267,20 +287,27 @@ def _is_starter(path: Path) -> bool:
     return path.is_file() and path.read_bytes().split() in (each.read_bytes().split() for each in starters)
 
 
+def main_file(folder: Path, *, is_in_python: bool) -> Path:
+    """Return the file of a copy that is graded."""
+    names = (STORE_FILE,) if is_in_python else _PROGRAMS
+    return next(folder / name for name in names if (folder / name).is_file())
+
+
 def program_in(folder: Path) -> Program:
     """Return how to build and run the program of a copy. Raises MissingCompiler."""
-    if (folder / "run.sh").is_file():
+    name = main_file(folder, is_in_python=False).name
+    if name == "run.sh":
         for script in (folder / "build.sh", folder / "run.sh"):
             if script.is_file():  # as an editor on Windows may have saved it
                 script.write_bytes(script.read_bytes().removeprefix(b"\xef\xbb\xbf").replace(b"\r\n", b"\n"))
         return Program(("bash", "build.sh") if (folder / "build.sh").is_file() else (), ("bash", "run.sh"))
-    if (folder / "node.py").is_file():
+    if name == "node.py":
         return Program((), (sys.executable, "node.py"))
-    if (folder / "node.go").is_file():
+    if name == "node.go":
         files = sorted(f"./{path.name}" for path in folder.glob("*.go") if not path.name.endswith("_test.go"))
         sources = ["."] if (folder / "go.mod").is_file() else files
         return Program((_installed("go", "Go"), "build", "-o", "node.bin", *sources), ("./node.bin",))
-    return Program((), (_installed("node", "Node.js"), "node.cjs" if (folder / "node.cjs").is_file() else "node.js"))
+    return Program((), (_installed("node", "Node.js"), name))
 
 
 def _installed(command: str, language: str) -> str:
@@ -308,15 +335,21 @@ class _Copier:
 
     def __init__(self) -> None:
         self._files = self._bytes = 0
+        self.origins: dict[Path, str] = {}
 
-    def copy(self, source: Path, target: Path) -> None:
-        for path in _regular_files(source) if source.is_dir() else [source]:
+    def copy(self, source: Path, target: Path, origin: str) -> None:
+        for path in regular_files(source) if source.is_dir() else [source]:
+            inner = path.relative_to(source)
             with path.open("rb") as file:
-                self.write(file, target / path.relative_to(source), path.stat().st_mode)
+                self.write(file, target / inner, path.stat().st_mode)
+            self.origins[target / inner] = str(origin / inner)
 
-    def extract(self, source: Path, target: Path) -> None:
+    def extract(self, source: Path, target: Path, origin: str, keep: Container[Path] = ()) -> None:
         for parts, file, mode in _members(source):
-            self.write(file, target.joinpath(*parts), mode)
+            path = target.joinpath(*parts)
+            if path not in keep:
+                self.write(file, path, mode)
+                self.origins[path] = f"{'/'.join(parts)} in {origin}"
 
     def write(self, file: IO[bytes], path: Path, mode: int) -> None:
         """Write a file. Of its original `mode`, only the permissions to execute it are kept."""
@@ -362,9 +395,10 @@ def _tar_members(path: Path) -> Iterator[tuple[str, IO[bytes], int]]:
                 yield member.name, file, member.mode
 
 
-def _regular_files(folder: Path) -> Iterator[Path]:
+def regular_files(folder: Path) -> Iterator[Path]:
+    """Yield the files that a copy of this folder would have."""
     for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
         if _counts(entry.name) and entry.is_dir(follow_symlinks=False):
-            yield from _regular_files(Path(entry.path))
+            yield from regular_files(Path(entry.path))
         elif _counts(entry.name) and entry.is_file(follow_symlinks=False):
             yield Path(entry.path)

@@ -8,13 +8,18 @@ import sys
 import zipfile
 from pathlib import Path
 
+import attrs
 import pytest
 
 from support.command_line import CommandLine, is_running, needs_proc
+from vsync.conform import protocol
+from vsync.conform.moves import Multicast, Scenario
 from vsync.learn.course import submissions
 from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.fixed_runs import first_fixed_failure
 from vsync.learn.course.handouts import files_for
 from vsync.learn.course.spreadsheet import as_text
+from vsync.learn.course.stages import Extreme
 from vsync.learn.course.submissions import BadSubmission, program_in, submissions_in, unpack, unpack_class
 
 BEST_EFFORT = """
@@ -204,6 +209,33 @@ def test_the_solution_is_found_under_any_name_and_beside_a_starter(files, progra
     assert (folder / program).read_text().startswith("mine")
 
 
+@pytest.mark.parametrize(
+    ("loose", "zipped", "graded"),
+    [
+        ({"mine.py": "new init_ok"}, {"mine.py": "old init_ok"}, "mine.py"),
+        ({"work/mine.py": "new init_ok"}, {"node.py": "old init_ok"}, "work/mine.py"),
+        ({"mine.py": "new"}, {"mine.py": "old init_ok"}, "mine.py"),
+        ({"node.py": STARTER, "plot.py": ""}, {"node.py": "new"}, "node.py in a.zip"),
+    ],
+)
+def test_an_archive_counts_only_if_no_program_is_beside_it(loose, zipped, graded, tmp_path):
+    write_zip(tmp_path / "ada/a.zip", zipped)
+    for name, text in loose.items():
+        write(tmp_path / "ada" / name, text)
+    origins = {}
+    program = unpack(tmp_path / "ada", tmp_path / "copy", is_in_python=False, origins=origins) / "node.py"
+    assert program.read_text().startswith("new")
+    assert origins[program] == graded
+
+
+@pytest.mark.parametrize("assignment", ["causal", "store"])
+def test_the_graded_file_is_named_as_the_student_knows_it(assignment, vsync):
+    write_zip("ada/week.zip", {"work/mine.py": "raise SystemExit(7)"})
+    assert vsync("grade", assignment, "ada", "--stage", "1", "--json") == 1
+    assert vsync.json["grades"][0]["file"] == "work/mine.py in week.zip"
+    assert "for work/mine.py in week.zip" in Path("grade-report/report.txt").read_text()
+
+
 def test_a_script_is_found_below_a_starter(tmp_path):
     """The files beside the script stay as they are, since it may run them."""
     write_zip(tmp_path / "ada.zip", {"node.py": STARTER, "work/run.sh": "", "work/mine.py": "init_ok"})
@@ -378,6 +410,58 @@ def test_a_class_can_be_graded_again_into_the_same_file(file, text, vsync):
     write(file, text)
     for _ in range(2):
         assert vsync("grade", "causal", "class", "--csv", file, "--cores", "1") == 0
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "class --csv grades.csv -o class",
+        "class --csv grades.csv -o class/bo",
+        "class --csv grades.csv -o class/bo/feedback",
+        "class --csv grades.csv -o link",
+        "class.zip --csv grades.csv -o class",
+        "class/ada -o class/ada",
+    ],
+)
+def test_the_reports_do_not_change_submissions(words, vsync):
+    write("class/ada/report.txt", "answers")
+    write("class/bo/answers.pdf")
+    shutil.make_archive("class", "zip", "class")
+    os.symlink("class", "link")
+    before = sorted(Path().rglob("*"))
+    assert vsync("grade", "causal", *words.split()) == 2
+    assert "--output" in vsync.err
+    assert sorted(Path().rglob("*")) == before
+    assert Path("class/ada/report.txt").read_text() == "answers"
+
+
+def test_grading_again_removes_only_the_files_of_the_grader(vsync):
+    """The reports may have a folder of their own inside the class."""
+    words = ("grade", "causal", "class", "--csv", "grades.csv", "-o", "class/out")
+    write("class/ada.txt")
+    assert vsync(*words) == 0
+    for name in ("stage-1/run.jsonl", "stage-1/notes.md", "stage-2/run.jsonl", "stage-2/n1.stderr"):
+        write(f"class/out/ada/{name}")
+    assert vsync(*words) == 0
+    assert {path.name for path in Path("class/out/ada").rglob("*")} == {"report.txt", "stage-1", "notes.md"}
+
+
+@pytest.mark.parametrize(
+    ("statement", "passes"),
+    [
+        ("sys.stdin.read()", False),
+        ("print('\\n' * 20_000)", True),
+        ("say(me, type='data', padding=' ' * 2_000_000)", True),
+        ("say('n2', type='data', padding=' ' * 20_000)", True),
+    ],
+)
+def test_an_extreme_run_excuses_traffic_but_no_hang(statement, passes, tmp_path, monkeypatch):
+    """The limits on traffic are those of a step, a line and a run."""
+    monkeypatch.setattr(protocol, "RUN_BYTES_MAX", 10_000)
+    write(tmp_path / "node.py", BEST_EFFORT.replace("for member in", f"{statement}\n        for member in"))
+    extreme = Extreme(Scenario(2, (Multicast("n1"),)), "")
+    test = attrs.evolve(ASSIGNMENTS["causal"].stages[0].test, fixed=(), aimed=(), timed=(), extreme=(extreme,))
+    assert (first_fixed_failure([sys.executable, str(tmp_path / "node.py")], test) is None) == passes
 
 
 def test_a_class_without_csv_is_told_how_to_grade_it(vsync):
