@@ -54,13 +54,19 @@ def simulated_group(request: pytest.FixtureRequest, tmp_path: Path) -> Generator
         return group
 
     yield make
-    if not request.node.stash.get(FAILED, False):
-        for group in started:
-            group.settle()
-        return
+    has_passed = False
+    try:
+        if not request.node.stash.get(FAILED, False):
+            for group in started:
+                group.settle()
+            has_passed = True
+    finally:
+        if not has_passed:
+            _keep_traces(groups, tmp_path, request.node)
+
+
+def _keep_traces(groups: list[SimulatedGroup], folder: Path, test: pytest.Item) -> None:
     for number, group in enumerate(groups, start=1):
-        path = tmp_path / f"group-{number}.jsonl"
+        path = folder / f"group-{number}.jsonl"
         group.write(path)
-        request.node.add_report_section(
-            "teardown", "vsync", f"vsync show {command(path)} -o page.html draws what happened"
-        )
+        test.add_report_section("teardown", "vsync", f"vsync show {command(path)} -o page.html draws what happened")

@@ -39,6 +39,9 @@ NAME = "group"
 #: Small limits, so that larger states go through a separate channel.
 LIMITS = Limits(window=2, bulk_bytes_min=3 * BLOCK_BYTES)
 ROUNDS_MAX = 500
+"""How many rounds the group may take to settle, besides those for its multicasts and states."""
+ROUNDS_PER_MESSAGE = 10
+"""How many more it gets for each multicast, and each block of a state: a channel carries one packet in a round."""
 ANSWERS_MAX = 5000
 """How many multicasts the applications may make while the group settles."""
 CALLS_MAX = 2000
@@ -80,7 +83,8 @@ class SimulatedGroup(Generic[A]):
         self._checker = LiveChecker(header, name="the simulated group")
         self._replicas = Replicas(application)
         self.world = World(recording=False, on_line=self._observe, limits=LIMITS, applications=self._replicas)
-        self._answers = 0
+        self._asked = 0  # multicasts of the test
+        self._answers = 0  # and those of the applications
         self._incarnations: Counter[int] = Counter()
         self._numbers: Counter[Address] = Counter()
         self._contacts: dict[Address, tuple[Address, ...]] = {}
@@ -147,6 +151,7 @@ class SimulatedGroup(Generic[A]):
             raise InputError(f"{call!r:.40} is not a Call: write Call(payload=..., kind=...)")
         if not (multicast := self._multicast(Address.parse(process) if isinstance(process, str) else process, call)):
             raise InputError(f"{process} is not a member of the group: choose from {self.members()}")
+        self._asked += 1
         self._make(multicast)
 
     def join(self, site: Address) -> Address:
@@ -254,14 +259,14 @@ class SimulatedGroup(Generic[A]):
             ReplicasDiffer: The states differ.
             AssertionError: The group does not settle.
         """
-        before = self._answers
-        for _ in range(ROUNDS_MAX):
-            if not self._settle_round():
-                break
+        before, rounds = self._answers, 0
+        while self._settle_round():
+            rounds += 1
             if self._answers - before > ANSWERS_MAX:
                 raise AssertionError(f"the group has not settled after {ANSWERS_MAX:,} multicasts: {ENDLESS}")
-        else:
-            raise AssertionError(f"the group has not settled after {ROUNDS_MAX} rounds: {ENDLESS}")
+            messages = self._asked + self._answers + self._replicas.blocks_given
+            if rounds >= ROUNDS_MAX + ROUNDS_PER_MESSAGE * messages:
+                raise AssertionError(f"the group has not settled after {rounds:,} rounds")
         if self.majority_left():
             self._at_rest()
 

@@ -66,7 +66,10 @@ class ApplicationMachine(RuleBasedStateMachine):
         """Override this to assert a condition after every step; `group.replicas()` has the applications."""
 
     def at_rest(self, group: SimulatedGroup) -> bool | None:
-        """Override this to assert a condition at the end, when everything is delivered."""
+        """Override this to assert a condition at the end, when everything is delivered.
+
+        It is not called if the faults have cost the group its majority, because multicasts then wait forever.
+        """
 
     def __init_subclass__(cls, **arguments: Any) -> None:
         """Add a rule for the calls of the subclass."""
@@ -176,7 +179,8 @@ class ApplicationMachine(RuleBasedStateMachine):
 
     def _settle(self) -> None:
         faults.take(self.group, faults.Settle())
-        failures.asserted("at_rest", self.at_rest(self.group))
+        if self.group.majority_left():
+            failures.asserted("at_rest", self.at_rest(self.group))
 
     def _attempt(self, what: Callable[[], None]) -> None:
         """Make a step and check the condition; if that fails, add the run to the error."""

@@ -37,6 +37,7 @@ class Replicas(Applications):
         self.application = application
         self.calls: deque[tuple[Address, Call]] = deque()
         self.states = States()
+        self.blocks_given = 0  # of all states for joiners
         self.checked: dict[type, dict[str, str]] = {}  # for each class, what its objects shared at first
 
     def begin(self, process: Address, group: Address, origin: int = 0) -> State:
@@ -87,7 +88,9 @@ class Replica:
 
     def blocks(self) -> Blocks:
         state = self.state()
-        return tuple(state[begin : begin + BLOCK_BYTES] for begin in range(0, len(state), BLOCK_BYTES)) or (b"",)
+        blocks = tuple(state[begin : begin + BLOCK_BYTES] for begin in range(0, len(state), BLOCK_BYTES)) or (b"",)
+        self.replicas.blocks_given += len(blocks)
+        return blocks
 
     def digest(self) -> str:
         return hashlib.sha256(self.state()).hexdigest()[:16]

@@ -48,3 +48,12 @@ def test_the_fixture_makes_groups_and_keeps_the_traces_of_those_that_fail(
     assert ("ReplicasDiffer" in done.stdout) == bool(failed)
     assert len([*tmp_path.glob("kept/test_cars0/*.jsonl")]) == failed
     assert ("draws what happened" in done.stdout) == bool(failed)
+
+
+def test_the_fixture_keeps_the_trace_of_a_group_that_fails_after_the_test(tmp_path: Path) -> None:
+    """The test leaves it to the fixture to let the group settle."""
+    (tmp_path / "test_cars.py").write_text(TEST.format(cars="HastyCars").partition("    group.settle()")[0])
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "vsync.testing.fixtures", "--basetemp", "kept"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=tmp_path)
+    assert "ReplicasDiffer" in check_file(tmp_path / "kept" / "test_cars0" / "group-1.jsonl").notes[0]
+    assert "group-1.jsonl -o page.html" in done.stdout

@@ -217,3 +217,19 @@ def test_members_that_answer_each_other_forever_are_reported() -> None:
     (group := SimulatedGroup(Echo)).call("1.1.1", Call("hello"))
     with pytest.raises(AssertionError, match="without end"):
         group.settle()
+
+
+def test_a_group_gets_the_time_that_its_work_needs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Neither a large state nor a long queue of multicasts is taken for an endless exchange."""
+
+    class Padded(Counter):
+        def state(self):
+            return super().state().ljust(10_000)
+
+    monkeypatch.setattr("vsync.testing.callbacks.group.ROUNDS_MAX", 50)
+    assert len(SimulatedGroup(Padded).members()) == 3
+    group = SimulatedGroup(Counter)
+    for _ in range(50):
+        group.call("2.1.1", Call("add", "gbcast"))
+    group.settle()
+    assert [each.value for each in group.replicas().values()] == [50] * 3

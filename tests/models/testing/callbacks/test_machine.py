@@ -207,3 +207,19 @@ def test_a_run_that_hypothesis_drops_is_not_checked_to_its_end() -> None:
         during_another_error.at_rest = lambda group: False
         with pytest.raises(AssertionError):
             during_another_error.teardown()
+
+
+@pytest.mark.parametrize("rounds", range(3))
+@pytest.mark.parametrize("crashing", range(3))
+def test_at_rest_is_checked_only_if_everything_is_delivered(rounds: int, crashing: int) -> None:
+    """A false suspicion and a crash may together cost the majority. The group then waits, and that is no failure."""
+
+    class Delivered(ApplicationMachine):
+        application = Counter
+
+        def at_rest(self, group):
+            assert all(each.value for each in group.replicas().values())
+
+    steps = [faults.Suspect(site=0, suspected=1), faults.ArriveEverywhere(rounds=rounds)]
+    steps += [faults.CrashSite(site=crashing), faults.Ask(member=0, call=Call("add", "abcast"))]
+    assert Delivered._error_of(steps, is_reducing=True) is None
