@@ -203,13 +203,16 @@ class VirtualLoop(asyncio.BaseEventLoop):
             return
         super().call_exception_handler(context)
 
-    def close(self) -> None:
+    def report_unretrieved(self) -> None:
         """Log the exceptions that nobody has retrieved. asyncio would do so at their collection, in any later test."""
         for future in sorted(self.may_have_failed, key=hash):
             if future._log_traceback:
                 kind = "Task" if isinstance(future, asyncio.Task) else "Future"
                 message = f"{kind} exception was never retrieved"
                 self.call_exception_handler({"message": message, "exception": future.exception(), "future": future})
+
+    def close(self) -> None:
+        self.report_unretrieved()
         super().close()
 
     def create_future(self) -> asyncio.Future[Any]:

@@ -176,7 +176,8 @@ def _totals(campaign: Campaign) -> Iterator[Text]:
     if unexercised := [name for name, cases in report.cases.items() if not cases]:
         yield Text(f"No run exercised these guarantees: {', '.join(unexercised)}.", style="yellow")
     speed = f"{campaign.running_seconds:.0f} s, {report.runs / campaign.running_seconds:.1f} runs per second"
-    twice = f"; {counted(report.twice, 'run')} made twice, the same both times" if report.twice else ""
+    same = "" if any(run.twice for run in report.failures) else ", the same both times"
+    twice = f"; {counted(report.twice, 'run')} made twice{same}" if report.twice else ""
     yield Text(f"{speed}{twice}.")
 
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from support.command_line import CommandLine
+from vsync.errors import EngineError
 from vsync.sim.world import World
 
 
@@ -44,3 +45,29 @@ def test_the_printed_command_repeats_a_failure_that_no_trace_shows(
     (typed,) = re.findall(r"vsync (.*?)\s+reproduces it", vsync.out)
     assert vsync(*typed.split(), "--cores", "1") == 1
     assert "(seeds 3 to 3) fails" in vsync.out
+
+
+def test_failing_runs_are_reported_even_if_tlc_cannot_run(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The first run is a sample, and the second fails."""
+
+    def without_java(*_: object, **__: object) -> None:
+        raise EngineError("Java is missing")
+
+    monkeypatch.setattr("vsync.cli.simulation.campaigns.checked_by_spec", without_java)
+    monkeypatch.setattr("vsync.sim.campaign._nondeterminism", lambda configuration, seed: "planted" * seed)
+    assert vsync("campaign", "--runs=2", "--sample=1", "--twice=1", "--cores=1", "--keep", tmp_path, "--json") == 2
+    unchecked, failure = vsync.json["problems"]
+    assert "Java is missing" in unchecked
+    assert "planted" in failure
+
+
+def test_runs_on_nodes_that_differ_are_not_called_the_same(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The totals agree with the failures above them."""
+    notes = iter(range(10**9))
+    monkeypatch.setattr("vsync.testing.campaign.run._NodeRun._note", lambda run, _: run.timeline.append(next(notes)))
+    assert vsync("campaign", "--nodes", "--workload=cohorts", "--runs=1", "--cores=1", "--keep", tmp_path) == 1
+    assert "1 run made twice." in vsync.out

@@ -16,6 +16,7 @@ from vsync.cli.layout import counted
 from vsync.cli.options import at_least, positive
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
+from vsync.errors import VsyncError
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import stop_on_ctrl_c
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
@@ -124,12 +125,20 @@ def run_and_check(
                 max_failures=1 if until_failure else None,
             )
         running_seconds = time.monotonic() - began
-        checked = _check_samples(report.samples, terminal, cores, stop)
+        unchecked = ""
+        try:
+            checked = _check_samples(report.samples, terminal, cores, stop)
+        except VsyncError as error:
+            if not report.failures:  # the error must not hide these
+                raise
+            checked, unchecked = [], f"TLC has not checked the samples: {error}"
         disagreements = []
         for sample, result in checked:
             if sentence := result.disagreement(sample.check_result):
                 disagreements.append((_keep_trace(sample, arguments.keep), sentence))
     incomplete = _why_incomplete(report, len(seeds), len(checked), interrupted=stop.is_set())
+    if until_failure and report.failures:
+        incomplete = ""
     return Campaign(
         name="simulation",
         first_seed=arguments.seed,
@@ -139,7 +148,7 @@ def run_and_check(
         disagreements=disagreements,
         seconds=time.monotonic() - began,
         running_seconds=running_seconds,
-        stopped="" if until_failure and report.failures else incomplete,
+        stopped="; ".join(filter(None, (incomplete, unchecked))),
     )
 
 

@@ -7,7 +7,6 @@ cluster that need not recover by itself, the operator restarts all nodes; such a
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 import tempfile
 import traceback
@@ -20,7 +19,7 @@ import attrs
 
 from vsync.check.checker import check_file
 from vsync.check.results import CheckResult, Counts
-from vsync.errors import VsyncError
+from vsync.errors import LocalProtocolError, RemoteProtocolError, VsyncError
 from vsync.node import Node
 from vsync.node.values.frames import VERSIONS
 from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, GuaranteeVerdict, Run
@@ -43,7 +42,7 @@ from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
 from vsync.tools.rpc.replies import Replies
 from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS
-from vsync.traces.format import open_trace
+from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import encoded, header_fields
 
 SECONDS_MAX: Final = 1000
@@ -131,7 +130,7 @@ class _NodeRun:
                 error = describe_error(_innermost(raised))
                 self._note("".join(traceback.format_exception(raised)))
             seconds = self.loop.time()
-            gc.collect(0)  # a task reports an error that nobody has seen when it is collected
+            self.loop.report_unretrieved()
             self.is_over = True
         paths = joined_by_run(sorted(self.folder.glob("*.jsonl")))
         traces, check_results = [*map(self._with_header, paths)], [*map(check_file, paths)]
@@ -147,7 +146,7 @@ class _NodeRun:
             counts=counts,
             virtual_ms=int(seconds * 1000),
         )
-        trace = b"" if best is None else traces[best]
+        trace = self._first_line(Header()) if best is None else traces[best]
         run = Run(
             seed=self.seed,
             configuration=self.configuration,
@@ -217,12 +216,13 @@ class _NodeRun:
         return settings
 
     def _with_header(self, path: Path) -> bytes:
-        """The trace, with a header from which the run can be made again."""
         with open_trace(path) as reader:
-            own = reader.header.configuration
-            configuration = {**own, **attrs.asdict(self.configuration), REAL_NODES: True}
-            header = attrs.evolve(reader.header, source=SOURCE, seed=self.seed, configuration=configuration)
-        return encoded(header_fields(header)) + path.read_bytes().partition(b"\n")[2]
+            return self._first_line(reader.header) + path.read_bytes().partition(b"\n")[2]
+
+    def _first_line(self, header: Header) -> bytes:
+        """This header, with all that is needed to make the run again."""
+        configuration = {**header.configuration, **attrs.asdict(self.configuration), REAL_NODES: True}
+        return encoded(header_fields(attrs.evolve(header, source=SOURCE, seed=self.seed, configuration=configuration)))
 
     def _counts(self, traces: list[bytes]) -> dict[str, int]:
         configuration, counts = self.configuration, self.workload.counts.copy()
@@ -253,7 +253,8 @@ class _NodeRun:
 
     def _callback_failed(self, loop: object, context: dict[str, Any]) -> None:
         error = context.get("exception")
-        is_unseen_refusal = "future" in context and isinstance(error, VsyncError)
+        is_refusal = isinstance(error, VsyncError) and not isinstance(error, LocalProtocolError | RemoteProtocolError)
+        is_unseen_refusal = is_refusal and "future" in context
         if isinstance(error, Exception) and not is_unseen_refusal and not self.is_over:
             self._note("".join(traceback.format_exception(error)))
             self.errors.append(f"a callback or task has failed: {describe_error(_innermost(error))}")

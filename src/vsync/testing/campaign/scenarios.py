@@ -116,6 +116,8 @@ class Scenarios:
             return next((f"a flush at node {n} has not returned" for n, call in calls.items() if not call.done()), "")
 
         await self.progress.expect("CallTermination", waiting)
+        for call in calls.values():
+            call.result()  # a call that was refused is done, too
         for member in members:
             member.task.cancel()
 
@@ -237,6 +239,8 @@ class Scenarios:
                 call = self._call(bystander, _multicast_and_flush)
                 await asyncio.wait([call], timeout=BYSTANDER_SECONDS)
                 self.progress.check("FaultIsolation", "" if call.done() else stalled)
+                if call.done():
+                    call.result()
                 await asyncio.sleep(0.3)
             late = f"a process at node {hung} has hung for {seconds:g} s, and is still a member"
             self.progress.check("TimelyExclusion", late if source.lacks(1) else "")

@@ -68,8 +68,11 @@ class ScriptedRun:
     async def finish(self) -> None:
         """Play the script."""
         try:
-            await asyncio.wait_for(self._script(self), SECONDS_MAX)
+            async with asyncio.timeout(SECONDS_MAX) as limit:
+                await self._script(self)
         except TimeoutError:
+            if not limit.expired():
+                raise
             raise Stuck(f"the script has not ended after {SECONDS_MAX} s") from None
 
     def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
