@@ -12,7 +12,7 @@ from typing import Final
 import attrs
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.check.results import selected
+from vsync.check.results import refuse_unknown, selected
 from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header
@@ -93,7 +93,8 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
             f"unknown profile {profile!r}: choose from {', '.join(PROFILES)}, in the header or with --profile"
         )
     without = (*options.without, *(header.without or ()))
-    selected([*without, *options.promises], None)  # raises for an unknown name, and registers a custom one
+    refuse_unknown(header.without or ())
+    selected([*options.without, *options.promises], None)  # raises for an unknown name, and registers a custom one
     more = {*options.promises, *(header.promises or ())}
     promised = {*PROFILES[profile], *more, *(header.guarantees or ()), *(options.guarantees or ())}
     one_order = profile != PRIMARY and "StrongTotalOrder" in promised

@@ -255,6 +255,8 @@ def selected(
     `promised` are the optional guarantees that the header promises. The caller may also request a custom guarantee,
     `module:function`, which the header need not claim. Raises InputError if a requested guarantee is unknown. An
     unknown name in the header is accepted, because it may belong to a later version.
+
+    The module of a custom guarantee is imported, so `asked` must come from the user, and never from a file.
     """
     excluded: dict[str, str] = {}
     promised = tuple(promised or ())
@@ -279,14 +281,22 @@ def selected(
         excluded |= dict.fromkeys(unclaimed, "the header does not claim it")
     if asked is not None:
         wanted = set(asked)
-        unknown = sorted(wanted - GUARANTEES.keys())
-        if unknown:
-            raise InputError(
-                f"unknown guarantee {', '.join(unknown)}: choose from {', '.join(GUARANTEES)}, or name a function of "
-                "your own, as in my_module:function"
-            )
+        refuse_unknown(wanted)
         excluded |= {name: NOT_REQUESTED for name in GUARANTEES if name not in wanted}
     return excluded
+
+
+def refuse_unknown(names: Iterable[str]) -> None:
+    """Raises InputError unless each name is that of a guarantee, or has the form `module:function`.
+
+    Unlike `selected`, it imports nothing, so the names may come from a file.
+    """
+    unknown = sorted({name for name in names if name not in GUARANTEES and ":" not in name})
+    if unknown:
+        raise InputError(
+            f"unknown guarantee {', '.join(unknown)}: choose from {', '.join(GUARANTEES)}, or name a function of "
+            "your own, as in my_module:function"
+        )
 
 
 def lacking(name: str, kinds: Container[str]) -> str:

@@ -8,7 +8,7 @@ from typing import Final
 import attrs
 
 from vsync.check.profiles import PRIMARY, PROFILES
-from vsync.check.results import selected
+from vsync.check.results import refuse_unknown
 from vsync.conform.protocol import LOG_FEATURES, LOG_VERSION, VERSION
 from vsync.errors import InputError
 from vsync.traces.format import PRIMITIVES
@@ -121,7 +121,7 @@ class Settings:
         if self.level == LOG:
             self._refuse_what_logs_lack()
         else:
-            selected(self.without, None)
+            refuse_unknown(self.without)
             if not self.used_primitives(["uniform"]):
                 needed = "cbcast, abcast or uniform" if self.reaches("total") else "cbcast"
                 raise InputError(f"the primitives of the level {self.level} must include {needed}")
