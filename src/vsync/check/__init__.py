@@ -10,7 +10,7 @@ Begin reading with `checker`. Its `TraceChecker` passes each event to one small 
 finds the input that could not be checked, and `verdict` sums all this up, for the command and for Python alike. `live`
 feeds the same checker line by line.
 
-`many_files` finds the traces in folders and files, and the logs that belong to one run.
+`many_files` finds the traces in folders and files, and `runs` decides which logs belong to one run.
 
 A file takes a longer path, which `file_check` directs, because it may be large, incomplete, or from a system that
 promises less:

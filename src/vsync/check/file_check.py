@@ -54,7 +54,15 @@ from vsync.check.results import (
     only_unless,
     unbroken,
 )
-from vsync.check.unused import MISNAMED, UNKNOWN_EVENTS, ending_early, starting_late, unexcused, unused_input
+from vsync.check.unused import (
+    MISNAMED,
+    UNKNOWN_EVENTS,
+    ending_early,
+    starting_late,
+    unexcused,
+    unrecorded_kinds,
+    unused_input,
+)
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd, end_of, listed_ends
@@ -164,6 +172,7 @@ class FileCheck:
             notes=tuple(notes),
             unused=unused,
             allowed=self.options.allowed,
+            unrecorded=unrecorded_kinds(reader, compact, self.options.allowed),
             required=self.options.promises,
             ends_early=tuple(dict.fromkeys(end.log or Path(self.path).name for end in self.ends)),
         )

@@ -47,9 +47,13 @@ def may_go_to_lists(compact: CompactTrace, header: Header, unsent: Iterable[int]
     """
     if not records_multicasts(compact, header):
         return set()
-    # If all recorded multicasts go to groups, the system is taken to have no lists; otherwise the messages of a member
-    # whose log is missing could never count as lost. Logs that end early may just end before the first list.
-    if compact.kinds[Multicasted.kind] and not ends_early and not any(route.to for route in compact.routes):
+    # If all recorded multicasts go to groups, the default one among them, the system is taken to have no lists;
+    # otherwise the messages of a member whose log is missing could never count as lost. But lines that are declared
+    # lost may be just those with the lists.
+    has_lost_lines = ends_early or header.incomplete or compact.with_gaps
+    used = {compact.routes[route] for route, by in zip(compact.route, compact.sender, strict=True) if by != NOBODY}
+    uses_default_group = any(route.group == DEFAULT_GROUP for route in used)
+    if uses_default_group and not has_lost_lines and not any(route.to for route in used):
         return set()
     return {m for m in unsent if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
 
@@ -104,7 +108,8 @@ def ending_early(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
 class Hidden:
     """What gaps may hide: whether or in which view a process delivered these `messages`, and possibly `installs`."""
 
-    def __init__(self, compact: CompactTrace, *, numbered: bool) -> None:
+    def __init__(self, compact: CompactTrace, *, numbered: bool, records_installs: bool) -> None:
+        self.records_installs = records_installs  # then a group without views may have lost them all in gaps
         self.compact = compact
         self.numbered = numbered  # only the system's own numbers prove that no view lies between two others
         self.messages: set[int] = set()
@@ -114,7 +119,7 @@ class Hidden:
         """Adds what is hidden in one group."""
         views = by_view(spans)
         latest = max(views, default=0)
-        if not latest:
+        if not latest and not self.records_installs:
             return
         earliest: dict[str, int] = {}  # by process: the first view that has it as a member
         for number, own in views.items():
@@ -142,7 +147,7 @@ class Hidden:
             if span.view.id and (span.end or log.delivered.between(gaps[0], inf)):
                 self._lacking(span, views[span.view.id], gaps)
 
-    def _lacking(self, span: Span, view: list[Span], gaps: Sequence[int]) -> None:
+    def _lacking(self, span: Span, view: list[Span], gaps: Sequence[float]) -> None:
         """Adds the messages that a span lacks and that may be in a gap, given the order of their senders."""
         compact, log = self.compact, span.log
         lacking = {m for other in view for own in (other.delivered, other.sent) for m in own}.difference(span.delivered)

@@ -1,7 +1,8 @@
 """Finds the traces that some names stand for, and checks each. `vsync check` and `check_file` both go through here.
 
 A name may be that of a file, a folder or a pattern. Files and traces need not match one to one: a file may have several
-traces, which are checked separately, and the logs of the nodes of one run are checked together.
+traces, and a run may have a log for each node. So `find_logs` reads them all, `vsync.check.runs` says which belong
+together, and only then `check_runs` checks each run, once.
 """
 
 import contextlib
@@ -14,12 +15,12 @@ from pathlib import Path
 
 import attrs
 
-from vsync.check.file_check import FileCheck
+from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
-from vsync.check.unused import members_without_log
+from vsync.check.runs import LogFile, Run, folder_of, runs_among, surveyed
 from vsync.errors import InputError
-from vsync.traces.concatenated import parted
+from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
     has_node_steps,
     is_file_or_broken_link,
@@ -31,16 +32,7 @@ from vsync.traces.files import (
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
-from vsync.traces.rotated import Part, part_of
 from vsync.traces.writer import whole_file
-
-
-@attrs.frozen(kw_only=True)
-class Processes:
-    """The processes that have events in a trace, and the members of its views that have none."""
-
-    logged: frozenset[str] = frozenset()
-    absent: frozenset[str] = frozenset()
 
 
 @attrs.frozen(kw_only=True)
@@ -58,9 +50,6 @@ class CheckedTrace:
     file_check: FileCheck | None = None
     first_lines: Mapping[str, int] = attrs.field(factory=dict)
     """In a merged trace, the line at which each log begins."""
-    processes: Processes = attrs.field(factory=Processes)
-    part: Part | None = None
-    """Which part of a rotated log it is, if it is one."""
     lacks_header: bool = False
     """Whether the file is empty, or ends within its first line."""
 
@@ -79,7 +68,8 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
         InputError: If any of the files is not a valid trace.
     """
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
-        checked = with_runs_merged(check_separately(files, options, Path(scratch)), options, Path(scratch))
+        runs = runs_among(find_logs(files, Path(scratch)))
+        checked = check_runs(runs, options, Path(scratch))
     results: list[tuple[str, CheckResult]] = []
     for each in (*checked, *skipped_traces([name], [path for _, path in files])):
         if each.check_result is None:
@@ -153,67 +143,55 @@ def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[Check
 # ---------------------------------------------------------------------------------------------- checking
 
 
-def check_separately(
-    files: Sequence[tuple[str, Path]],
-    options: CheckOptions,
-    scratch: Path,
-    on_done: Callable[[], object] = lambda: None,
-) -> list[CheckedTrace]:
-    """Check each trace in the files, and call `on_done` after each file. An unusable one gets its error as result."""
-    results: list[CheckedTrace] = []
+def find_logs(files: Sequence[tuple[str, Path]], scratch: Path) -> list[LogFile]:
+    """Return the logs in these files. Those that share a file are copied to `scratch`, each into one of its own."""
+    logs: list[LogFile] = []
     for name, path in files:
+        place = Path(os.path.abspath(name))
+        log = LogFile(name=name, path=path, folder=place.parent)
+        if len(files) == 1 and not may_have_several(path):
+            return [log]  # there is nothing to decide, so a long trace is parsed only once
         try:
-            results.append(_check_one(name, path, options, keep_events=len(files) == 1))
+            logs.append(_surveyed(log))
         except AnotherTrace:
-            (folder := scratch / str(len(results))).mkdir()
-            results += [_check_one(f"{name} (from line {line})", part, options) for line, part in parted(path, folder)]
-        on_done()
+            for line, part in parted(path, Path(tempfile.mkdtemp(dir=scratch))):
+                logs.append(_surveyed(LogFile(name=f"{name} (from line {line})", path=part, folder=place)))
+    return logs
+
+
+def _surveyed(log: LogFile) -> LogFile:
+    """Read a log. If it is invalid, its check will say why. Raises AnotherTrace if its file has several."""
+    try:
+        with without_garbage_collection():
+            return surveyed(log)
+    except AnotherTrace:
+        raise
+    except NoHeader:
+        return attrs.evolve(log, lacks_header=True)
+    except InputError:
+        return attrs.evolve(log, stands_alone=True)
+
+
+def check_runs(
+    runs: Sequence[Run], options: CheckOptions, scratch: Path, on_done: Callable[[], object] = lambda: None
+) -> list[CheckedTrace]:
+    """Check each run, and then call `on_done` once for each of its logs. An unusable one gets its error as result."""
+    results: list[CheckedTrace] = []
+    for run in runs:
+        first = run[0]
+        if len(run) == 1:
+            results.append(_check_one(first.name, first.path, options, keep_events=len(runs) == 1))
+        else:
+            files = [(log.name, log.path) for log in run]
+            merged = check_merged(files, options, Path(tempfile.mkdtemp(dir=scratch)), None)
+            title = f"{merged.file} ({first.run})" if first.run else merged.file
+            title += f" in {os.path.relpath(folder_of(run))}"
+            if any(each.file == title for each in results):  # a folder may have several runs without names
+                title += f", with {first.name}"
+            results.append(attrs.evolve(merged, file=title))
+        for _ in run:
+            on_done()
     return results
-
-
-def with_runs_merged(results: list[CheckedTrace], options: CheckOptions, scratch: Path) -> list[CheckedTrace]:
-    """Replace the results for the logs of one run by the result for all of them together."""
-    headless = [each for each in results if each.lacks_header and each.is_file]
-    candidates: dict[str | None, list[CheckedTrace]] = {}
-    for each in results:
-        if each.check_result is not None and each.is_file:
-            candidates.setdefault(each.check_result.run, []).append(each)
-    for name, alike in candidates.items():
-        runs = [*_runs_among(alike, is_named=bool(name))]
-        if name and len(alike) == 1:
-            runs = [alike]
-        for whole in runs:
-            # A file that is cut off in its header names no run, but may be the log that the others refer to.
-            folders = {Path(each.path).parent for each in whole}
-            logs = [*whole, *(each for each in headless if Path(each.path).parent in folders)]
-            if len(logs) == 1:
-                continue
-            files = {each.file: Path(each.path) for each in logs}
-            merged = check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
-            folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in files.values()]))
-            title = f"{merged.file} ({name})" if name else merged.file
-            merged = attrs.evolve(merged, file=f"{title} in {folder}")
-            results = [*(each for each in results if each.file not in files), merged]
-    return results
-
-
-def _runs_among(logs: list[CheckedTrace], *, is_named: bool, depth: int = 0) -> Iterator[list[CheckedTrace]]:
-    """Yield all these logs if they are one run, or else the runs among those of each folder, and so on downwards.
-
-    The logs of one run have different processes, or are different parts. Its name or its views must connect them.
-    """
-    if len(logs) < 2:
-        return
-    logged = [name for each in logs for name in ([each.part] if each.part else each.processes.logged)]
-    absent = {process for each in logs for process in each.processes.absent}
-    folders: dict[tuple[str, ...], list[CheckedTrace]] = {}
-    for each in logs:
-        folders.setdefault(Path(each.path).parent.parts[: depth + 1], []).append(each)
-    if len(logged) == len({*logged}) and (is_named or not absent.isdisjoint(logged)):
-        yield logs
-    elif any(len(folder) > depth for folder in folders):
-        for part in folders.values():
-            yield from _runs_among(part, is_named=is_named, depth=depth + 1)
 
 
 def check_merged(
@@ -242,21 +220,11 @@ def check_merged(
 
 
 def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: bool = False) -> CheckedTrace:
-    """Check a file with one trace. Raises AnotherTrace if it has several."""
+    """Check a file with one trace."""
     try:
         check = FileCheck(path, options)
         kept = check if keep_events else None
-        return CheckedTrace(
-            file=name,
-            path=path,
-            options=options,
-            check_result=check.check_result,
-            file_check=kept,
-            processes=Processes(logged=frozenset(check.compact.logs), absent=members_without_log(check.compact)),
-            part=part_of(check.header),
-        )
-    except AnotherTrace:
-        raise
+        return CheckedTrace(file=name, path=path, options=options, check_result=check.check_result, file_check=kept)
     except InputError as error:
         problem = str(error).replace(str(path), name)
         return CheckedTrace(file=name, path=path, error=problem, lacks_header=isinstance(error, NoHeader))

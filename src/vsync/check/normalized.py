@@ -30,6 +30,7 @@ from msgspec.structs import asdict, replace
 from vsync.check import gaps
 from vsync.check.profiles import PRIMARY, CheckPlan
 from vsync.check.results import Ending
+from vsync.check.unused import members_without_log
 from vsync.check.wording import VIEW_UNKNOWN, listed
 from vsync.errors import InputError
 from vsync.traces.compact import NOBODY, CompactTrace, Route
@@ -82,14 +83,17 @@ class NormalizedTrace:
         self.groups = spans_of(compact, self.route)
         self.recorded = self.groups
         """The spans with all recorded messages, including those that a gap affects."""
-        hidden = gaps.Hidden(compact, numbered=numbered)
+        hidden = gaps.Hidden(compact, numbered=numbered, records_installs=Installed.kind in (header.records or ()))
         self.incomplete = {*header.incomplete} if isinstance(header.incomplete, tuple) else set()
         """The processes whose logs are incomplete."""
         logs = compact.logs.values()
         is_minimised = "minimised" in header.configuration
         self._may_lack_processes = bool(ends) or (ENDING_EARLY in header.configuration and not is_minimised)
-        complete = plan.complete and not (self._may_lack_processes or header.incomplete or compact.with_gaps)
+        is_declared = header.incomplete and not is_minimised  # `header_for_part` has weighed the two declarations
+        complete = plan.complete and not (self._may_lack_processes or is_declared or compact.with_gaps)
         self._contradicted = plan.complete and not complete
+        if not is_minimised:  # `complete` speaks only for the logs that are there
+            self.incomplete.update(members_without_log(compact))
         if not is_minimised and not complete:
             for spans in self.groups.values():
                 gaps.note_late_starts(compact, spans, ends)

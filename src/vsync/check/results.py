@@ -156,6 +156,8 @@ class CheckResult:
         allowed: The causes of unused input that the caller accepts.
         required: The guarantees that must have been checked for the trace to hold.
         ends_early: The names of the files that may lack their last events.
+        unrecorded: If unknown events are allowed: the kinds of events that the trace lacks, and that none of the
+            unknown ones is suspected to stand for.
     """
 
     findings: tuple[Finding, ...]
@@ -171,6 +173,7 @@ class CheckResult:
     allowed: tuple[str, ...] = ()
     required: tuple[str, ...] = ()
     ends_early: tuple[str, ...] = ()
+    unrecorded: tuple[str, ...] = ()
 
     @property
     def accepted(self) -> bool:

@@ -6,7 +6,7 @@ from typing import Final
 from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import Installed, TraceReader
+from vsync.traces.format import CHECKED_KINDS, Installed, TraceReader
 from vsync.traces.joined import release_numbers
 from vsync.traces.rotated import WITH_GAPS, LateStart, is_rotated
 from vsync.version import __version__
@@ -89,6 +89,15 @@ def unknown_events(reader: TraceReader) -> dict[str, str]:
     if reader.unknown and release_numbers(reader.header.release) <= release_numbers(__version__):
         return {UNKNOWN_EVENTS: f"events named {_some(reader.unknown)} were skipped"}
     return {}
+
+
+def unrecorded_kinds(reader: TraceReader, compact: CompactTrace, allowed: Collection[str]) -> tuple[str, ...]:
+    """Returns the kinds of events that a trace lacks, and that its allowed unknown events do not stand for."""
+    if not reader.unknown or UNKNOWN_EVENTS not in allowed:
+        return ()
+    # An event with a message or a view may be a misnamed one of any kind that the system records.
+    suspected = (reader.header.records or CHECKED_KINDS) if reader.lookalikes else ()
+    return tuple(kind for kind in CHECKED_KINDS if not compact.kinds[kind] and kind not in suspected)
 
 
 def _some(names: Iterable[str]) -> str:

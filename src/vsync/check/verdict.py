@@ -92,7 +92,7 @@ def missing_event(result: CheckResult) -> str:
     kinds = {Installed.kind: counts.views, Multicasted.kind: counts.multicasts, Delivered.kind: counts.deliveries}
     if not counts.multicasts and not counts.deliveries:
         kinds = {Installed.kind: counts.views}  # a log of views alone is valid
-    return next((kind for kind, count in kinds.items() if not count), "")
+    return next((kind for kind, count in kinds.items() if not count and kind not in result.unrecorded), "")
 
 
 def _tally(result: CheckResult) -> str:

@@ -17,12 +17,13 @@ import sys
 from array import array
 from bisect import bisect_left, insort
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from msgspec import Struct, to_builtins
 
 from vsync.traces.format import (
+    ANYWHERE,
     CBCAST,
     DEFAULT_GROUP,
     END_LABELS,
@@ -86,13 +87,19 @@ class Log:
         self.name, self.number = name, number
         self.delivered, self.sent, self.safe = Column(), Column(), Column()
         self.changes: list[Installed | Left | Crashed] = []
-        self.gaps: list[int] = []
+        self.gaps: list[float] = []
         self.latest = NOBODY  # while the file is read: the greatest number that it has multicast or delivered
 
     @property
     def has_crashed(self) -> bool:
         """Whether the log ends with a crash."""
         return bool(self.changes) and isinstance(self.changes[-1], Crashed)
+
+
+def processes_of_gap(mark: Marked, fields: dict[str, Any]) -> set[str]:
+    """Returns the processes that lack events, given a mark `gap` and the fields of its line."""
+    others = fields["processes"] if isinstance(fields.get("processes"), list) else ()
+    return {mark.process, *map(str, others)}
 
 
 class CompactTrace:
@@ -103,8 +110,9 @@ class CompactTrace:
 
     def __init__(self, reader: TraceReader) -> None:
         self.logs: dict[str, Log] = {}
-        self.gaps_without_log: dict[str, list[int]] = {}
+        self.gaps_without_log: dict[str, list[float]] = {}
         """The gaps that marks declare for processes without a line of their own; or, while reading, without one yet."""
+        self._gaps_anywhere: set[str] = set()
         self.routes: list[Route] = []
         self._route_numbers: dict[Route, int] = {}
         self.route = array("I")
@@ -134,6 +142,9 @@ class CompactTrace:
         del self._numbers, self._packed, self._pages, self._installs
         self._route_numbers = {}
         for log in self.logs.values():
+            if log.name in self._gaps_anywhere:  # a gap at each end of a view stands for any within it
+                around = [change.line + side for change in log.changes for side in (-0.5, 0.5)]
+                self.add_gaps(log.name, [0, *around, reader.lines + 0.5])
             if Installed in map(type, log.changes):
                 reader.has_had(Installed.kind, log.name)
             for kind, column in (
@@ -151,7 +162,7 @@ class CompactTrace:
         """The processes that have a gap."""
         return {*self.gaps_without_log, *(log.name for log in self.logs.values() if log.gaps)}
 
-    def add_gaps(self, process: str, lines: list[int]) -> None:
+    def add_gaps(self, process: str, lines: Iterable[float]) -> None:
         """Notes that events of a process may be missing at these lines."""
         gaps = self.logs[process].gaps if process in self.logs else self.gaps_without_log.setdefault(process, [])
         for line in lines:
@@ -335,9 +346,10 @@ class CompactTrace:
         self.kinds[event.kind] += 1
         if isinstance(event, Marked):
             if event.label == GAP:
-                others = fields["processes"] if isinstance(fields.get("processes"), list) else ()
-                for name in {log.name, *map(str, others)}:
+                for name in processes_of_gap(event, fields):
                     self.add_gaps(name, [event.line])
+                    if fields.get(ANYWHERE) is True:
+                        self._gaps_anywhere.add(name)
         elif isinstance(event, Stated):
             self.states.append(event)
         elif isinstance(event, (Installed, Left, Crashed)):

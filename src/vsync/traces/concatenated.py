@@ -6,12 +6,21 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
-from vsync.traces.decoding import is_cut
-from vsync.traces.files import MARK, limited_lines, opened
+from vsync.traces.decoding import MIB, is_cut, unreadable
+from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
 from vsync.traces.format import FORMAT
 
 TRACES_MAX: Final = 100
 """A file with more traces is refused."""
+
+
+def may_have_several(path: Path | str) -> bool:
+    """Says whether a file has the name of the format more than once. This takes far less time than parsing it."""
+    count = 0
+    with contextlib.suppress(InputError, ValueError, *unreadable()), opened(path, may_be_cut=True) as file:
+        while count < 2 and (lines := file.read(MIB) + file.readline(LINE_BYTES_MAX)):
+            count += lines.count(FORMAT.encode())
+    return count > 1
 
 
 def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:

@@ -56,6 +56,8 @@ DEFAULT_GROUP: Final = ""
 STANDARD_STREAM: Final = "-"
 GAP: Final = "gap"
 """The label of a mark that says that events of its process are missing here."""
+ANYWHERE: Final = "anywhere"
+"""The field of such a mark that says that the place is unknown: events may be missing anywhere in the process's log."""
 END_OF_LOG: Final = "end of log"
 NEXT_PART: Final = "continued in the next part"
 END_LABELS: Final = (END_OF_LOG, NEXT_PART)
@@ -506,7 +508,7 @@ class TraceReader(JsonLines):
             self.unknown[kind] += 1
             if meant := meant_by(kind, CHECKED_KINDS):
                 self._mistaken.setdefault((meant, str(fields.get("process"))), (self._line, kind))
-            if meant or fields.keys() & {"message", "view"} or _is_like_a_kind(kind):
+            if meant or {kind, *fields} & {"message", "view"} or _is_like_a_kind(kind):
                 self.lookalikes.setdefault(str(fields.get("process")), []).append(self._line)
             return None
         return self._service_event(kind, fields)
@@ -532,7 +534,7 @@ class TraceReader(JsonLines):
                 f'the process {quoted(process)} is not in the header\'s list "processes"',
                 "add it to the list, or leave the list out",
             )
-        if process in self._crashed:
+        if process in self._crashed and not (kind == Marked.kind and fields.get(ANYWHERE) is True):
             self._refuse(
                 f"{process} has the event {kind} after its crash at line {self._crashed[process]}",
                 "give a process that recovers a new name: it is a new incarnation",

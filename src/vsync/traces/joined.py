@@ -19,8 +19,21 @@ import msgspec
 from msgspec.structs import replace
 
 from vsync.errors import InputError
+from vsync.traces.compact import processes_of_gap
 from vsync.traces.ends import EarlyEnd, end_mark, end_of, listed_ends, listing
-from vsync.traces.format import FORMAT, GAP, NEXT_PART, Crashed, Header, NoHeader, ServiceEvent, TraceReader, open_trace
+from vsync.traces.format import (
+    ANYWHERE,
+    FORMAT,
+    GAP,
+    NEXT_PART,
+    Crashed,
+    Header,
+    Marked,
+    NoHeader,
+    ServiceEvent,
+    TraceReader,
+    open_trace,
+)
 from vsync.traces.rotated import (
     LATE_STARTS,
     RESTATED,
@@ -76,6 +89,7 @@ def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = Fal
                 joiner.ends.append(EarlyEnd(log=name, processes=(), lost=f"{name} is cut off in its header"))
         if not first_lines:
             raise headless[0]
+        joiner.add_gaps_of_others()
         trace.write(encoded(header_fields(attrs.evolve(joiner.header(), marks_end=marks_end or None))))
         body.seek(1)
         shutil.copyfileobj(body, trace)
@@ -90,6 +104,9 @@ class _Log:
 
     running: dict[str, bool] = attrs.field(factory=dict)
     """For each of its processes: whether it has not crashed."""
+    writers: set[str] = attrs.field(factory=set)
+    """Those that have events other than marks and crashes, which a supervisor may have logged for them."""
+    with_gaps: set[str] = attrs.field(factory=set)
     clock: int = 0
     end: EarlyEnd | None = None
     """How the latest part falls short, if it does."""
@@ -125,6 +142,10 @@ class _Joiner:
                 if not self._continuity.is_new(event, restated=RESTATED in fields):
                     continue
                 log.running[event.process] = event.kind != Crashed.kind
+                if not isinstance(event, (Marked, Crashed)):
+                    log.writers.add(event.process)
+                elif isinstance(event, Marked) and event.label == GAP:
+                    log.with_gaps |= processes_of_gap(event, fields)
                 if self._origins:
                     fields.setdefault("origin", f"{name}:{line}")
             if type(clock := fields.get("clock")) is int:
@@ -132,6 +153,13 @@ class _Joiner:
             self._write(before + line, fields)
         self._finish(name, log, reader, is_last=True)
         self._skip_to(before + reader.lines)
+
+    def add_gaps_of_others(self) -> None:
+        """Repeats the gaps that one log declares for a process of another. Their place in that one is unknown."""
+        writers = {process for log in self._logs.values() for process in log.writers}
+        declared = {process for log in self._logs.values() for process in log.with_gaps - log.writers}
+        for process in sorted(declared & writers):
+            self._write(self.written + 1, {"event": "mark", "label": GAP, "process": process, ANYWHERE: True})
 
     def header(self) -> Header:
         """Returns the header of the trace, once all files are added."""
@@ -245,6 +273,7 @@ def _common(headers: Sequence[Header], lacking_parts: Sequence[str], about_ends:
         without=tuple(dict.fromkeys(name for header in headers for name in header.without or ())) or None,
         incomplete=bool(incomplete) or tuple(dict.fromkeys(cut)) or None,
         complete=all(header.complete for header in headers) or None,
+        records=tuple(dict.fromkeys(kind for header in headers for kind in header.records or ())) or None,
         protocols=min(header.protocols for header in headers),
         release=max((header.release for header in headers), key=release_numbers),
     )

@@ -127,8 +127,8 @@ def test_messages_of_crashed_processes_and_of_later_views_can_be_due(check, logs
 
 
 def test_complete_logs_have_no_gap_to_infer():
-    """Otherwise the missing log of r would excuse the message that nobody multicasts."""
-    assert check_file(trace("p 1:pqr !a a b | q 1:pqr a b"), allow=["missing-logs"]).holds
+    """Otherwise the log of r, which lacks view 2, would excuse the message that nobody multicasts."""
+    assert check_file(trace("p 1:pqr !a a b 2:pqr | q 1:pqr a b 2:pqr | r 1:pqr")).holds
     assert names(check_file("t.jsonl", complete=True).violations) == ["DeliveryIntegrity"]
 
 

@@ -1,5 +1,6 @@
 """A saved run keeps guarding its bug, and a worker with another program gives no pass."""
 
+import json
 import os
 import shlex
 import shutil
@@ -35,6 +36,15 @@ def saved(program):
     run = run_scenario(program(unlucky("True")), FIFO, ONE_MESSAGE)
     assert run.failure
     return str(save(run, "kept/one")["trace"])
+
+
+def test_a_module_that_a_saved_run_names_is_not_imported(vsync, program, saved):
+    Path("uninvited.py").write_text("raise SystemExit")
+    first, _, events = Path(saved).read_text().partition("\n")
+    header = json.loads(first)
+    header["configuration"]["conform"]["settings"]["without"] = ["uninvited:rule"]
+    Path(saved).write_text(f"{json.dumps(header)}\n{events}")
+    assert vsync("replay", saved, "--", *program()) == 0
 
 
 def test_a_bug_that_the_recorded_seed_no_longer_hits_is_found_with_another(vsync, program, saved):

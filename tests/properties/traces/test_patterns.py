@@ -216,6 +216,17 @@ def test_midnight_a_clock_that_is_set_and_the_log_of_a_supervisor_are_read(files
     assert len(events) == "".join(files.values()).count("\n")
 
 
+@pytest.mark.parametrize("logs", [("a.log", "watch.log"), ("watch.log", "a.log")])
+def test_a_gap_in_the_log_of_a_supervisor_may_be_anywhere(vsync, logs):
+    """The order of the files does not matter, even if the process has crashed."""
+    Path("p.toml").write_text(HEAD + RULES + rule("crash", "panic") + rule("gap", r"throttled (?P<process>\w)"))
+    Path("a.log").write_text("view 1: a\nsent 1\nsent 2\ngot 2 from a\nview 2: a\npanic\n")
+    Path("watch.log").write_text("throttled a\n")
+    assert vsync("import", "p.toml", *logs, "--allow", "gaps", "-o", "t.jsonl") == 0
+    assert vsync("check", "t.jsonl") == 2
+    assert vsync("check", "t.jsonl", "--allow", "gaps") == 0
+
+
 def test_a_log_that_is_named_twice_counts_once(vsync):
     """As in `vsync import p.toml . a.log`."""
     Path("p.toml").write_text(HEAD + RULES)

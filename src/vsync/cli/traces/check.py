@@ -1,6 +1,6 @@
 """`vsync check`: checks traces of this implementation or of any other group communication system.
 
-A file contains one or more traces, which are checked separately. A directory stands for all `.jsonl` files in it,
+A file contains one or more traces or logs of nodes. A directory stands for all `.jsonl` files in it,
 compressed or not, a pattern with `*` for the files that it matches, and `-` for standard input.
 
 The trace checker checks the guarantees. With `--spec`, TLC also checks them with the formulas of the specification, and
@@ -21,8 +21,8 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
 - A trace has `file`, `verdict`, `error`, `judgement` (null if it is invalid), `required_but_not_judged`, `unused` (a
   phrase for each cause of `--allow` that applies) and `first_lines` (with `--merge`, where each log begins).
 - A `judgement` has `holds`, `accepted` (nothing is violated, although something may be undecided), `findings`,
-  `counts`, `source`, `run`, `profile`, `required`, `allowed`, `unused`, `unknown`, `truncated`, `ends_early`, `notes`
-  and `origins`. `help(vsync.check.CheckResult)` explains them.
+  `counts`, `source`, `run`, `profile`, `required`, `allowed`, `unused`, `unknown`, `truncated`, `ends_early`, `notes`,
+  `unrecorded` and `origins`. `help(vsync.check.CheckResult)` explains them.
 - A finding has `guarantee`, `group`, `status` ("held", "violated", "follows" or "not judged"), `reason`, `cases`,
   `times`, `violation` and `conflict` (at the end of the logs). The last two are null, or have `guarantee`, `group`,
   `line`, `others` (further lines), `sentence` and `unless`.
@@ -45,15 +45,9 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.many_files import (
-    CheckedTrace,
-    check_merged,
-    check_separately,
-    open_files,
-    skipped_traces,
-    with_runs_merged,
-)
+from vsync.check.many_files import CheckedTrace, check_merged, check_runs, find_logs, open_files, skipped_traces
 from vsync.check.profiles import CheckOptions
+from vsync.check.runs import LogFile, Run, have_distinct_processes, runs_among
 from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
 from vsync.check.wording import listed
@@ -170,7 +164,8 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
         if arguments.junit and arguments.junit.resolve() in map(Path.resolve, traces):
             raise InputError(f"{arguments.junit}: the JUnit report would overwrite a trace. Choose another file.")
-        runs = []
+        found: list[LogFile] = []
+        runs: list[Run] = []
         of_nodes = [path for _, path in files if arguments.spec and has_node_steps(path)]
         if arguments.merge and len(of_nodes) == len(files):
             of_nodes = []
@@ -178,9 +173,9 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         if arguments.merge:
             checked = [check_merged(logs, options, scratch, arguments.output)]
         else:
-            checked = _check_with_progress(logs, options, scratch, terminal)
-            runs = _logs_by_run(checked)
-            checked = with_runs_merged(checked, options, scratch)
+            found = find_logs(logs, scratch)
+            runs = runs_among(found)
+            checked = _check_with_progress(runs, options, scratch, terminal)
         checked += skipped_traces(arguments.file, traces)
         results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
         if arguments.spec:
@@ -194,9 +189,9 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             write_whole(arguments.junit, junit(deciding))
         if not terminal.json:
             _report(deciding, terminal, [*coverage(results), *_unreplayed(arguments, logs)], tables=arguments.all)
-            for advice in _merge_advice(results, _logs_by_run(results)):
+            for advice in _merge_advice(results, runs):
                 terminal.show(Text(), advice)
-    fields = {"files": [each.as_json() for each in results], "runs": runs}
+    fields = {"files": [each.as_json() for each in results], "runs": _logs_by_run(found)}
     return Outcome(exit=Exit.worst(each.exit for each in deciding), fields=fields)
 
 
@@ -226,34 +221,43 @@ def _unreplayed(arguments: argparse.Namespace, logs: Sequence[object]) -> Iterat
             yield Text(f"Not checked: the recordings. `{replay}` writes their steps as a trace.", style="yellow")
 
 
-def _merge_advice(results: Sequence[FileResult], runs: Sequence[Sequence[str]]) -> Iterator[Text]:
-    """Suggest `--merge` if the headers name the same run, or if each file has one process and something is amiss."""
-    for logs in runs:
+def _merge_advice(results: Sequence[FileResult], runs: Sequence[Run]) -> Iterator[Text]:
+    """Suggest `--merge` for logs that were checked apart, but may be those of one run."""
+    named = _logs_by_run([run[0] for run in runs if len(run) == 1])
+    for logs in named:
         names = listed(logs) if len(logs) <= NAMED_LOGS_MAX else f"{', '.join(logs[:NAMED_LOGS_MAX])} and others"
         yield Text(f"{names} are logs of one run: --merge checks them as one trace.")
     one_process_each = all(each.check_result and each.check_result.counts.processes == 1 for each in results)
     is_amiss = any(each.check_result and (each.check_result.notes or each.exit) for each in results)
-    if not runs and len(results) > 1 and one_process_each and is_amiss:
+    unnamed = [run for run in runs if not run[0].run and not run[0].stands_alone and not run[0].lacks_header]
+    their_logs = [log for run in unnamed for log in run]
+    if not named and len(results) > 1 and one_process_each and is_amiss:
         yield Text("Each file has one process. If they are logs of one run, --merge checks them as one trace.")
+    elif 1 < len(unnamed) < len(their_logs) and have_distinct_processes(their_logs):
+        yield Text(
+            f"No view connects these {len(unnamed)} runs. If they are one, whose nodes have never met, "
+            "--merge checks them as one trace."
+        )
 
 
-def _logs_by_run(results: Sequence[CheckedTrace]) -> list[list[str]]:
+def _logs_by_run(logs: Sequence[LogFile]) -> list[list[str]]:
     """Return the files whose headers name the same run, for each run that has several."""
     runs: dict[str, list[str]] = {}
-    for each in results:
-        if each.check_result is not None and each.check_result.run is not None:
-            runs.setdefault(each.check_result.run, []).append(each.file)
-    return [logs for logs in runs.values() if len(logs) > 1]
+    for log in logs:
+        if log.run is not None:
+            runs.setdefault(log.run, []).append(log.name)
+    return [names for names in runs.values() if len(names) > 1]
 
 
 def _check_with_progress(
-    files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, terminal: Terminal
+    runs: Sequence[Run], options: CheckOptions, scratch: Path, terminal: Terminal
 ) -> list[CheckedTrace]:
-    """Check each trace in the files, and show the progress if there are many."""
-    if len(files) < PROGRESS_FILES_MIN:
-        return check_separately(files, options, scratch)
-    with terminal.progress("files", len(files)) as meter:
-        return check_separately(files, options, scratch, on_done=meter.advance)
+    """Check each run, and show the progress if there are many files."""
+    files = sum(map(len, runs))
+    if files < PROGRESS_FILES_MIN:
+        return check_runs(runs, options, scratch)
+    with terminal.progress("files", files) as meter:
+        return check_runs(runs, options, scratch, on_done=meter.advance)
 
 
 def _prepare_for_tlc(each: FileResult, prefix: int | None) -> FileResult:

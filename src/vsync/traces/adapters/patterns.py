@@ -21,8 +21,8 @@ from vsync.traces.adapters.line_order import LineOrder
 from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.adapters.members import names_in
 from vsync.traces.adapters.pattern_file import PLACEHOLDER, Patterns, Rule
-from vsync.traces.adapters.processes import Processes, gap_of
-from vsync.traces.adapters.rotation import series_of, unrotated
+from vsync.traces.adapters.processes import Processes, gap_of, with_gaps_placed
+from vsync.traces.adapters.rotation import LogFile, series_of, unrotated
 from vsync.traces.adapters.view_lines import ViewLines
 
 BATCH_LINES: Final = 100
@@ -63,27 +63,31 @@ class PatternImport:
     def events_of(self, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
         """Yields the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
         for files in series_of(logs):
-            self._processes.next_log()
-            self._in_log.clear()
-            lines, log = log_lines(files, plain=plain), unrotated(files[-1].path)
-            name = log if self.patterns.process_name else Path(log).stem
-            gap: LogLine | None = None
-            while batch := [*_batch(lines)]:
-                for line, found in zip(batch, self._search(batch), strict=True):
-                    known = len(self._in_log)
-                    if line.text is None:
-                        gap = line
-                        yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs)
-                    elif found and (event := self._event(line, *found, name)):
-                        if gap and len(self._in_log) > known:  # a process whose start and first events may be in it
-                            yield gap_of(event["process"], gap)
-                        if event["event"] not in ("crash", "mark"):  # a supervisor may log these
-                            self._order.add(event, log)
-                        yield event
-            if not self._in_log:
-                raise InputError(f"{files[-1].path}: no line is an event by the rules of {self.patterns.path}")
+            yield from with_gaps_placed(self._events_in(files, plain=plain))
         self._order.refuse_reversed()
         self._refuse_unrelated_names()
+
+    def _events_in(self, files: Sequence[LogFile], *, plain: bool) -> Iterator[Fields]:
+        """Yields the events in the files of one log."""
+        self._processes.next_log()
+        self._in_log.clear()
+        lines, log = log_lines(files, plain=plain), unrotated(files[-1].path)
+        name = log if self.patterns.process_name else Path(log).stem
+        gap: LogLine | None = None
+        while batch := [*_batch(lines)]:
+            for line, found in zip(batch, self._search(batch), strict=True):
+                known = len(self._in_log)
+                if line.text is None:
+                    gap = line
+                    yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs)
+                elif found and (event := self._event(line, *found, name)):
+                    if gap and len(self._in_log) > known:  # a process whose start and first events may be in it
+                        yield gap_of(event["process"], gap)
+                    if event["event"] not in ("crash", "mark"):  # a supervisor may log these
+                        self._order.add(event, log)
+                    yield event
+        if not self._in_log:
+            raise InputError(f"{files[-1].path}: no line is an event by the rules of {self.patterns.path}")
 
     def _refuse_unrelated_names(self) -> None:
         sent, delivered = self._names["multicast"], self._names["deliver"]

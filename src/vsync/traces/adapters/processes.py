@@ -6,12 +6,12 @@ one stream instead, they cannot be told apart. That shows when the last process 
 such a log is refused.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from vsync.errors import InputError
 from vsync.traces.adapters.envelopes import LogLine
 from vsync.traces.adapters.lines import Fields
-from vsync.traces.format import GAP
+from vsync.traces.format import ANYWHERE, GAP
 
 
 class Processes:
@@ -66,6 +66,22 @@ class Processes:
 def gap_of(process: str, line: LogLine) -> Fields:
     """Returns the mark that events of a process are missing at this line."""
     return {"event": "mark", "label": GAP, "process": process, "origin": line.origin}
+
+
+def with_gaps_placed(events: Iterable[Fields]) -> Iterator[Fields]:
+    """Yields the events of one log. A gap of a process that does not write this log may be anywhere in its own."""
+    writers: set[str] = set()
+    waiting: dict[str, list[Fields]] = {}  # the gaps of each process that has written nothing here so far
+    for event in events:
+        process = event["process"]
+        if event.get("label") == GAP and process not in writers:
+            waiting.setdefault(process, []).append(event)
+            continue
+        if event["event"] != "crash":  # a supervisor may log that, too
+            writers.add(process)
+            yield from waiting.pop(process, ())
+        yield event
+    yield from (gap | {ANYWHERE: True} for gaps in waiting.values() for gap in gaps)
 
 
 def _file(origin: str) -> str:

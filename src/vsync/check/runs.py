@@ -1,0 +1,209 @@
+"""Decides which logs form a run, before any of them is checked.
+
+A mistake in either direction gives a wrong verdict. Checked without the others, a log delivers messages that nobody
+has multicast. Checked together, two runs have two different views with the number 1.
+
+Logs whose headers name the same run belong together. Those that name none are put together in three steps:
+
+1. Logs that mention the same process are connected, as when a view in one has a member whose events are in another.
+2. A client is in no view, so its log is found by its messages: it has multicasts that the run lacks.
+3. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
+
+No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
+"""
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from pathlib import Path
+
+import attrs
+
+from vsync.check.unused import members_without_log
+from vsync.traces.compact import NOBODY, CompactTrace
+from vsync.traces.format import Delivered, Installed, Multicasted, open_trace
+from vsync.traces.groups import MessageKey, key_of
+from vsync.traces.joined import JOINED
+from vsync.traces.rotated import Part, part_of
+
+
+@attrs.frozen(kw_only=True, eq=False, slots=False)
+class LogFile:
+    """A file with one header, and what it shows of the run to which it belongs."""
+
+    name: str
+    """The name that is shown."""
+    path: Path
+    folder: Path
+    """Where the user keeps it, as an absolute path. A file with several traces counts as their folder."""
+    stands_alone: bool = False
+    """Whether it cannot be merged, because it is invalid, or is a merged trace already."""
+    lacks_header: bool = False
+    run: str | None = None
+    part: Part | None = None
+    processes: frozenset[str] = frozenset()
+    """Those that have events in it."""
+    mentioned: frozenset[str] = frozenset()
+    """Those that it only mentions: as members, as senders, or in a gap."""
+    groups: frozenset[str] = frozenset()
+    """Those of which it has views."""
+    has_deliveries: bool = False
+    has_unknown_senders: bool = False
+    """Whether it has a message of which it has no multicast, and names no sender."""
+
+    @cached_property
+    def messages(self) -> tuple[set[MessageKey], set[MessageKey]]:
+        """Those that it multicasts, and those that it delivers without a sender. This reads the file again."""
+        sent, delivered = set[MessageKey](), set[MessageKey]()
+        with open_trace(self.path) as reader:
+            for event in reader:
+                if isinstance(event, Multicasted):
+                    sent.add(key_of(event))
+                elif isinstance(event, Delivered) and event.sender is None:
+                    delivered.add(key_of(event))
+        return sent, delivered
+
+
+Run = list[LogFile]
+
+
+def surveyed(log: LogFile) -> LogFile:
+    """Returns the log with what its file shows. Raises InputError if that is not one valid trace."""
+    with open_trace(log.path) as reader:
+        compact = CompactTrace(reader)
+    changes = (change for each in compact.logs.values() for change in each.changes)
+    mentioned = members_without_log(compact).union(compact.with_gaps, filter(None, compact.reported_sender))
+    return attrs.evolve(
+        log,
+        stands_alone=JOINED in reader.header.configuration,
+        run=reader.header.run,
+        part=part_of(reader.header),
+        processes=frozenset(compact.logs),
+        mentioned=mentioned.difference(compact.logs),
+        groups=frozenset(change.group for change in changes if isinstance(change, Installed)),
+        has_deliveries=bool(compact.kinds[Delivered.kind]),
+        has_unknown_senders=(NOBODY, None) in zip(compact.sender, compact.reported_sender, strict=True),
+    )
+
+
+def runs_among(logs: Sequence[LogFile]) -> list[Run]:
+    """Divides logs into runs. Those with a single log come first; otherwise the order is that of `logs`."""
+    runs: list[Run] = []
+    by_name: dict[str | None, list[LogFile]] = {}
+    for log in logs:
+        if log.lacks_header:
+            runs.append([log])
+        elif not log.stands_alone:
+            by_name.setdefault(log.run, []).append(log)
+    for name, alike in by_name.items():
+        found = list(_by_processes(alike))
+        runs += found if name else _joined_by_messages(found)
+    runs = _with_idle_logs(runs) + [[log] for log in logs if log.stands_alone]
+    places = {log: place for place, log in enumerate(logs)}
+    for run in runs:
+        run.sort(key=lambda log: (log.lacks_header, places[log]))
+    return sorted(runs, key=lambda run: (len(run) > 1, places[run[0]]))
+
+
+def folder_of(logs: Iterable[LogFile]) -> Path:
+    """Returns the innermost folder that has all these logs."""
+    return Path(*os.path.commonprefix([log.folder.parts for log in logs]))  # noqa: RUF071 (drives may differ)
+
+
+def have_distinct_processes(logs: Iterable[LogFile]) -> bool:
+    """Says whether no process has events in two of these files, other than in different parts of a rotated log."""
+    writers = [writer for log in logs for writer in ([log.part] if log.part else log.processes)]
+    return len(writers) == len(set(writers))
+
+
+def _by_processes(logs: list[LogFile]) -> Iterator[Run]:
+    """Yields the runs among logs whose headers all name the same run, or all none."""
+    for connected in [logs] if logs[0].run else _connected(logs):
+        if have_distinct_processes(connected):
+            yield connected
+            continue
+        depth = len(folder_of(connected).parts) + 1
+        folders: dict[tuple[str, ...], list[LogFile]] = {}
+        for log in connected:
+            folders.setdefault(log.folder.parts[:depth], []).append(log)
+        if len(folders) == 1:
+            yield from ([log] for log in connected)
+        else:
+            for in_folder in folders.values():
+                yield from _by_processes(in_folder)
+
+
+def _connected(logs: list[LogFile]) -> Iterator[list[LogFile]]:
+    """Yields the connected components of the graph in which logs are neighbors if they mention the same process."""
+    by_process: dict[str, list[LogFile]] = {}
+    for log in logs:
+        for process in log.processes | log.mentioned:
+            by_process.setdefault(process, []).append(log)
+    seen = set[LogFile]()
+    for first in logs:
+        if first in seen:
+            continue
+        seen.add(first)
+        component = [first]
+        for log in component:
+            for process in sorted(log.processes | log.mentioned):
+                neighbors = [other for other in by_process.pop(process, ()) if other not in seen]
+                seen.update(neighbors)
+                component += neighbors
+        yield component
+
+
+def _joined_by_messages(runs: list[Run]) -> list[Run]:
+    """Joins each run with those that have the multicasts which it lacks."""
+    run_of = {log: run for run in runs for log in run}
+    lacking = [run for run in runs if any(log.has_unknown_senders for log in run)]
+    pairs = [(run, other) for run in lacking for other in runs if _has_multicasts_for(other, run)]
+    # The clients of two runs may give their messages the same names, so the nearest folders come first.
+    pairs.sort(key=lambda pair: -len(folder_of(pair[0] + pair[1]).parts))
+    for one, other in pairs:
+        receivers, senders = run_of[one[0]], run_of[other[0]]
+        if _has_multicasts_for(senders, receivers):
+            joined = receivers + senders
+            run_of.update(dict.fromkeys(joined, joined))
+    return [run for log, run in run_of.items() if log is run[0]]
+
+
+def _has_multicasts_for(senders: Run, receivers: Run) -> bool:
+    """Says whether some logs multicast what others deliver, and share no group, process or multicast with them."""
+    groups = {group for log in receivers for group in log.groups}
+    if any(log.groups & groups for log in senders) or not have_distinct_processes(senders + receivers):
+        return False
+    sent = {message for log in senders for message in log.messages[0]}
+    is_needed = False
+    for log in receivers if sent else ():
+        own, delivered = log.messages
+        if not sent.isdisjoint(own):
+            return False
+        is_needed = is_needed or not sent.isdisjoint(delivered)
+    return is_needed
+
+
+def _with_idle_logs(runs: list[Run]) -> list[Run]:
+    """Adds each log without a run's name, views and deliveries to the innermost run in whose folder it lies."""
+    idle: list[Run] = []
+    kept: list[Run] = []
+    for run in runs:
+        is_active = any(log.run or log.groups or log.has_deliveries for log in run)
+        (kept if is_active else idle).append(run)
+    # A file that names no run and refers to no other log is a whole trace.
+    of_nodes = [(folder_of(run), run) for run in kept if len(run) > 1 or run[0].run or run[0].mentioned]
+    for logs in idle:
+        lacks_header = logs[0].lacks_header
+        by_depth: dict[int, list[Run]] = {0: []}
+        for folder, run in of_nodes:
+            fits = lacks_header or (not run[0].run and have_distinct_processes(run + logs))
+            if fits and folder_of(logs).is_relative_to(folder):
+                by_depth.setdefault(len(folder.parts), []).append(run)
+        nearest = by_depth[max(by_depth)]
+        # A file that is cut off in its header may be the log that any of these runs lacks.
+        if len(nearest) == 1 or (nearest and lacks_header):
+            for run in nearest:
+                run.extend(logs)
+        else:
+            kept.append(logs)
+    return kept

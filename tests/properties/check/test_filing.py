@@ -1,0 +1,200 @@
+"""The verdict on a run does not depend on how its logs are filed, and a declared loss of lines violates nothing."""
+
+import json
+import tempfile
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from hypothesis import assume, given, settings
+from hypothesis import strategies as st
+
+from support import effort
+from support.random_histories import ANY, legal, legal_of_groups
+from support.short_logs import CROSSED, trace
+from vsync.check import CheckResult, check_file
+from vsync.check.guarantees import GUARANTEES
+from vsync.check.profiles import PROFILES
+from vsync.locate import traces_directory
+from vsync.traces.format import Marked, ServiceEvent
+from vsync.traces.record import record_of
+from vsync.traces.writer import event_fields
+
+HEADERS = st.fixed_dictionaries(
+    {},
+    optional={
+        "profile": st.sampled_from(list(PROFILES)),
+        "complete": st.just(True),
+        "records": st.just(["install", "multicast", "deliver"]),
+        "without": st.just(["Causal"]),
+        "promises": st.just(["CausalAcrossPrimitives"]),
+    },
+)
+LAYOUTS = st.sampled_from(["{}.jsonl", "{}/trace.jsonl", "concatenated.jsonl"])
+LOSSES = ("nothing", "middle", "middle", "anywhere", "beginning", "end", "all")
+SAMPLES = st.sampled_from(sorted(traces_directory().glob("good/service/*"))).map(lambda path: record_of(path)[1].events)
+"""Unlike the random histories, these have joins, leaves and clients."""
+
+
+@pytest.fixture
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def checked(logs: list[list[dict]], header: dict, layout: str = "{}.jsonl", **options) -> CheckResult:
+    """Check a folder with these logs, each after the header."""
+    with tempfile.TemporaryDirectory() as folder:
+        for number, log in enumerate(logs):
+            path = Path(folder, layout.format(number))
+            path.parent.mkdir(exist_ok=True)
+            with path.open("a") as file:
+                for line in ({"format": "vsync-trace", "version": 1, **header}, *log):
+                    print(json.dumps(line), file=file)
+        return check_file(folder, **options)
+
+
+def logs_of(events: list[ServiceEvent]) -> dict[str, list[dict]]:
+    logs = {}
+    for event in events:
+        logs.setdefault(event.process, []).append(event_fields(event))
+    return logs
+
+
+def outcome(result: CheckResult) -> tuple:
+    return result.holds, result.accepted, result.unused, result.counts
+
+
+@given(ANY.filter(bool), HEADERS, LAYOUTS, st.data())
+@settings(max_examples=effort.runs(60, 1000))
+def test_splitting_a_trace_into_logs_keeps_its_verdict(events, header, layout, data) -> None:
+    """The processes are dealt to files in any way. The run needs a name only if no view has them all."""
+    processes = sorted(logs_of(events))
+    for place in data.draw(st.lists(st.integers(0, len(events) - 1), max_size=1)):
+        events = [*events[:place], Marked(line=0, process=events[place].process, label="gap"), *events[place:]]
+    header = header | data.draw(st.sampled_from([{}, {}, {"incomplete": processes[:1]}, {"marks_end": True}]))
+    if not any(event.kind == "install" and {*processes} <= {*event.view.members} for event in events):
+        header["run"] = "monday"
+    file_of = {process: data.draw(st.integers(0, 3)) for process in processes}
+    lines = [event_fields(event) for event in events]
+    logs = [[line for line in lines if file_of[line["process"]] == file] for file in sorted({*file_of.values()})]
+    assert outcome(checked(logs, header, layout)) == outcome(checked([lines], header))
+
+
+@given(st.one_of(legal(), legal_of_groups(), SAMPLES), HEADERS, st.data())
+@settings(max_examples=effort.runs(100, 1500))
+def test_a_declared_loss_of_lines_never_makes_a_correct_run_violated(events, header, data) -> None:
+    """Each log may lose lines, and the loss is declared in one of the ways that the manual gives."""
+    assume(checked([[*map(event_fields, events)]], header).accepted)  # this header may promise more than the run keeps
+    logs, incomplete = [], []
+    for process, log in logs_of(events).items():
+        loss = data.draw(st.sampled_from(LOSSES))
+        first = data.draw(st.integers(0, len(log) - 1))
+        last = data.draw(st.integers(first, len(log)))
+        gap = {"event": "mark", "label": "gap", "process": process}
+        left = {
+            "nothing": log,
+            "middle": [*log[:first], gap, *log[last:]],
+            "anywhere": [*log[:first], *log[last:], gap | {"anywhere": True}],
+            "beginning": log[first:],
+            "end": log[:first],
+            "all": [],
+        }
+        logs.append(left[loss])
+        if loss in ("beginning", "end", "all"):
+            incomplete.append(process)
+    assert not checked(logs, header | {"run": "monday", "incomplete": incomplete}).violations
+
+
+@pytest.mark.parametrize(
+    ("logs", "header"),
+    [
+        ("p gap !m m", {"records": ["install"]}),  # every install is lost
+        ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq | r 1:pqr gap", {}),  # the only multicast to a list is lost
+    ],
+)
+def test_a_gap_may_hide_all_events_of_a_kind(in_a_folder, logs, header) -> None:
+    assert check_file(trace(logs, **header)).accepted
+
+
+def filed(logs: dict[str, str], **header) -> str:
+    """Write each log to the file of that name, and return their folder."""
+    for name, log in logs.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        trace(log, f"{name}.jsonl", **header)
+    return "."
+
+
+@pytest.mark.parametrize(
+    "runs",
+    [
+        [{"1/p": "p 1:pq !m m", "1/q": "q 1:pq m"}, {"2/r": "r 1:rs !m m", "2/s": "s 1:rs m"}],
+        [{"1/p": "p 1:pq !m m", "1/q": "q 1:pq m"}, {"2/p": "p 1:pq !m m", "2/q": "q 1:pq m"}],
+        [{"p": "p 1:pq !m m", "q": "q 1:pq m"}, {"r": "r 1:rs !m m", "s": "s 1:rs m"}],
+        [{"1/c": "c !m>p", "1/p": "p 1:p !a a m"}, {"2/d": "d !m>q", "2/q": "q 1:q !a a m"}],
+        [{"c/log": "c !m>p", "idle/log": "i", "p/log": "p 1:pq", "q/log": "q 1:pq"}],
+    ],
+)
+def test_a_run_has_its_members_and_clients_and_no_others(vsync, in_a_folder, runs) -> None:
+    for run in runs:
+        filed(run)
+    assert vsync("check", ".", "--json") == 0
+    found = {each["file"]: [*each["first_lines"]] for each in vsync.json["files"]}
+    assert [*found.values()] == [[f"{name}.jsonl" for name in run] for run in runs]
+
+
+def test_the_report_says_that_unconnected_runs_may_be_a_split_brain(vsync, in_a_folder) -> None:
+    logs = {"p": "p 1:pq", "q": "q 1:pq", "r": "r 1:r"}
+    assert vsync("check", filed(logs)) == 0
+    assert "No view connects these 2 runs" in vsync.out
+    assert vsync("check", ".", "--merge") == vsync("check", filed(logs, run="monday")) == 1
+
+
+def test_a_merged_trace_beside_its_logs_does_not_keep_them_apart(vsync, in_a_folder) -> None:
+    assert vsync("check", filed({"p": "p 1:pq", "q": "q 1:pq"}), "--merge", "-o", "all.jsonl") == 0
+    assert vsync("check", ".") == 0
+
+
+def test_logs_that_record_deliveries_and_have_none_have_lost_their_messages(in_a_folder) -> None:
+    assert check_file(filed({"p": "p 1:pq !m 2:pq", "q": "q 1:pq 2:pq"}, records=["deliver"])).violations
+
+
+def test_complete_speaks_only_for_the_logs_that_are_there(vsync, in_a_folder) -> None:
+    """The missing log may have a multicast, but cannot undo a conflict between the others."""
+    assert check_file(trace("p 1:pr !a a m", complete=True), allow=["missing-logs"]).holds
+    crossed = trace(CROSSED.replace("1:pq", "1:pqr m"), complete=True)
+    assert vsync("explain", crossed, "--minimise", "-o", "small.jsonl") == 1
+    for path in crossed, "small.jsonl":
+        assert check_file(path).verdict == "violated: WeakTotalOrder"
+
+
+def test_a_gap_that_another_log_declares_may_be_anywhere(vsync, in_a_folder) -> None:
+    """It still excuses no wrong order."""
+    logs = {"p": "p 1:pq !a a !b b gap>q !c c 2:pq", "q": "q 1:pq a c 2:pq x"}
+    assert check_file(filed(logs), allow=["gaps"]).holds
+    assert vsync("check", filed(logs | {"q": "q 1:pq c a 2:pq x"}), "--merge", "-o", "all") == 1
+    assert vsync("explain", "all", "--minimise", "-o", "small") == vsync("show", "all", "-o", "all.html") == 1
+    assert check_file("small").verdict == "violated: FIFO"
+
+
+@pytest.mark.parametrize(
+    ("fields", "records", "holds"),
+    [({}, None, True), ({"message": "m"}, None, False), ({"message": "m"}, ["install", "deliver"], True)],
+)
+def test_an_allowed_unknown_event_matters_only_if_it_may_be_of_a_missing_kind(fields, records, holds) -> None:
+    log = [{"event": "install", "view": {"id": 1, "members": ["p"]}}, {"event": "deliver", "message": "m"}]
+    log = [line | {"process": "p"} for line in (*log, {"event": "ping", **fields})]
+    assert not checked([log], {"records": records}).holds
+    assert checked([log], {"records": records}, allow=["unknown-events"]).holds == holds
+
+
+@patch.dict(GUARANTEES)  # loading a guarantee registers it
+def test_a_custom_guarantee_sees_only_the_whole_run(in_a_folder) -> None:
+    Path("whole_run.py").write_text("def has_both(events):\n    assert len(events) == 2\n")
+    assert check_file(filed({"p": "p 1:pq", "q": "q 1:pq"}), ["whole_run:has_both"]).holds
+
+
+@pytest.mark.parametrize("field", ["without", "promises", "guarantees"])
+def test_a_module_that_a_header_names_is_not_imported(vsync, in_a_folder, field) -> None:
+    Path("uninvited.py").write_text("raise SystemExit")
+    path = trace("p 1:p !m m", **{field: ["uninvited:rule", "SelfInclusion"]})
+    assert vsync("check", path) == vsync("explain", path) == vsync("show", path, "-o", "t.html") == 0
