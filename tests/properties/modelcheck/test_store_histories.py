@@ -18,6 +18,7 @@ from vsync.modelcheck.validation.histories import StoreVerdict, check_with_store
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, Model, check_linearizable, simulate
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.histories.values import hashable
+from vsync.testing.histories.verdict import evidence_optional
 
 
 @pytest.fixture
@@ -35,7 +36,8 @@ def compare(cases):
     found = []
     for (model, operations), verdict in zip(cases, by_tlc(cases), strict=True):
         assert not verdict.gave_up
-        found.append(check_linearizable(operations, model).status)
+        with evidence_optional():
+            found.append(check_linearizable(operations, model).status)
         assert found[-1] == ("violated" if verdict.unexplained else "holds"), [*map(str, operations)]
     print(f"\n{sum(len(operations) for _, operations in cases):,} operations: {dict(Counter(found))}")
     return found

@@ -81,6 +81,7 @@ key_value = partial(check_linearizable, model=KEY_VALUE)
 WRITE_1, WRITE_2 = (0, 1, "a", "write", 1, None), (2, 5, "a", "write", 2, None)
 A_HOLDS, B_HOLDS = ("a", "acquire", None, 1), ("b", "acquire", None, 2)
 A_USES, B_USES = ("a", "use", None, None), ("b", "use", None, None)
+A_RELEASES = ("a", "release", None, None)
 THREE = (A_HOLDS, B_HOLDS, ("c", "acquire", None, 3))
 
 # name: the checker, a good history, a bad one that differs little, and the operations of it that are to be named
@@ -125,6 +126,18 @@ PAIRS = {
         check_mutual_exclusion,
         in_turn(A_HOLDS, A_USES, B_HOLDS, B_USES),
         in_turn(A_HOLDS, B_HOLDS, A_USES, B_USES),
+        [0, 1, 2, 3],
+    ),
+    "two holders with one name": (
+        check_mutual_exclusion,
+        in_turn(A_HOLDS, ("a", "acquire", None, 2), ("a", "release", None, UNKNOWN), A_RELEASES),
+        in_turn(A_HOLDS, ("a", "acquire", None, 2), A_RELEASES, A_RELEASES),
+        [0, 1, 2, 3],
+    ),
+    "a task waits while another of its name holds": (
+        check_mutual_exclusion,
+        history_of((0, 1, *A_HOLDS), (2, 5, "a", "acquire", None, 2), (3, 6, *A_RELEASES), (7, 8, *A_RELEASES)),
+        history_of((0, 1, *A_HOLDS), (2, 3, "a", "acquire", None, 2), (4, 6, *A_RELEASES), (7, 8, *A_RELEASES)),
         [0, 1, 2, 3],
     ),
     "more holders than permits": (
@@ -246,6 +259,26 @@ def test_a_small_budget_gives_undecided():
             verdict.require()
 
 
+@pytest.mark.parametrize("outcome", [UNKNOWN, FAILED], ids=["unknown", "failed"])
+def test_a_history_in_which_nothing_has_succeeded_is_undecided(outcome):
+    """Each checker would otherwise pass a system that never answers."""
+    checks = {"write": register, "acquire": check_mutual_exclusion, "commit": check_serializable}
+    for action, check in (checks | {"add": check_durable, "send": check_order}).items():
+        assert check(iter(in_turn(("a", action, [], outcome)))).status == "undecided"
+
+
+def test_a_model_may_depend_on_the_order_of_a_dict():
+    """Concurrent insertions lead to equal dicts, which are different states all the same."""
+
+    def step(names, action, name):
+        return (names | {name: 1}, None) if action == "insert" else (names, "".join(names))
+
+    insertions = [(0, 1, name, "insert", name, None) for name in "xy"]
+    for seen, status in ("xy", "holds"), ("yx", "holds"), ("x", "violated"):
+        history = history_of(*insertions, (2, 3, "b", "list", None, seen))
+        assert check_linearizable(history, Model({}, step)).status == status
+
+
 def test_a_model_of_ones_own():
     """Any deterministic object can be a model, here a queue."""
 
@@ -286,6 +319,12 @@ def serial_orders(history, *, real_time):
             for order in itertools.permutations([*certain, *chosen]):
                 if not real_time or all(b.completed > a.invoked for a, b in itertools.combinations(order, 2)):
                     yield order
+
+
+def status_of(history, is_legal):
+    if len(history) and all(each.outcome != "ok" for each in history):
+        return "undecided"
+    return "holds" if is_legal else "violated"
 
 
 def random_histories(calls, size=6):
@@ -344,8 +383,8 @@ def test_linearizability_agrees_with_brute_force(case):
         return continues(model.initial, [*required, *others], [])
 
     verdict = check_linearizable(history, model)
-    assert verdict.status == ("holds" if has_order([each for each in history if each.outcome == "ok"]) else "violated")
-    if not verdict:
+    assert verdict.status == status_of(history, has_order([each for each in history if each.outcome == "ok"]))
+    if verdict.status == "violated":
         smallest = smallest_contradiction(history, model, verdict, 10**6)
         assert not has_order(smallest)
         assert all(has_order([one for one in smallest if one is not each]) for each in smallest)
@@ -379,7 +418,7 @@ def test_serializability_agrees_with_brute_force(random, strict):
         return True
 
     expected = any(map(is_legal, serial_orders(history, real_time=strict)))
-    assert check_serializable(history, strict=strict).status == ("holds" if expected else "violated")
+    assert check_serializable(history, strict=strict).status == status_of(history, expected)
 
 
 @THOROUGH

@@ -12,6 +12,7 @@ from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.histories import WATCH, KeyTrace, StoreVerdict, check_with_store, traces_of
 from vsync.testing.histories import Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.files import without_watches
+from vsync.testing.histories.history import Substep
 from vsync.testing.histories.linearizability import BUDGET
 from vsync.testing.histories.values import hashable
 
@@ -101,6 +102,8 @@ def _result(asked: _Question, whole: StoreVerdict, calls: StoreVerdict) -> SpecR
     unexplained = next((f"line {n}: {each}" for each, n in asked.lines.items() if each is whole.unexplained), None)
     if unexplained:
         sentence = f"TLC rejects {asked.scope}: no behavior of Store explains {unexplained}"
+    elif disagreement and any(isinstance(each, Substep) for each in asked.lines):
+        return _not_checked("it does not know the order of the dequeues within a drain")
     elif whole.gave_up and not disagreement:
         return _not_checked(whole.gave_up)
     elif whole.gave_up:

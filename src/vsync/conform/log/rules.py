@@ -20,6 +20,7 @@ from vsync.conform.levels import LOG_RULES
 from vsync.conform.log.events import Event, predicate
 from vsync.errors import EngineError
 from vsync.testing.histories import History, Model, Operation, check_linearizable
+from vsync.testing.histories.verdict import evidence_optional
 
 FIRST_LINE: Final = 2
 """The line of the first event in a trace."""
@@ -187,7 +188,8 @@ class _Calls:
                 calls[name].ok(len({*each["entries"]}))
             elif kind == "ok" and name in calls:
                 calls[name].ok(True)
-        verdict = check_linearizable(history, Model(0, self._step))
+        with evidence_optional():  # a run may end before any call has returned
+            verdict = check_linearizable(history, Model(0, self._step))
         if verdict.status == "undecided":
             raise EngineError(f"a run cannot be checked, because {verdict.reason}")
         return bool(verdict)

@@ -27,6 +27,7 @@ from vsync import Excluded, Node
 from vsync.learn.course.stages import StoreFault, StoreRuns
 from vsync.learn.course.store_module import described, loaded
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
+from vsync.testing.histories.verdict import evidence_optional
 from vsync.testing.hosts import address_of
 from vsync.testing.node_faults import PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.tools import CallFailed
@@ -467,7 +468,8 @@ class _Run:
             raise _Broken(f"clients get no answer for {PATIENCE_SECONDS} s, although all nodes run", *waiting, advice)
 
     def _check_history(self) -> None:
-        verdict = check_linearizable(self._history, STORE_MODEL)
+        with evidence_optional():  # calls without an answer are reported by themselves
+            verdict = check_linearizable(self._history, STORE_MODEL)
         if verdict.status == "violated":
             marked = verdict.operations
             first, last = min(each.start for each in marked), max(each.start for each in marked)

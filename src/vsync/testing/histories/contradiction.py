@@ -17,7 +17,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
-from vsync.testing.histories.history import Operation
+from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.models import MODELS, Model
 from vsync.testing.histories.projections import projected
 from vsync.testing.histories.values import hashable, same
@@ -47,6 +47,8 @@ def smallest_contradiction(
             del candidates[math.isqrt(budget) // _LOCK_CHAIN_DIVISOR :]
             if not test.contradict(candidates):
                 return None
+        if any(isinstance(each, Substep) for each in candidates) and not test.contradict(candidates):
+            return None  # only the order within a call is wrong, which the test leaves open
         # `needed` and all candidates together contradict. The last of the fewest candidates that do so is necessary.
         while not test.contradict(needed):
             most = 1

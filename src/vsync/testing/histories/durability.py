@@ -8,7 +8,7 @@ from typing import Final
 
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, by_key, violated
+from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "durability"
 
@@ -24,12 +24,14 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
         history: A ``History``, or any of its operations.
 
     Returns:
-        The verdict; undecided if no read of a key started after anything was acknowledged or read there.
+        The verdict; undecided if no read of a key started after anything was acknowledged or read there, or if
+        operations were tried and none succeeded.
 
     Raises:
         ValueError: An element is added twice.
     """
     verdict = Verdict(property=NAME, status="holds")
+    history = list(history)
     for key, operations in by_key(history, "add", "read").items():
         adds = _adds(operations)
         reads = [each for each in operations if each.action == "read" and each.outcome == "ok"]
@@ -46,7 +48,7 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
             which = "no read" if key is None else f"no read of key {key!r}"
             reason = f"{which} started after an element was acknowledged: end the run with a read"
             verdict = Verdict(property=NAME, status="undecided", reason=reason)
-    return verdict
+    return unless_vacuous(verdict, history, "add", "read")
 
 
 def _adds(operations: list[Operation]) -> dict[Hashable, Operation]:

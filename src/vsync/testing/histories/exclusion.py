@@ -2,6 +2,9 @@
 
 A holder that crashes or is paused never records when it lost its lock. So a hold counts only for as long as there is
 evidence of it: from the end of ``acquire`` to the start of the holder's last successful ``use`` or ``release``.
+
+A process that acquires again may have lost its lock, or it may have two tasks that hold it at once. So a ``use`` or a
+``release`` counts for its latest grant that is not released, and only one after that release shows an earlier hold.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from vsync.testing.histories.history import Operation
-from vsync.testing.histories.verdict import Verdict, by_key, violated
+from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "mutual exclusion"
 
@@ -34,34 +37,40 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
         permits: How many processes may hold a lock at once.
 
     Returns:
-        The verdict.
+        The verdict; undecided if operations were tried and none succeeded.
 
     Raises:
         ValueError: ``permits`` is less than 1.
     """
     if permits < 1:
         raise ValueError(f"permits is {permits}, but a lock has at least 1")
+    history = list(history)
     for operations in by_key(history, "acquire", "use", "release").values():
         holds = _holds(operations)
         grants = [each for each in operations if each.action == "acquire" and each.result is not None]
         for verdict in (_too_many(holds, permits), _token_out_of_order(grants, holds if permits == 1 else [])):
             if verdict is not None:
                 return verdict
-    return Verdict(property=NAME, status="holds")
+    return unless_vacuous(Verdict(property=NAME, status="holds"), history, "acquire")
 
 
 def _holds(operations: list[Operation]) -> list[_Hold]:
     """Return the holds for which there is evidence, in the order of their beginnings."""
-    current: dict[str, Operation] = {}  # by process: the acquire that it has not released
+    unreleased: dict[str, list[Operation]] = {}  # by process: its acquires, the latest last
     last: dict[Operation, Operation] = {}  # by acquire: the last operation that shows that it still held
-    for operation in operations:
-        if operation.action == "acquire" and operation.outcome == "ok":
-            current[operation.process] = operation
-        elif operation.action != "acquire" and (acquire := current.get(operation.process)):
-            if operation.outcome == "ok" and acquire.precedes(operation):
-                last[acquire] = operation
-            if operation.action == "release" and operation.outcome != "failed":
-                del current[operation.process]
+    for operation in sorted(operations, key=lambda each: each.completed if each.action == "acquire" else each.invoked):
+        own = unreleased.setdefault(operation.process, [])
+        if operation.action == "acquire":
+            if operation.outcome == "ok":
+                if operation.result is None:  # no token shows a second grant, and the lock may be reentrant
+                    own.clear()
+                own.append(operation)
+        elif own and operation.outcome == "ok":
+            last[own[-1]] = operation
+            if operation.action == "release":
+                own.pop()
+        elif operation.action == "release" and operation.outcome == "unknown":
+            own.clear()  # the next release may be a retry, which shows nothing about an earlier grant
     return sorted((_Hold(*pair) for pair in last.items()), key=lambda hold: hold.acquire.completed)
 
 

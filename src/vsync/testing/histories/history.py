@@ -17,8 +17,10 @@ import tempfile
 import threading
 import time
 from collections.abc import Hashable, Iterator
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Any, Final, Literal, Self
+from weakref import WeakKeyDictionary
 
 import msgspec
 from attrs import define, field
@@ -120,6 +122,40 @@ class Operation:
         return f"{call} {ending}" if math.isnan(self.start) else f"{call} {ending} [{times}]"  # a log has no times
 
 
+@define(kw_only=True, eq=False)
+class Substep(Operation):
+    """One of the steps of a call that is not atomic. They all have the start and the end of that call.
+
+    Attributes:
+        follows: How many of the steps directly before it in the history must take effect first.
+    """
+
+    follows: int
+
+
+class SearchRun:
+    """A block around one run of a search, which notices if that adds to what an earlier run has recorded of a key."""
+
+    def __init__(self) -> None:
+        self.continues_a_history = False
+
+    def __enter__(self) -> Self:
+        self._token = _SEARCH_RUN.set(self)
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        _SEARCH_RUN.reset(self._token)
+
+    def note(self, history: History, key: Hashable) -> None:
+        """Note that this run records an operation."""
+        first_runs = _FIRST_RUNS.setdefault(history, {})
+        self.continues_a_history |= first_runs.setdefault(key, self) is not self
+
+
+_SEARCH_RUN: Final[ContextVar[SearchRun | None]] = ContextVar("search run", default=None)
+_FIRST_RUNS: Final[WeakKeyDictionary[History, dict[Hashable, SearchRun]]] = WeakKeyDictionary()
+
+
 class _Header(msgspec.Struct, tag_field="event", tag="open", omit_defaults=True):
     """A writer's first record, or with `closes` its end mark. Earlier releases would refuse another kind of record."""
 
@@ -208,6 +244,8 @@ class History:
             self._follow_fork()
             record = _Invoke((self._writer, self._position), _now(), str(process), action, key, recorded(argument))
             self._write(record)
+            if run := _SEARCH_RUN.get():
+                run.note(self, _as_key(key))
             return self._begin(record)
 
     def record(

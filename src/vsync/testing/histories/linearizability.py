@@ -14,16 +14,16 @@ from __future__ import annotations
 import copy
 import heapq
 import itertools
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Final, NamedTuple
 
 import attrs
 
-from vsync.testing.histories.history import Operation
+from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.models import MODELS, Model
 from vsync.testing.histories.projections import projected
-from vsync.testing.histories.values import describes, hashable, same, shorten
-from vsync.testing.histories.verdict import Verdict, by_key, violated
+from vsync.testing.histories.values import describes, hashable, hashable_in_order, same, shorten
+from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "linearizability"
 BUDGET: Final = 1_000_000
@@ -42,13 +42,18 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         budget: The most steps of the search for each key.
 
     Returns:
-        The verdict; undecided if the budget ran out.
+        The verdict; undecided if the budget ran out, or if operations were tried and none succeeded.
 
     Raises:
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
+    operations = list(history)
+    return unless_vacuous(_search_each_key(operations, model, budget), operations)
+
+
+def _search_each_key(history: Iterable[Operation], model: Model, budget: int) -> Verdict:
     undecided = by_key(history)
-    if any(model.step is each.step for each in MODELS.values()):  # the search may never reach a misspelt action
+    if _is_built_in(model):  # the search may never reach a misspelt action
         for each in {each.action: each for each in itertools.chain(*undecided.values())}.values():
             model.step(model.initial, each.action, each.argument)
     # A hard key must not delay an easy violation in another.
@@ -56,6 +61,13 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         for key, operations in list(undecided.items()):
             search = _Search(operations, model)
             found = search.run(steps if len(undecided) > 1 else budget)
+            if found is False and not _is_built_in(model):
+                # Taking equal dicts for one state saves many steps, and an order that is found so is right. But one
+                # may be missed, if the model depends on the order of a dict's keys.
+                merged, search = search, _Search(operations, model, hashable_in_order)
+                found = search.run(budget)
+                if found is None:
+                    return _violated_unless_ordered(merged.explain())
             if found:
                 del undecided[key]
             elif found is not None:
@@ -63,6 +75,15 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
             elif len(undecided) == 1:
                 return _out_of_budget(key, budget)
     return _out_of_budget([*undecided][-1], budget) if undecided else Verdict(property=NAME, status="holds")
+
+
+def _is_built_in(model: Model) -> bool:
+    return any(model.step is each.step for each in MODELS.values())
+
+
+def _violated_unless_ordered(verdict: Verdict) -> Verdict:
+    doubt = "That is a violation unless the model depends on the order of a dict: sort its keys, or raise the budget"
+    return attrs.evolve(verdict, status="undecided", reason=f"{verdict.reason}. {doubt}", unexplained=None)
 
 
 def _out_of_budget(key: object, budget: int) -> Verdict:
@@ -96,12 +117,15 @@ class _Change(NamedTuple):
 class _Search:
     """The search for a linearization of one key's operations. A *known* operation is one that has returned a result."""
 
-    def __init__(self, operations: list[Operation], model: Model) -> None:
+    def __init__(
+        self, operations: list[Operation], model: Model, identity: Callable[[Any], Hashable] = hashable
+    ) -> None:
+        self._identity = identity  # equal for the states, and for the arguments, that are interchangeable
         self._exact = model
         self._known = sorted((each for each in operations if each.outcome == "ok"), key=lambda each: each.completed)
         self._unknown = [each for each in operations if each.outcome == "unknown"]
         self._model = projected(model, operations, self._known)
-        self._fits = same if any(model.step is each.step for each in MODELS.values()) else describes
+        self._fits = same if _is_built_in(model) else describes
         self._running = _running_at_each_end(self._known)
         # By `first`, `later` and state: the sets of unknown operations with which prefixes have come there. A prefix
         # that has spent a superset of one of them has no choice left that the earlier one lacks.
@@ -198,6 +222,10 @@ class _Search:
             bit, operation = 1 << (index - prefix.first), self._known[index]
             if prefix.later & bit:
                 continue
+            if isinstance(operation, Substep):
+                earlier = range(max(prefix.first, index - operation.follows), index)
+                if not all(prefix.later >> (each - prefix.first) & 1 for each in earlier):
+                    continue
             state, result = self._step(prefix.state, operation)
             if self._fits(result, operation.result) or operation is self._excused:
                 later = prefix.later | bit
@@ -212,7 +240,7 @@ class _Search:
         for index, operation in enumerate(self._unknown):
             if operation.invoked > deadline:
                 break
-            call = operation.action, hashable(operation.argument)
+            call = operation.action, self._identity(operation.argument)
             if prefix.unknown >> index & 1 or call in tried:  # equal calls are interchangeable once they have started
                 continue
             tried.add(call)
@@ -227,7 +255,7 @@ class _Search:
 
     def _is_new(self, prefix: _Prefix) -> bool:
         """Return whether no earlier prefix is as good as this one, and remember it in that case."""
-        spent = self._visited.setdefault((prefix.first, prefix.later, hashable(prefix.state)), [])
+        spent = self._visited.setdefault((prefix.first, prefix.later, self._identity(prefix.state)), [])
         self._steps += len(spent) // 16  # long lists take time too, which the budget must limit
         if any(other & prefix.unknown == other for other in spent):
             return False

@@ -12,7 +12,7 @@ from msgspec import Struct
 from vsync.testing.histories.graph import Precedence
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, violated
+from vsync.testing.histories.verdict import Verdict, unless_vacuous, violated
 
 NAME: Final = "delivery order"
 
@@ -29,7 +29,7 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
         total: Also require one order of all messages that every process follows.
 
     Returns:
-        The verdict.
+        The verdict; undecided if operations were tried and none succeeded.
 
     Raises:
         ValueError: A name is sent twice.
@@ -49,7 +49,7 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
             first = deliveries.setdefault(delivery.process, {}).setdefault(message, delivery)
             if first is not delivery:
                 return violated(NAME, f"{delivery.process} delivers {shorten(message)} twice", [first, delivery])
-    verdict = _check_causal(sends, deliveries)
+    verdict = unless_vacuous(_check_causal(sends, deliveries), operations, "send", "deliver")
     return _check_total(deliveries) if verdict and total else verdict
 
 

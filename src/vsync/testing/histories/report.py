@@ -14,7 +14,7 @@ from vsync.testing.histories.contradiction import smallest_contradiction
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.linearizability import check_linearizable
 from vsync.testing.histories.models import MODELS, Model
-from vsync.testing.histories.verdict import Verdict
+from vsync.testing.histories.verdict import Verdict, evidence_optional
 
 MISFITS = (ValueError, TypeError, LookupError, RecursionError)
 """What a model or a checker raises for values that it cannot work with."""
@@ -57,7 +57,8 @@ def report_linearizability(
     """Check operations against a built-in model, and reduce a violation. Raises InputError if they do not fit it."""
     model = model_named(name, initial)
     try:
-        verdict = check_linearizable(calls, model, budget=budget)
+        with evidence_optional():  # the callers look for it in the whole file, where a watch counts too
+            verdict = check_linearizable(calls, model, budget=budget)
         smallest = smallest_contradiction(calls, model, verdict, budget) if verdict.unexplained else None
     except MISFITS as error:
         raise InputError(f"the history does not fit the model: {error}") from None

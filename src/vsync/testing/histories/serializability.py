@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from vsync.testing.histories.graph import Precedence
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, violated
+from vsync.testing.histories.verdict import Verdict, unless_vacuous, violated
 
 NAME: Final = "serializability"
 
@@ -49,7 +49,7 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         budget: The most steps of the search for an order of blind writes.
 
     Returns:
-        The verdict; undecided if the budget ran out.
+        The verdict; undecided if the budget ran out, or if commits were tried and none succeeded.
 
     Raises:
         ValueError: A step is malformed, or a value is not unique.
@@ -61,7 +61,7 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         return anomaly.verdict
     if strict:
         _add_real_time(dependencies.graph, dependencies.committed)
-    return _search(dependencies, budget)
+    return unless_vacuous(_search(dependencies, budget), transactions)
 
 
 class _Dependencies:

@@ -136,6 +136,15 @@ def hashable(value: Any) -> Hashable:
     return plain
 
 
+def hashable_in_order(value: Any) -> Hashable:
+    """Return a value as ``hashable`` does, but keep dicts apart whose keys are in different orders."""
+    if isinstance(value, _Named):
+        return _Typed(type(value).__name__, hashable_in_order(_unnamed(value)))
+    if isinstance(value, dict):
+        return _Typed("dict", tuple(map(hashable_in_order, value.items())))
+    return tuple(map(hashable_in_order, value)) if isinstance(value, list | tuple) else hashable(value)
+
+
 def shorten(value: Any) -> str:
     """Return the ``repr`` of a value, without its middle if it is long."""
     text = repr(value)

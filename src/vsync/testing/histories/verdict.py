@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
-from typing import Literal
+import contextlib
+from collections.abc import Hashable, Iterable, Iterator
+from contextvars import ContextVar
+from typing import Final, Literal
 
 from attrs import frozen
 
 from vsync.testing.histories.history import Operation
+
+_NEEDS_EVIDENCE: Final = ContextVar("needs evidence", default=True)
 
 
 @frozen(kw_only=True)
@@ -63,6 +67,29 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
     """Return the verdict that these operations violate a property."""
     ordered = sorted(set(operations), key=lambda operation: operation.invoked)
     return Verdict(property=name, status="violated", reason=reason, operations=tuple(ordered))
+
+
+def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
+    """Return undecided in place of "holds" if operations, with these actions if any, were tried and none succeeded."""
+    outcomes = {each.outcome for each in operations if not actions or each.action in actions}
+    if verdict and outcomes and "ok" not in outcomes and _NEEDS_EVIDENCE.get():
+        reason = "the history has no operation that succeeded"
+        return Verdict(property=verdict.property, status="undecided", reason=reason)
+    return verdict
+
+
+@contextlib.contextmanager
+def evidence_optional() -> Iterator[None]:
+    """Let a history hold in which nothing has succeeded, for a caller to whom that is normal.
+
+    A ``NodesMachine``, for instance, checks its invariants while the first call is in flight, and it draws runs in
+    which the majority crashes before any call. Neither is a failure of the application.
+    """
+    token = _NEEDS_EVIDENCE.set(False)
+    try:
+        yield
+    finally:
+        _NEEDS_EVIDENCE.reset(token)
 
 
 def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:

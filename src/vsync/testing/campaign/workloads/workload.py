@@ -16,7 +16,7 @@ from typing import Any, ClassVar, Final, Literal
 
 from vsync.node import Excluded, Node, Refused
 from vsync.testing.histories import History, Operation, Verdict
-from vsync.testing.histories.verdict import violated
+from vsync.testing.histories.verdict import evidence_optional, violated
 from vsync.tools import CallFailed
 
 Fault = Literal["crash", "partition", "pause", "hang", "lost files", "outdated files"]
@@ -89,7 +89,8 @@ class Workload(ABC):
             actions = " or ".join(map(repr, self.PROGRESS))
             reason = f"after the last fault, no operation {actions} succeeds at the nodes {stalled}"
             progress = violated("progress", reason, [last[node] for node in stalled if node in last])
-        return [*self.check_safety(), self._check_exclusions(), progress]
+        with evidence_optional():  # its lack is a matter of progress
+            return [*self.check_safety(), self._check_exclusions(), progress]
 
     def counts(self) -> dict[str, int]:
         """How often each action ended in each way, such as ``{"add": 80, "add unknown": 2}``."""

@@ -27,6 +27,7 @@ from vsync.testing.histories.jepsen.workloads import (
 )
 from vsync.testing.histories.linearizability import BUDGET, check_linearizable
 from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
+from vsync.testing.histories.verdict import evidence_optional
 from vsync.traces.jepsen_store import HISTORY_NAMES, Run, run_of
 
 UNCHECKED: Final = "consistency"
@@ -193,7 +194,8 @@ def _what_knossos_accepts(history: JepsenHistory, request: Request) -> str:
     has_nil_reads = any(each.action == "read" and each.outcome == "ok" and each.result is None for each in calls)
 
     def holds(operations: list[Operation], initial: Any) -> bool:
-        return bool(check_linearizable(operations, model_named("register", initial), budget=request.budget))
+        with evidence_optional():  # Knossos asks for none
+            return bool(check_linearizable(operations, model_named("register", initial), budget=request.budget))
 
     of_nil = "Knossos lets a read of nil match any state, and vsync does not. Without those reads, the history holds"
     if has_nil_reads and holds(informative, request.initial):

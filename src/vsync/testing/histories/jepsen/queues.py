@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from vsync.testing.histories.history import Operation
+from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
 from vsync.testing.histories.values import hashable, shorten
 from vsync.testing.histories.verdict import Verdict
@@ -63,12 +63,20 @@ def check_at_most_once(operations: Sequence[Operation], setting: Setting) -> Ver
 
 
 def as_dequeues(drain: Operation) -> Iterator[Operation]:
-    """Yield a dequeue for each element of a drain. The drain is not atomic, so each may happen at any time in it."""
+    """Yield a dequeue for each element of a drain, and a last one that finds the queue empty.
+
+    The drain is not atomic, so other operations may take effect between these.
+    """
     if drain.outcome == "unknown":
         raise ValueError(f"nobody knows which elements this has taken: {drain}")
     if drain.outcome == "ok":
-        for element in _taken_by(drain):
-            yield attrs.evolve(drain, action="dequeue", result=element)
+        elements = _taken_by(drain)
+        is_ordered = type(elements) is list  # a set does not tell in which order they were taken
+        fields = {each.alias: getattr(drain, each.name) for each in attrs.fields(Operation) if each.init}
+        last = Substep(**fields | {"action": "dequeue", "result": None}, follows=len(elements))
+        for index, element in enumerate(elements):
+            yield attrs.evolve(last, result=element, follows=1 if index and is_ordered else 0)
+        yield last
 
 
 def _taken_by(operation: Operation) -> list[Any]:
