@@ -25,6 +25,7 @@ from vsync.check.checker import GuaranteeViolated
 from vsync.check.explanations.minimise import reduced
 from vsync.errors import InputError
 from vsync.shell import command
+from vsync.testing.histories.verdict import Verdict
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.states import ReplicasDiffer
 from vsync.traces.format import FAILURE, Header
@@ -63,10 +64,13 @@ def without_warnings() -> Iterator[None]:
 
 
 def asserted(name: str, result: object) -> None:
-    """Fail if a condition has returned ``False`` instead of asserting, or has not run at all."""
+    """Fail if a condition has returned ``False`` or a false verdict instead of asserting, or has not run at all."""
     if inspect.iscoroutine(result):
         result.close()
         raise InputError(f"{name} is async, so nothing would run it: write a plain def")
+    for each in result if isinstance(result, list | tuple) else [result]:
+        if isinstance(each, Verdict):
+            each.require()
     if result is False:
         raise AssertionError(f"{name}() returned False: use assert for a better message")
 

@@ -25,8 +25,10 @@ from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.draws import as_in_a_test
 from vsync.testing.failed_runs import report_failure
-from vsync.testing.failures import OwnFrames, asserted, kinds
+from vsync.testing.failures import OwnFrames, asserted
+from vsync.testing.histories.verdict import evidence_optional
 from vsync.testing.machine_search import CURRENT, MachineSearch
+from vsync.testing.processes import task_errors
 from vsync.testing.programs import Draws as Draws
 from vsync.testing.stepping import SteppedCluster
 
@@ -178,7 +180,7 @@ class NodesMachine(RuleBasedStateMachine):
         """
         __tracebackhide__ = True
         settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
-        with OwnFrames():
+        with OwnFrames(), evidence_optional():
             MachineSearch(cls, settings, time_limit, is_shown=progress).run()
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -211,11 +213,12 @@ class NodesMachine(RuleBasedStateMachine):
         async def reporting() -> T:
             if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open and recorder.records_reads:
                 OWNER.set(recorder)  # so that the journal has the reads of this call
+            running = self.cluster._running[node, "application"]
             try:
                 return await function()
-            except kinds() as error:
-                if node in self.cluster.nodes:
-                    self.cluster._fail(error, node, "in a call ")
+            except task_errors() as error:
+                if (failure := running.failure_behind(error, "the function")) is not None:
+                    self.cluster._fail(failure, node, "in a call ")
                 raise asyncio.CancelledError from None
 
         async def start(cluster: Cluster) -> asyncio.Task[T] | None:
@@ -241,6 +244,7 @@ class NodesMachine(RuleBasedStateMachine):
     def __enter__(self) -> Self:
         self._block = contextlib.ExitStack()
         self._block.enter_context(as_in_a_test())
+        self._block.enter_context(evidence_optional())
         return self
 
     def __exit__(self, *error: object) -> None:

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import ast
 import asyncio
+import linecache
+import re
 import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from itertools import count
 from pathlib import Path
+from traceback import walk_tb
+from types import FrameType
 from typing import Any, Final, Literal, TypeVar
 
 from attrs import field, frozen
@@ -20,9 +25,11 @@ from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
 from vsync.node.storage.database import StorageError
+from vsync.node.values.events import Excluded
 from vsync.node.values.settings import Settings
 from vsync.testing.failures import is_pytest_failure, kinds
 from vsync.testing.hosts import Hosts, address_of
+from vsync.testing.players.made_calls import is_application
 from vsync.testing.virtual_disk import VirtualDisk
 from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
@@ -40,13 +47,25 @@ SHUTDOWN_SECONDS_MAX: Final = 30
 class _Running:
     """A running process, its network attachments, and the function that stops it without telling anybody.
 
-    ``stopping`` is set when it has been sent SIGTERM.
+    ``stopping`` is set when it has been sent SIGTERM. ``failures_of_main`` are kept from the end of ``main`` until the
+    node has closed, since a cancellation may replace the exception meanwhile.
     """
 
     process: VirtualProcess
     plugs: tuple[Plug, ...]
     abort: Callable[[], None]
     stopping: asyncio.Event = field(factory=asyncio.Event)
+    failures_of_main: list[BaseException] = field(factory=list)
+
+    def failure_behind(self, error: BaseException, name: str) -> BaseException | None:
+        """Return the failure, if any, behind the exception that ends the current task, which runs ``name``."""
+        if isinstance(error, asyncio.CancelledError):
+            task = asyncio.current_task()
+            if self.process.is_killed or self.stopping.is_set() or (task and task.cancelling()):
+                return _replaced_by(error, self.process)
+            return stray_cancellation(error, name)
+        failure = self.process.raised_while_alive(error)
+        return _unless_excluded(failure) if self.process.is_killed else failure
 
 
 class NodeProcesses(Hosts):
@@ -91,6 +110,7 @@ class NodeProcesses(Hosts):
         self._disks: dict[int, VirtualDisk] = {}  # by host
         self._errors: list[BaseException] = []
         self._damaged: set[int] = set()  # the hosts at which a node may refuse to run
+        self._killed_when_removed: set[VirtualProcess] = set()
         self._stopping: set[int] = set()  # the nodes that ``stop`` is shutting down
 
     def start(self, *numbers: int) -> None:
@@ -231,6 +251,9 @@ class NodeProcesses(Hosts):
             self._errors.append(error)
             self._timeline.stop()
 
+    def _is_removed(self, number: int) -> bool:
+        return number in self.sites and self.sites[number].supervisor.is_removed
+
     def _raise_first_error(self) -> None:
         __tracebackhide__ = True
         if self._errors:
@@ -277,7 +300,9 @@ class NodeProcesses(Hosts):
         self._kill([number], only=only)
 
     def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
-        for key in self._parts(numbers, only):
+        keys = self._parts(numbers, only)
+        self._killed_when_removed.update(self._running[key].process for key in keys if self._is_removed(key[0]))
+        for key in keys:
             number, part = key
             if (site := self.sites.get(number)) and (driver := site.supervisor.driver):
                 self._timeline.killed(driver.clients)
@@ -322,12 +347,25 @@ class NodeProcesses(Hosts):
         self._launch(number, "daemon", _Running(process, plugs, daemon.abort), serve)
 
     def _start_application(self, number: int) -> None:
-        has_started, stopping = False, asyncio.Event()
+        has_started = has_returned = False
+        process, stopping = VirtualProcess(), asyncio.Event()
 
         async def main(node: Node) -> None:
-            nonlocal has_started
-            has_started = True
-            self.results[number] = await self._main(node)
+            nonlocal has_started, has_returned
+            if process.is_killed:  # an ``Excluded`` has replaced the cancellation
+                raise asyncio.CancelledError
+            if not has_returned:
+                has_started = True
+                try:
+                    result = await self._main(node)
+                except task_errors() as error:
+                    if (failure := _unless_excluded(running.failure_behind(error, "main"))) is not None:
+                        running.failures_of_main.append(failure)
+                    raise
+                has_returned = True
+                if self.nodes.get(number, node) is node:  # else it has crashed, and its successor is running
+                    self.results[number] = result
+            node._restart_application = lambda error: None  # as ``vsync.run`` does when ``main`` has returned
             if not stopping.is_set():  # else it has caught the cancellation, and its process is to exit
                 await asyncio.Event().wait()  # the others may need this node for their majority
 
@@ -353,25 +391,33 @@ class NodeProcesses(Hosts):
             node._recorder.records_reads = True
         self.nodes[number] = node
         self.results.pop(number, None)
-        self._launch(number, "application", _Running(VirtualProcess(), (plug,), node.abort, stopping), serve)
+        running = _Running(process, (plug,), node.abort, stopping)
+        self._launch(number, "application", running, serve)
 
     def _launch(self, number: int, part: Part, running: _Running, serve: Callable[[], Awaitable[None]]) -> None:
         async def report_errors() -> None:
-            failures: tuple[type[BaseException], ...] = (*kinds(), BaseExceptionGroup)
             try:
                 await serve()
-            except failures as error:
-                site = self.sites.get(number)
-                is_removed = site and site.supervisor.is_removed
-                if running.process.is_killed or (is_removed and not is_pytest_failure(error)):
-                    return
-                if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
-                    self._timeline.fault([number], "refuses", "its damaged files, and exits")
-                elif isinstance(error, StorageError) and running.process in running.process.disk.refused:
-                    self._timeline.fault([number], "exits", "because its disk is full")
-                else:
-                    self._fail(error, number)
-                    return
+            except task_errors() as error:
+                if (failure := running.failure_behind(error, "main")) is not None:
+                    report(failure)
+                elif running.failures_of_main:
+                    report(running.failures_of_main[0])
+
+        def report(error: BaseException) -> None:
+            process = running.process
+            is_removed = process in self._killed_when_removed if process.is_killed else self._is_removed(number)
+            if is_removed and not _is_failed_assertion(error):
+                return
+            if isinstance(error, StorageError) and self._hosts.get(number) in self._damaged:
+                verb, rest = "refuses", "its damaged files, and exits"
+            elif isinstance(error, StorageError) and process in process.disk.refused:
+                verb, rest = "exits", "because its disk is full"
+            else:
+                self._fail(error, number)
+                return
+            if not process.is_killed:
+                self._timeline.fault([number], verb, rest)
                 self._kill([number], only=part if self.has_daemons and part == "application" else None)
 
         def report_pytest_failure(error: BaseException) -> bool:
@@ -388,3 +434,60 @@ class NodeProcesses(Hosts):
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
         running.process.on_error = report_pytest_failure
         self._main_tasks[number, part] = running.process.run(asyncio.create_task, report_errors())
+
+
+def task_errors() -> tuple[type[BaseException], ...]:
+    """Return the exceptions that may stand for a failure of the run, if they end a task."""
+    return (*kinds(), BaseExceptionGroup, asyncio.CancelledError)
+
+
+def stray_cancellation(error: asyncio.CancelledError, name: str) -> RuntimeError:
+    """Return the failure of a function that has died of the cancellation of something that it awaited."""
+    problem = f"{name} raised CancelledError, but was not cancelled: catch that where it awaits a cancelled task"
+    return RuntimeError(problem).with_traceback(error.__traceback__)
+
+
+def _is_failed_assertion(error: BaseException) -> bool:
+    return is_pytest_failure(error) or BaseExceptionGroup("", [error]).subgroup(AssertionError) is not None
+
+
+def _unless_excluded(error: BaseException | None) -> BaseException | None:
+    if isinstance(error, BaseExceptionGroup):
+        return error.split(Excluded)[1]
+    return None if isinstance(error, Excluded) else error
+
+
+def _replaced_by(cancellation: BaseException, process: VirtualProcess) -> BaseException | None:
+    """Return the exception whose cleanup this cancellation has interrupted, if nothing would have caught it."""
+    error = cancellation.__context__
+    if error is None or error.__traceback__ is None:
+        return None
+    _, *places = walk_tb(cancellation.__traceback__)  # the first is the simulator's own
+    # One that follows a cancellation may have failed only because of the crash.
+    if _is_failed_assertion(error) and not isinstance(error.__context__, asyncio.CancelledError):
+        own = [(frame, line) for frame, line in places if is_application(frame.f_code.co_filename)]
+        caught = " ".join(each for place in own for each in _handlers_around(*place))
+        return None if re.search(r"\b(AssertionError|Exception|BaseException)\b", caught) else error
+    if any(error is each for each in process.errors_in_flight):
+        for frame, line in places:
+            if _handlers_around(frame, line):
+                break
+            if frame is error.__traceback__.tb_frame:  # the frames below it belong to the cleanup
+                return _unless_excluded(error)
+    return None
+
+
+def _handlers_around(frame: FrameType, line: int) -> list[str]:
+    """Return the text of each clause that may catch an exception at this line, or that may have caught one.
+
+    Only the source tells: at run time, an ``except`` block that waits looks just like a ``finally`` block.
+    """
+    source = "".join(linecache.getlines(frame.f_code.co_filename))
+    caught: list[str] = []
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.stmt) and frame.f_code.co_firstlineno <= node.lineno <= line <= (node.end_lineno or 0):
+            if isinstance(node, ast.Try | ast.TryStar):
+                caught += [ast.unparse(each.type) if each.type else "BaseException" for each in node.handlers]
+            elif isinstance(node, ast.With):  # as with ``suppress`` or ``pytest.raises``
+                caught += map(ast.unparse, node.items)
+    return caught if source else ["BaseException"]

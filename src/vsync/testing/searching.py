@@ -14,7 +14,6 @@ import sys
 import warnings
 from collections import Counter
 from collections.abc import Callable, Sequence
-from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Annotated, Any, Final
@@ -30,6 +29,8 @@ from vsync.testing.cluster import Cluster
 from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
 from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
+from vsync.testing.histories.history import SearchRun
+from vsync.testing.histories.verdict import HistoryViolation
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.simulation import Simulated, Simulation, simulate
@@ -37,6 +38,9 @@ from vsync.testing.states import brief
 
 SECONDS_PER_FAULT: Final = 60
 KINDS: Final[dict[str, Crash | Partition]] = {"crash": KILL, "power loss": POWER_LOSS, "partition": PARTITION}
+SHARED_HISTORY: Final = (
+    "a History still has the operations of an earlier run: let at_end replace it by a new one, and then check the old"
+)
 
 _Seconds = Annotated[float, msgspec.Meta(ge=0)]
 
@@ -79,7 +83,7 @@ def search(
         seed: The seed of the first run; the others follow it.
         faults: The most faults in one run.
         seconds: How long a run continues after its last fault, in virtual time.
-        at_end: Called with the outcome of each run, to assert your own conditions.
+        at_end: Called with the outcome of each run, to assert your own conditions. It may also return a ``Verdict``.
         time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
         progress: Whether to show the progress on standard error, also while pytest captures it.
         schedule: Make just one run, with these faults, and do not shrink it. Each is a kind (``"crash"``,
@@ -133,10 +137,30 @@ def _search(
         failed = application.failed_run(seed, schedule, with_journals=False)
         status.raise_if_interrupted()
         status.count_runs()
+        if failed and application.may_depend_on_earlier_runs:
+            repeat = f"To repeat these runs, call search with: seed={seeds.start}, runs={seed - seeds.start + 1}"
+            failed.error.add_note(f"The cause may be that {SHARED_HISTORY}.")
+            report.keep(evolve(failed, how_to_repeat=repeat), f"faults: {count}", will_shrink=False)
+            return
         if failed:
             report.keep(failed, f"faults: {count}", will_shrink=bool(schedule))
-            report.shrink(schedule, partial(application.failed_run, seed), _as_crash, "faults")
+            _shrink(application, seed, schedule, report)
             return
+
+
+def _shrink(application: _Application, seed: int, schedule: Sequence[Outage], report: FailureReport) -> None:
+    """Shrink a failing run. What it has left in the test's variables may make every later run fail, too."""
+
+    def attempt(outages: Sequence[Outage]) -> FailedRun | None:
+        failed = application.failed_run(seed, outages)
+        if failed and application.may_depend_on_earlier_runs:
+            raise InputError(SHARED_HISTORY)
+        if failed and schedule and not outages:
+            found = _as_arguments(seed, schedule)
+            failed.error.add_note(f"If your test keeps data between runs, the failure may need its faults: {found}")
+        return failed
+
+    report.shrink(schedule, attempt, _as_crash, "faults")
 
 
 def _as_crash(outage: Outage) -> list[Outage]:
@@ -157,6 +181,11 @@ def _outages_of(schedule: object, nodes: int) -> list[Outage]:
         if not 1 <= node <= nodes:
             raise InputError(f"the schedule names node {node}, but the nodes are 1 to {nodes}: set nodes=")
     return [Outage(evolve(KINDS[kind], nodes=(node,)), after, duration) for kind, node, after, duration in faults]
+
+
+def _as_arguments(seed: int, schedule: Sequence[Outage]) -> str:
+    """Return the arguments with which ``search`` makes this run."""
+    return f"seed={seed}, schedule=[{', '.join(map(_as_argument, schedule))}]"
 
 
 def _as_argument(outage: Outage) -> str:
@@ -196,6 +225,7 @@ class _Application:
     ) -> None:
         self.nodes = nodes
         self.has_compared = False
+        self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
         self._has_returned = False
         self._waiting_places: Counter[str] = Counter()  # of each ``main`` at the end of each run
@@ -245,9 +275,11 @@ class _Application:
             self.has_compared |= comparison.has_compared
             cluster.crash(*cluster.numbers)
 
-        most = self._seconds + SECONDS_PER_FAULT * (1 + len(schedule))
+        scheduled = sum(outage.after + outage.duration for outage in schedule)
+        most = self._seconds + scheduled + SECONDS_PER_FAULT * (1 + len(schedule))
         simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
-        with without_warnings(), simulation:
+        result: Simulated | None = None
+        with without_warnings(), SearchRun() as run, simulation:
             if with_journals:
                 simulation.write_journals()
             comparison = Comparison(on_difference=simulation.cluster._fail)
@@ -260,7 +292,9 @@ class _Application:
             except kinds() as error:
                 if isinstance(error, Exception):
                     report_briefly(error)
-                repeat = f"seed={seed}, schedule=[{', '.join(map(_as_argument, schedule))}]"
+                is_from_check = result is not None or isinstance(error, HistoryViolation)
+                self.may_depend_on_earlier_runs = is_from_check and run.continues_a_history
+                repeat = _as_arguments(seed, schedule)
                 failed = simulation.failed_run(error, f"To repeat this run, call search with: {repeat}")
                 if failed is None:
                     raise

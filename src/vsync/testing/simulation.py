@@ -160,7 +160,9 @@ class Simulation:
         return joined
 
     def checked(self) -> Simulated:
-        """End the loop and return the outcome, or raise ``GuaranteeViolated``."""
+        """End the loop and return the outcome, or raise the error of the run."""
+        self.traces()
+        self.cluster._raise_first_error()  # one that was in flight at the end has come out only now
         check_results = tuple(map(check_file, self.traces()))
         for call, place in self._async_calls:
             if inspect.getcoroutinestate(call) == inspect.CORO_CREATED:

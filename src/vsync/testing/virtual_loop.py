@@ -6,12 +6,17 @@ counter, because asyncio keeps them in sets, for instance to cancel the tasks of
 
 One loop runs many simulated processes. A callback belongs to the process in whose context it was scheduled, so a
 process can be paused, blocked or killed while the others continue.
+
+A kill cancels the tasks of a process. But suppose that an exception is leaving an ``async with`` block just then, and
+the end of the block waits for a partitioned network. The cancellation would replace the exception, and nobody would
+learn whether the program catches it. So that task is cancelled only when the exception has got as far as it goes.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
+import inspect
 import math
 import time
 import weakref
@@ -22,10 +27,13 @@ from itertools import count
 from typing import Any, Final, cast
 
 from vsync.errors import InputError
+from vsync.node.values.events import Excluded
 
 ITERATION_SECONDS: Final = 1e-5
 """How long an iteration of the loop takes, so that time passes even if no task ever waits for it."""
 RESOLUTION_SECONDS: Final = 1e-9
+UNWINDING_ITERATIONS_MAX: Final = 100
+"""How long an exception may take to leave its blocks after a kill. Calls of a dead node fail at once."""
 
 PROCESS: Final[contextvars.ContextVar[VirtualProcess | None]] = contextvars.ContextVar("process", default=None)
 """The simulated process that the running code belongs to."""
@@ -37,7 +45,8 @@ class VirtualProcess:
     def __init__(self) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, VirtualLoop)
-        self.tasks: dict[asyncio.Task[Any], None] = {}
+        self.tasks: dict[_Task, None] = {}
+        self.errors_in_flight: list[BaseException] = []  # those that were leaving a block when it was killed
         self.is_paused = self.is_killed = False
         self.is_suspended = False  # paused or blocked
         self.blocked_until = 0.0
@@ -67,6 +76,12 @@ class VirtualProcess:
     def kill(self) -> None:
         """Cancel all tasks of this process."""
         self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
+        for task in self.tasks:
+            if errors := _errors_leaving_blocks(task):
+                self.errors_in_flight += errors
+                task.is_unwinding = True
+        if self.errors_in_flight:
+            self._loop.call_soon(self._cancel_unwound, UNWINDING_ITERATIONS_MAX, context=self._loop.kernel)
         for task in list(self.tasks):
             task.cancel()
         if self.disk:
@@ -80,10 +95,33 @@ class VirtualProcess:
             self._update()
             self._loop.call_at(when, self._unblock, when, context=self._loop.kernel)
 
+    def raised_while_alive(self, error: BaseException) -> BaseException | None:
+        """Return the part of an error that is no consequence of the kill, if there is any."""
+
+        def was_in_flight(part: BaseException) -> bool:
+            return any(part is each for each in self.errors_in_flight)
+
+        if not self.is_killed or was_in_flight(error):
+            return error
+        if isinstance(error, BaseExceptionGroup):  # a ``TaskGroup`` keeps the errors of its tasks until it ends
+            return error.subgroup(lambda part: was_in_flight(part) or "_ended_live_task" in vars(part))
+        return None
+
+    def _cancel_unwound(self, iterations_left: int) -> None:
+        """Cancel the tasks that have caught their exception, and in the end all."""
+        for task in list(self.tasks):
+            if not iterations_left or (task.is_unwinding and not _errors_leaving_blocks(task)):
+                task.is_unwinding = False
+                task.cancel()
+        if iterations_left and self.tasks:
+            self._loop.call_soon(self._cancel_unwound, iterations_left - 1)
+
     def _task_ended(self, task: Any) -> None:
         del self.tasks[task]
         if task._exception is None:  # after exception(), asyncio would not log one that nobody retrieves
             return
+        if not self.is_killed:
+            vars(task._exception)["_ended_live_task"] = True  # a list of these would keep all their frames alive
         if self._settles(task._exception):
             task.exception()
         else:
@@ -105,6 +143,19 @@ class VirtualProcess:
         if not self.is_suspended:
             self._loop.run_first(self.backlog)
             self.backlog = []
+
+
+def _errors_leaving_blocks(task: asyncio.Task[Any]) -> list[BaseException]:
+    """Return the exceptions with which a task waits at the end of ``async with`` blocks, if they may be failures."""
+    arguments: list[object] = []
+    coroutine: Any = task.get_coro()
+    while frame := getattr(coroutine, "cr_frame", None):
+        if frame.f_code.co_name == "__aexit__":
+            names, rest, _, values = inspect.getargvalues(frame)
+            arguments += [*map(values.get, names), *values.get(rest or "", ())]
+        coroutine = coroutine.cr_await
+    errors = [each for each in arguments if isinstance(each, BaseException)]
+    return [each for each in errors if not isinstance(each, asyncio.CancelledError | Excluded)]
 
 
 def block(seconds: float) -> None:
@@ -137,6 +188,10 @@ class _Future(asyncio.Future[Any]):
 
 class _Task(asyncio.Task[Any]):
     number: int
+    is_unwinding = False  # its process is killed, and will cancel it in a moment
+
+    def cancel(self, msg: Any = None) -> bool:
+        return self.is_unwinding or super().cancel(msg)
 
     def __hash__(self) -> int:
         return self.number

@@ -13,7 +13,16 @@ from vsync import tools
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.learn.examples.cars import Sold
-from vsync.testing import ReplicasDiffer, callbacks, search, simulate
+from vsync.testing import (
+    COUNTER,
+    History,
+    HistoryViolation,
+    ReplicasDiffer,
+    callbacks,
+    check_linearizable,
+    search,
+    simulate,
+)
 
 
 @pytest.fixture(autouse=True)
@@ -141,3 +150,30 @@ def test_a_state_whose_save_awaits_is_compared() -> None:
 def test_a_setting_that_the_simulation_replaces_is_not_dropped_in_silence() -> None:
     with pytest.warns(UserWarning, match="'trace' has no effect"):
         simulate(lambda node: asyncio.sleep(0), nodes=1, trace="mine.jsonl")
+
+
+def test_an_outage_may_last_as_long_as_its_schedule_says(monkeypatch) -> None:
+    """The limit for each fault is only for the recovery from it."""
+    monkeypatch.setattr("vsync.testing.searching.SECONDS_PER_FAULT", 1)
+    search(seller("abcast"), schedule=[("crash", 2, 2, 3)], seconds=0)
+
+
+@pytest.mark.parametrize(("faults", "printed"), [(0, "seed=0, runs=2"), (1, "schedule=[(")])
+def test_the_printed_arguments_repeat_a_failure_although_the_runs_share_a_history(faults: int, printed: str) -> None:
+    """The error names that mistake. Here ``at_end`` fails a run by returning a verdict."""
+
+    def failure(**arguments) -> list[str]:
+        history = History()
+
+        async def count(node) -> None:
+            for total in range(1, 2 + faults):  # with faults, the first run is wrong by itself
+                history.record("client", "add", total, key=node.number, result=total)
+
+        with pytest.raises(HistoryViolation) as caught:
+            search(count, faults=faults, seconds=0, at_end=lambda _: check_linearizable(history, COUNTER), **arguments)
+        return caught.value.__notes__
+
+    notes = failure()
+    assert printed in notes[-1]
+    assert "operations of an earlier run" in "".join(notes)
+    failure(**eval(f"dict({notes[-1].partition(': ')[2]})"))

@@ -1,0 +1,162 @@
+"""A simulation swallows no failure of the application, and invents none."""
+
+import asyncio
+
+import pytest
+
+from vsync import tools
+from vsync.testing import COUNTER, History, check_linearizable, simulate
+from vsync.testing.nodes_machine import NodesMachine
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+async def fail_soon(node, error: Exception) -> None:
+    await asyncio.sleep(0.7 - asyncio.get_running_loop().time() if node.number == 1 else 100)
+    raise error
+
+
+async def in_a_group(node, error) -> None:
+    async with node.join("g"):
+        await fail_soon(node, error)
+
+
+async def in_a_service(node, error) -> None:
+    keys = tools.Map(service := tools.Service(node, "s"), "keys")
+    async with service:
+        await keys.put(str(node.number), 1, ephemeral=True)
+        await fail_soon(node, error)
+
+
+async def with_a_lock(node, error) -> None:
+    client = tools.Service(node, "s") if node.number == 2 else tools.Client(node, "s", wait=True)
+    locks = tools.Semaphores(client)
+    if node.number == 2:
+        await client.serve()
+    async with tools.Session(node) as session, locks.hold(str(node.number), session=session):
+        await fail_soon(node, error)
+
+
+async def with_a_key(node, error) -> None:
+    client = tools.Service(node, "s") if node.number == 2 else tools.Client(node, "s", wait=True)
+    keys = tools.Map(client, "keys")
+    if node.number == 2:
+        await client.serve()
+    await keys.put(str(node.number), 1, ephemeral=True)
+    await fail_soon(node, error)
+
+
+async def in_a_child_task(node, error) -> None:
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(in_a_group(node, error))
+
+
+async def beside_a_member(node, error) -> None:
+    async with asyncio.TaskGroup() as tasks, node.join("g"):
+        tasks.create_task(fail_soon(node, error))
+        await asyncio.Event().wait()
+
+
+async def before_a_slow_cleanup(node, error) -> None:
+    try:
+        await fail_soon(node, error)
+    finally:
+        await asyncio.sleep(100)
+
+
+def partition_and_kill(main, *, by_the_end: bool) -> None:
+    """Node 1 is killed while it waits for the others, of whose loss it does not know yet."""
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.cut(1)
+        if not by_the_end:
+            await asyncio.sleep(0.4)
+            cluster.crash(1)
+
+    simulate(main, faults=faults, seconds=1, on_trace=len)
+
+
+PLACES = [(each, KeyError) for each in (in_a_group, in_a_service, in_a_child_task, beside_a_member)]
+PLACES += [(with_a_lock, KeyError), (with_a_key, KeyError), (before_a_slow_cleanup, AssertionError)]
+
+
+@pytest.mark.parametrize("by_the_end", [False, True])
+@pytest.mark.parametrize(("work", "kind"), PLACES)
+def test_a_kill_does_not_hide_an_exception_that_is_on_its_way_out(work, kind, by_the_end: bool) -> None:
+    """Neither a crash does, nor the end of the run."""
+    with pytest.raises((kind, ExceptionGroup), match="at node 1") as caught:
+        partition_and_kill(lambda node: work(node, kind("planted")), by_the_end=by_the_end)
+    assert "planted" in repr(caught.value)
+
+
+@pytest.mark.parametrize(("work", "kind"), [*PLACES, (fail_soon, AssertionError)])
+def test_an_exception_that_the_application_catches_is_no_failure_at_a_kill(work, kind) -> None:
+    """Nor does the application survive the kill by catching it."""
+    survivors = []
+
+    async def main(node) -> None:
+        try:
+            await work(node, kind("expected"))
+        except Exception:
+            await asyncio.sleep(100 if work in (fail_soon, with_a_key) else 0.01)
+            survivors.append(node.number)
+
+    partition_and_kill(main, by_the_end=False)
+    assert not survivors or work is beside_a_member  # there, the TaskGroup swallows the cancellation
+
+
+class OneNode(NodesMachine):
+    nodes = 1
+
+    async def main(self, node) -> None:
+        pass
+
+
+def test_a_stray_cancellation_fails_the_run() -> None:
+    """It would skip all later assertions of ``main``, of ``faults`` or of a call."""
+
+    async def stray(*_) -> None:
+        future = asyncio.get_running_loop().create_future()
+        future.cancel()
+        await future
+
+    with pytest.raises(RuntimeError, match="main raised CancelledError"):
+        simulate(stray, nodes=1)
+    with pytest.raises(RuntimeError, match="faults raised CancelledError"):
+        simulate(lambda node: node.ready(), nodes=1, faults=stray)
+    with pytest.raises(RuntimeError, match="function raised CancelledError"), OneNode() as state:
+        state.call(1, stray)
+
+
+def test_a_machine_may_check_its_history_before_a_call_has_returned() -> None:
+    """An invariant does that."""
+    history = History()
+    with OneNode():
+        history.invoke(1, "add", 1)
+        check_linearizable(history, COUNTER).require()
+
+
+def test_a_main_that_has_returned_is_not_restarted_for_its_lost_keys() -> None:
+    """Under ``vsync.run``, the program would be over."""
+    returned = []
+
+    async def main(node) -> None:
+        client = tools.Service(node, "s") if node.number == 1 else tools.Client(node, "s", wait=True)
+        keys = tools.Map(client, "keys")
+        if node.number == 1:
+            await client.serve()
+        await keys.put(str(node.number), 1, ephemeral=True)
+        returned.append(node.number)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.cut(2)
+        await asyncio.sleep(15)
+        cluster.heal()
+
+    simulate(main, faults=faults, seconds=22)
+    assert sorted(returned) == [2, 3]
