@@ -4,6 +4,9 @@ In the *fault phase*, processes multicast, join and leave, and all kinds of faul
 In the *calm phase*, cuts are healed, crashed sites are suspected and running sites are trusted, until the system has
 settled. With links, datagrams are lost in both phases.
 
+A slow run is not a stuck one. So the calm phase is given up only after a long time without a service event, and a
+network that loses too much for the system to settle in that time gets better.
+
 One random generator, seeded with the run's seed, chooses the moves. The world itself is deterministic, so the moves in
 the trace are enough to replay the run.
 
@@ -29,6 +32,13 @@ from vsync.sim.seeded.fault_phase import FaultPhase
 from vsync.sim.seeded.faults import Faults
 from vsync.sim.world import Line
 from vsync.types import Address
+
+#: The calm phase is at most this many times as long as it waits for an event, because a bug may make events for ever.
+_WAITS_MAX = 100
+
+#: The percentages of lost and corrupted datagrams with which the protocols have to settle in time.
+_TOLERABLE_LOSS = 20
+_TOLERABLE_CORRUPTION = 5
 
 
 @frozen(kw_only=True)
@@ -60,7 +70,7 @@ class Simulation:
         on_line: Called with each line of the trace, as a JSON object.
     """
 
-    #: The interval of failure detection, and the maximum length of the calm phase.
+    #: The interval of failure detection, and how long the calm phase waits for the next service event.
     DETECT_MS = 100
     CALM_MS_MAX = 20_000
     CALM_MS_MAX_WITH_LINKS = 300_000
@@ -80,6 +90,7 @@ class Simulation:
         self.faults = Faults(self.agenda)
         self.fault_phase = FaultPhase(self.agenda, self.faults)
         self.detections: set[tuple[Address, Address]] = set()  # scheduled changes of suspicions
+        self._waits_since_ms = configuration.storm_ms
 
     def run(self) -> Outcome:
         """Run the fault phase, and then the calm phase until the system has settled.
@@ -93,8 +104,7 @@ class Simulation:
         self.fault_phase.bootstrap()
         self.fault_phase.plan()
         faults_end_ms = self.configuration.storm_ms
-        ends = faults_end_ms + (self.CALM_MS_MAX_WITH_LINKS if self.configuration.links else self.CALM_MS_MAX)
-        while self.agenda.now_ms < ends:
+        while self._has_time_left():
             calm = self.agenda.now_ms >= faults_end_ms
             if calm:
                 self.faults.end()
@@ -108,6 +118,17 @@ class Simulation:
             self.agenda.run_until(until_ms=self.agenda.now_ms + self.DETECT_MS)
             self.fault_phase.finish_migrations()
         return self._outcome()
+
+    def _has_time_left(self) -> bool:
+        """Return whether the run may continue. Improves a network that has been too lossy for too long."""
+        agenda, network = self.agenda, self.agenda.configuration
+        wait_ms = self.CALM_MS_MAX_WITH_LINKS if network.links else self.CALM_MS_MAX
+        calm_ms = agenda.now_ms - network.storm_ms
+        if calm_ms >= wait_ms and (network.loss > _TOLERABLE_LOSS or network.corruption > _TOLERABLE_CORRUPTION):
+            loss, corruption = min(network.loss, _TOLERABLE_LOSS), min(network.corruption, _TOLERABLE_CORRUPTION)
+            agenda.configuration = attrs.evolve(network, loss=loss, corruption=corruption)
+            self._waits_since_ms = agenda.now_ms
+        return agenda.now_ms - self._waits_since_ms < wait_ms and calm_ms < _WAITS_MAX * wait_ms
 
     def _detect(self, calm: bool) -> None:
         """Let sites suspect crashed sites after a short time, and in the calm phase trust running ones."""
@@ -159,6 +180,7 @@ class Simulation:
         def counted(line: Line) -> None:
             if "event" in line:
                 self.counts["event " + line["event"]] += 1
+                self._waits_since_ms = max(self._waits_since_ms, self.agenda.now_ms)
             elif "action" in line:
                 self.counts["action " + line["action"]] += 1
             if on_line is not None:

@@ -96,3 +96,17 @@ def test_a_site_that_is_only_slow_is_not_suspected(monkeypatch: pytest.MonkeyPat
     assert not suspicions()
     monkeypatch.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
     assert suspicions()
+
+
+@pytest.mark.parametrize(
+    "slow", [{"links": True, "loss": 90}, {"links": True, "corruption": 80}, {"latency_ms_max": 1000, "gbcasts": 150}]
+)
+def test_a_slow_network_is_no_failure_of_the_protocols(slow: dict[str, int]) -> None:
+    """A run gets the time that it needs."""
+    assert not checked_run(Configuration.from_json(slow | {"site_crashes": 0}), 1, recording=False).failure
+
+
+def test_a_crash_is_counted_once() -> None:
+    """A site that is to crash in its next step, and takes none, crashes when the fault phase ends."""
+    one_crash = attrs.evolve(IDLE, detector=False, site_crashes=1)
+    assert {checked_run(one_crash, seed, recording=False).faults["site crashes"] for seed in range(10)} == {1}

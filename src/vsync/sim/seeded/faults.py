@@ -46,10 +46,15 @@ FAULTS: Final[Mapping[str, tuple[str, ...]]] = {
     "damaged datagrams": ("move damage_datagram",),
 }
 
+#: Counts the moves that crash a site which was to crash in its next step anyway.
+_CRASH_AGAIN: Final = "crash already planned"
+
 
 def faults_of(counts: Mapping[str, int]) -> dict[str, int]:
     """Return how often each fault happened in a run with these counts."""
-    return {name: sum(counts.get(counted, 0) for counted in parts) for name, parts in FAULTS.items()}
+    faults = {name: sum(counts.get(counted, 0) for counted in parts) for name, parts in FAULTS.items()}
+    faults["site crashes"] -= counts.get(_CRASH_AGAIN, 0)
+    return faults
 
 
 class Faults:
@@ -73,6 +78,7 @@ class Faults:
         for site in sorted(self.agenda.backlogs):
             self._resume(site)
         for site in sorted(self.world.crash_after):
+            self.agenda.counts[_CRASH_AGAIN] += 1
             self.agenda.make(moves.CrashSite(site=site))
 
     def _victims(self) -> list[Address]:
@@ -106,6 +112,8 @@ class Faults:
         self.agenda.watchers.append(watch)
 
     def _crash(self, site: Address) -> None:
+        if site in self.world.crash_after:
+            self.agenda.counts[_CRASH_AGAIN] += 1
         if self.chance.random() < 0.5 and not self.ended:
             self.agenda.make(moves.CrashDuring(site=site, effects=self.chance.randint(0, 6)))
             return
