@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from typing import Any
 
 from vsync.protocols.failure_detector import Pace
@@ -11,7 +10,6 @@ from vsync.sim import thresholds
 from vsync.sim.configuration import limits_of
 from vsync.sim.environment.application import Applications
 from vsync.sim.world import Line, World
-from vsync.site.linked_site import LinkedSite
 
 
 def world_of(
@@ -42,5 +40,5 @@ def world_of(
     world.late_states = bool(configuration.get("late_states"))
     world.thresholds = thresholds.checked(configuration.get("thresholds") or {})
     if window := int(configuration.get("link_window", 0)):
-        world.link_up = partial(LinkedSite, window=window, queue_max=2 * window)
+        world.link_options = {"window": window, "queue_max": 2 * window}
     return world

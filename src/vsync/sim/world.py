@@ -139,6 +139,7 @@ class World:
         self.sites: dict[Address, Site] = {}
         self.linked: dict[Address, LinkedSite] = {}  # the same sites, if they have links
         self.link_up: Callable[..., LinkedSite] = LinkedSite  # makes those
+        self.link_options: dict[str, int] = {}  # its further arguments
         self.network = Network()
         self.datagrams = DatagramNetwork()
         self.bulk: dict[Membership, deque[tuple[Address, StateBlock]]] = {}  # blocks in flight, with the donor's site
@@ -430,7 +431,7 @@ class World:
         if site.detector:
             site.detector.recording = self.all_steps
         if self.links:
-            self.linked[who] = self.link_up(site, recording=self.all_steps, wide=self.wide_links)
+            self.linked[who] = self.link_up(site, recording=self.all_steps, wide=self.wide_links, **self.link_options)
         return site
 
     # -- Effects --------------------------------------------------------------------------------

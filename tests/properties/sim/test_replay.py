@@ -15,13 +15,17 @@ from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.campaign import configuration_for, written_run
 from vsync.sim.environment import moves
+from vsync.sim.initial_world import world_of
 from vsync.sim.replaying.replay import NoMoves, Replay, ReplayResult, Step, replay
+from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
+from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.sim.world import World
 from vsync.site import Site
-from vsync.traces.format import TraceReader, open_trace
+from vsync.traces.format import Header, TraceReader, open_trace
 from vsync.traces.writer import encoded, header_fields
+from vsync.types import Address
 
 Lines = list[dict[str, Any]]
 
@@ -251,3 +255,21 @@ def test_no_good_sample_differs_from_its_replay() -> None:
             list(replayed := Replay(reader))
             results[path.name] = replayed.result()
     assert set(results.values()) == {ReplayResult.EXACT}, results
+
+
+def test_telling_the_steps_of_a_run_keeps_the_window_of_its_links() -> None:
+    """With another window, the links would send other datagrams than the trace has."""
+    header = Header(configuration={"links": True, "link_window": 2})
+    lines: Lines = [header_fields(header)]
+    agenda = FixedAgenda(world_of(header.configuration, on_line=lines.append))
+    p, q = Address.parse("1.1.1"), Address.parse("2.1.1")
+    agenda.make(moves.Bootstrap(sites=(p.at, q.at)))
+    for process in (p, q):
+        agenda.make(moves.StartProcess(process=process))
+    for sender in (p, p, p, p, q, q, q, q):
+        agenda.make(moves.Multicast(process=sender, to=(p, q), payload="m" * 1000))
+    agenda.run_until(500)
+    assert replayed(lines)[0].result() is ReplayResult.EXACT
+    steps = TraceSteps(TraceReader(io.BytesIO(b"".join(map(encoded, lines))), "the trace"))
+    assert list(steps)
+    assert steps.replay.result() is ReplayResult.EXACT
