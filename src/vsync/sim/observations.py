@@ -9,6 +9,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Iterable, Iterator
 from importlib import import_module
+from itertools import takewhile
 from typing import Final, assert_never
 
 from attrs import define, field
@@ -30,7 +31,8 @@ _OTHER_MACHINES: Final = ("protocols.cbcast", "protocols.lease", "protocols.wate
 class Observations:
     """The events, actions and packets of a run so far.
 
-    ``groups`` has the addresses of the groups by their names in the scenario.
+    ``groups`` has the address of the latest group of each name. A new group may take the name of one that has ended,
+    so facts use ``names``, which has the names of all groups by their addresses.
     """
 
     world: World
@@ -43,6 +45,7 @@ class Observations:
     crashed: set[str] = field(factory=set)
     left: set[tuple[str, str]] = field(factory=set)
     views: dict[tuple[str, str], Line] = field(factory=dict)  # the last view of a process in a group
+    names: dict[str, str] = field(factory=dict)
 
     # -- Events -----------------------------------------------------------------------------------
 
@@ -85,30 +88,30 @@ class Observations:
                 return all(self._delivers(str(p), fact) for p in who)
             case steps.InOneOrder(processes=who, message=message, item=other):
                 orders = {tuple(self._of(str(p), {message, other})) for p in who}
-                return len(orders) == 1 and {len(order) for order in orders} == {2}
+                return len(orders) == 1 and len(set(orders.pop())) == 2
             case steps.InView(who=who, number=number, group=group, members=members):
-                views = [self.views.get((str(p), self._group(group))) for p in who if str(p) not in self.crashed]
+                views = [self._view(str(p), group) for p in who if str(p) not in self.crashed]
                 right = (
                     v and v["id"] == number and (not members or v["members"] == list(map(str, members))) for v in views
                 )
                 return len(views) == len(who) and all(right)
             case steps.Installs(who=who, number=number, group=group):
-                return all(self._installed(str(p), number, group) is not None for p in who)
+                return all(self._installed(str(p), number, group) for p in who)
             case steps.Gone(who=who):
                 return all(str(each) in self.crashed for each in who)
             case steps.HasLeft(processes=who, group=group):
-                return all((str(p), self._group(group)) in self.left for p in who)
+                return all(any((str(p), g) in self.left for g in self._named(group)) for p in who)
             case steps.Refused(process=p, group=group, reason=reason):
-                names = group, self._group(group)  # a group without members has only its address
+                names = self._named(group)  # a group without members has only its address
                 return any(e["name"] in names and e["reason"] == reason for e in self._marks(p, "is refused"))
             case steps.Corrected(process=p, group=group):
-                return any(e["of"] == self._group(group) for e in self._marks(p, "is corrected"))
+                return any(e["of"] in self._named(group) for e in self._marks(p, "is corrected"))
             case steps.SeesSetting(processes=who, setting=setting):
                 return all(setting in self._of(str(p), {setting}) for p in who)
             case steps.FlushReturns(process=p):
                 return bool(self._marks(p, "flush returns"))
             case steps.HasState(process=p, group=group):
-                return (str(p), self._group(group)) in self.world.transferred
+                return any((str(p), g) in self.world.transferred for g in self._named(group))
             case steps.Blocks(sites=sites):
                 return all(self._blocks(site) for site in sites)
             case _:
@@ -176,12 +179,14 @@ class Observations:
             return fact.item in order[order.index(fact.message) + 1 :]
         if not fact.group:
             return True
-        first = self._installed(p, fact.number, fact.group)
-        place = next(i for i, e in enumerate(self.events) if self._item(e, p) == fact.message)
-        if first is None or place < first:
-            return False
-        since, group = self.events[first + 1 : place], self._group(fact.group)
-        return not any(e["event"] in ("install", "leave") and e["process"] == p and e["group"] == group for e in since)
+        named = self._named(fact.group)
+        current: dict[str, int] = {}  # the number of the view of each such group that the process is in
+        for event in takewhile(lambda e: self._item(e, p) != fact.message, self._all_of(p)):
+            if event["event"] == "install" and event["group"] in named:
+                current[event["group"]] = event["view"]["id"]
+            elif event["event"] == "leave":
+                current.pop(event["group"], None)
+        return fact.number in current.values()
 
     def _of(self, p: str, only: Iterable[str] | None = None) -> list[str]:
         """Return the messages and configuration changes that a process has delivered, in order."""
@@ -195,16 +200,10 @@ class Observations:
             return next((content for content, name in self.messages.items() if name == event["message"]), "")
         return f"{event['key']}={event['value']}" if event.get("label") == "is configured" else ""
 
-    def _installed(self, p: str, number: int, group: str) -> int | None:
-        """Return the index of the event by which a process installed a view."""
-        named = self._group(group)
-        return next(
-            (
-                place
-                for place, e in enumerate(self.events)
-                if e["event"] == "install" and e["process"] == p and e["group"] == named and e["view"]["id"] == number
-            ),
-            None,
+    def _installed(self, p: str, number: int, group: str) -> bool:
+        named = self._named(group)
+        return any(
+            e["event"] == "install" and e["group"] in named and e["view"]["id"] == number for e in self._all_of(p)
         )
 
     def _all_of(self, p: str) -> Iterator[Line]:
@@ -213,11 +212,15 @@ class Observations:
     def _marks(self, p: Address, label: str) -> list[Line]:
         return [event for event in self._all_of(str(p)) if event.get("label") == label]
 
-    def _group(self, name: str) -> str:
-        return self.groups.get(name, name)
+    def _named(self, name: str) -> list[str]:
+        """Return what events call the groups of this name: their addresses, the latest first, or the name itself."""
+        return [*(address for address, its_name in reversed(self.names.items()) if its_name == name), name]
+
+    def _view(self, p: str, group: str) -> Line | None:
+        return next((self.views[p, g] for g in self._named(group) if (p, g) in self.views), None)
 
     def _describe_view(self, p: str, group: str) -> str:
-        view = self.views.get((p, self._group(group)))
+        view = self._view(p, group)
         return f"view {view['id']} with {', '.join(view['members'])}" if view else f"no view of {group}"
 
     def _blocks(self, site: Address) -> bool:

@@ -299,7 +299,7 @@ def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]
         if isinstance(step, IsCalled) and named.setdefault(step.name, step.process) != step.process:
             raise InputError(f"{name}: line {number}: {named[step.name]} is already called {step.name}. Choose another")
         yield NumberedStep(line=number, text=words, step=step)
-    if not multicast_at and rule + 1 >= len(lines):
+    if not any(line.partition("#")[0].strip() for line in lines[rule + 1 :]):
         raise InputError(f"{name}: the scenario has no steps. Write them below the line ---")
 
 

@@ -182,7 +182,7 @@ class ScenarioRunner:
         self.groups: dict[str, str] = {}
         self.checker = LiveChecker(header_of(scenario), name=scenario.title)
         self.world = World(on_line=self._line, limits=limits_of(header_of(scenario).configuration))
-        self.observed = Observations(self.world)
+        self.observed = Observations(self.world, names=self.groups)
         self.holds: dict[NumberedStep, int] = {}  # the active `hold` steps, and how often each has held a packet
         self.unused_holds: list[NumberedStep] = []  # the released `hold` steps that have held no packet
         self.never: list[NumberedStep] = []  # the facts that must not become true

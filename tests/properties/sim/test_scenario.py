@@ -202,3 +202,23 @@ def test_a_state_that_was_reset_counts_as_transferred() -> None:
         expect 3.1.1 has the state of g
     """
     assert run_steps(dedent(steps)).failures == ()
+
+
+def test_what_has_happened_in_a_group_stays_true_when_its_name_is_reused() -> None:
+    """A name in a fact stands for each group that has had it."""
+    steps = "1.1.1 multicasts m to g\n1.1.1 leaves g\nrun\n2.1.1 leaves g\nrun\n2.1.1 creates g\nrun\n"
+    facts = ("1.1.1 is out of g", "1.1.1 installs view 2 of g", "1.1.1 delivers m in view 2 of g")
+    assert not failures_of(steps + "".join(f"expect {fact}\n" for fact in (*facts, "2.1.1 is in view 1 of g")))
+
+
+def test_a_repeated_setting_does_not_stand_for_a_message() -> None:
+    """`in one order` needs both items, however often one of them comes."""
+    fact = "1.1.1 and 2.1.1 deliver m and a=b in one order\n"
+    twice = "1.1.1 sets a=b in g\nrun\n" * 2
+    assert not failures_of(f"{twice}expect not {fact}1.1.1 multicasts m to g\nrun\nexpect {fact}")
+
+
+def test_comments_are_no_steps() -> None:
+    """A scenario that does nothing must not be said to hold."""
+    with pytest.raises(InputError, match="has no steps"):
+        parse_scenario(HEAD + "# the system begins with 1.1\n\n", "a scenario")
