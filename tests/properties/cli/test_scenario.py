@@ -73,3 +73,27 @@ def test_the_command_in_a_summary_repeats_the_failure(vsync: CommandLine, tmp_pa
     assert vsync("scenario", *files, "--golden") == 1
     printed = vsync.out.partition("  vsync ")[2].partition("shows its timeline")[0]
     assert vsync(*shlex.split(printed)) == 1
+
+
+def test_an_output_does_not_replace_the_golden_trace(vsync: CommandLine, tmp_path: Path) -> None:
+    """A changed run would then be compared with itself. An earlier output may be replaced."""
+    mine, golden = tmp_path / "mine.story", tmp_path / "mine.jsonl"
+    mine.write_text(HEAD + "the system begins with 1.1\n", encoding="utf-8")
+    for options in (["-o", str(tmp_path)], ["-o", str(golden)], ["--write-golden"]):
+        assert vsync("scenario", mine, *options) == 0
+    before = golden.read_bytes()
+    mine.write_text(HEAD + "the system begins with 2.1\n", encoding="utf-8")
+    assert vsync("scenario", mine, "-o", tmp_path, "--golden") == 2
+    assert vsync("scenario", mine, "-o", golden) == 2
+    assert golden.read_bytes() == before
+
+
+def test_an_expectation_about_an_unknown_name_gets_a_warning(vsync: CommandLine, tmp_path: Path) -> None:
+    """With a misspelled name, `expect never` is met whatever happens."""
+    mine = tmp_path / "mine.story"
+    steps = "the system begins with 1.1\n1.1.1 starts\n1.1.1 creates g\n1.1.1 multicasts m1 to g\n"
+    mine.write_text(f"{HEAD}{steps}expect never 1.1.2 delivers m11 in view 1 of gg\n", encoding="utf-8")
+    assert vsync("scenario", mine) == 0
+    assert "line 12: no step mentions 1.1.2, gg, m11" in unwrapped(vsync.err)
+    assert vsync("scenario", "flush") == 0
+    assert not vsync.err

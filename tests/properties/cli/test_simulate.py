@@ -187,3 +187,15 @@ def test_without_a_seed_one_is_chosen_and_printed(vsync: CommandLine, tmp_path: 
     assert len(set(seeds)) > 1
     vsync("simulate", *small, "--seed", seeds[2], "-o", tmp_path / "given.jsonl")
     assert (tmp_path / "chosen.jsonl").read_bytes() == (tmp_path / "given.jsonl").read_bytes()
+
+
+def test_no_replay_is_suggested_for_a_trace_without_moves(vsync: CommandLine, tmp_path: Path) -> None:
+    """Service events alone cannot be replayed."""
+    assert vsync("simulate", "--seed", "3", "--service-only", "-o", tmp_path / "3.jsonl") == 0
+    assert "vsync replay" not in vsync.out
+
+
+def test_an_option_with_the_value_zero_is_not_ignored_silently(vsync: CommandLine, tmp_path: Path) -> None:
+    """Whole nodes may crash in spite of it. Releases accepted it, so the run is made."""
+    assert vsync("simulate", "--seed", "3", "--nodes", "--site-crashes", "0", "-o", tmp_path / "3.jsonl") == 0
+    assert "--site-crashes is ignored with --nodes" in vsync.err

@@ -18,6 +18,7 @@ import argparse
 import difflib
 import io
 import itertools
+import re
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -38,7 +39,9 @@ from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
-from vsync.traces.format import TraceReader
+from vsync.sim.scenario_steps import Expect
+from vsync.sim.world import SITES
+from vsync.traces.format import TraceReader, open_trace
 from vsync.traces.writer import encoded, header_fields
 
 DESCRIPTION = (
@@ -132,12 +135,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(suggested({name: scenario.title for name, scenario in scenarios.items()}, width))
         titles = [{"name": name, "title": scenario.title} for name, scenario in scenarios.items()]
         return Outcome(exit=Exit.HOLDS, fields={"scenarios": titles})
+    outputs = _output_files(files, arguments) if arguments.output else {}
+    for name, scenario in scenarios.items():
+        for warning in _unknown_names(scenario):
+            terminal.say(f"vsync: {name}: {warning}")
     reports = [report_on(name, files[name], scenario) for name, scenario in scenarios.items()]
     if arguments.spec:
         warn_of_checkout(terminal.say)
         reports = _check_with_tlc(reports, arguments.cores, terminal)
     if arguments.output:
-        reports = _write_traces(reports, arguments.output)
+        reports = [attrs.evolve(each, trace=each.result.write(outputs[each.name])) for each in reports]
     if arguments.golden:
         reports = [compare_with_golden(each) for each in reports]
     if arguments.write_golden:
@@ -189,10 +196,39 @@ def compare_with_golden(report: ScenarioReport) -> ScenarioReport:
     return attrs.evolve(report, golden=golden_difference(golden, report.result.lines) or SAME)
 
 
-def _write_traces(reports: list[ScenarioReport], output: Path) -> list[ScenarioReport]:
-    if len(reports) == 1 and output.suffix == ".jsonl" and not output.is_dir():
-        return [attrs.evolve(reports[0], trace=reports[0].result.write(output))]
-    return [attrs.evolve(each, trace=each.result.write(output / f"{each.name}.jsonl")) for each in reports]
+def _unknown_names(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for each `expect not` or `expect never` that is met only because nothing has such a name."""
+    actions = " ".join(each.text for each in scenario.steps if not isinstance(each.step, Expect))
+    known = {SITES, *re.split("[ ,]", actions)}
+    for each in scenario.steps:
+        if isinstance(each.step, Expect) and each.step.manner:
+            fields = attrs.asdict(each.step.fact, recurse=False)
+            names = {fields[key] for key in ("message", "item", "setting", "group") if fields.get(key)}
+            addresses = set(re.findall(r"\b\d+(?:\.\d+)+", each.text))
+            if unknown := ", ".join(sorted((names | addresses) - known)):
+                yield f"line {each.line}: no step mentions {unknown}, so this expectation cannot fail. Check the names"
+
+
+def _output_files(files: dict[str, Path], arguments: argparse.Namespace) -> dict[str, Path]:
+    """Return the file for the trace of each scenario. Raises InputError if one would replace its golden trace."""
+    output: Path = arguments.output
+    is_file = len(files) == 1 and output.suffix == ".jsonl" and not output.is_dir()
+    outputs = {name: output if is_file else output / f"{name}.jsonl" for name in files}
+    for name, path in outputs.items():
+        if _is_golden(path, files[name], in_use=arguments.golden or arguments.write_golden):
+            raise InputError(f"{path} is the file for the golden trace of {name}: give --output another directory")
+    return outputs
+
+
+def _is_golden(path: Path, scenario_file: Path, *, in_use: bool) -> bool:
+    """Return whether a path is that of a scenario's golden trace, which is there already or ``in_use`` now."""
+    if path.resolve() != golden_path(scenario_file).resolve():
+        return False
+    try:
+        with open_trace(path) as reader:  # an earlier output has the same name, but it has moves
+            return in_use or not any("move" in fields for _, fields in reader.objects())
+    except InputError:
+        return in_use
 
 
 def _write_golden(report: ScenarioReport) -> ScenarioReport:
@@ -267,7 +303,8 @@ def _next_commands(report: ScenarioReport) -> dict[str, str]:
             command("vsync", "show", report.trace): "draws the run",
             command("vsync", "replay", "--step", report.trace): "steps through it",
         }
-    return {command("vsync", "scenario", report.argument, "-o", "."): "writes its trace"}
+    is_taken = _is_golden(Path(f"{report.name}.jsonl"), report.file, in_use=bool(report.golden))
+    return {command("vsync", "scenario", report.argument, "-o", "traces" if is_taken else "."): "writes its trace"}
 
 
 def _command_to_repeat(report: ScenarioReport) -> str:

@@ -138,20 +138,24 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 meter.note(f"lines, {line['at_ms']} ms")
 
         if configuration is None:
-            result = _on_nodes(arguments, output)
+            result = _on_nodes(arguments, output, terminal)
         else:
             recording = not arguments.service_only
             result = written_run(configuration, arguments.seed, output, recording=recording, on_line=on_line)
-    terminal.show(*_summary(result, earlier, terminal.columns))
+    terminal.show(*_summary(result, earlier, terminal.columns, has_moves=not arguments.service_only))
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields=_as_json(result))
 
 
-def _on_nodes(arguments: argparse.Namespace, output: str) -> Run:
-    """Make a run on whole nodes, and writes its trace."""
+def _on_nodes(arguments: argparse.Namespace, output: str, terminal: Terminal) -> Run:
+    """Make a run on whole nodes, and write its trace."""
     from vsync.cli.simulation.node_runs import simulate_nodes
 
-    others = [f"--{name.replace('_', '-')}" for name in MEANINGS if name != "all_steps"]
-    refuse_beside(arguments, "--nodes", ["--drawn", *others], why="the seed determines everything")
+    others = {f"--{name.replace('_', '-')}": getattr(arguments, name) for name in MEANINGS if name != "all_steps"}
+    why = "the seed determines everything"
+    refuse_beside(arguments, "--nodes", ["--drawn", *(option for option, value in others.items() if value)], why=why)
+    for option, value in others.items():
+        if value is not None:  # 0 or "no", which releases have accepted
+            terminal.say(f"vsync: {option} is ignored with --nodes: {why}")
     return simulate_nodes(
         arguments.seed,
         all_steps=bool(arguments.all_steps),
@@ -211,7 +215,7 @@ def _output(arguments: argparse.Namespace) -> tuple[str, Header | None]:
 # -- Output ---------------------------------------------------------------------------------------
 
 
-def _summary(result: Run, earlier: Header | None, columns: int) -> Iterator[Text]:
+def _summary(result: Run, earlier: Header | None, columns: int, *, has_moves: bool) -> Iterator[Text]:
     """Yield the verdict, how the run ended, its size, and commands to run next."""
     yield from _verdict(result)
     yield _amounts(result)
@@ -222,7 +226,7 @@ def _summary(result: Run, earlier: Header | None, columns: int) -> Iterator[Text
     commands = {command("vsync", "show", result.trace): "draws it"}
     if result.repeat:
         commands[command("vsync", "replay", "--step", result.trace)] = "lists its faults, and what the nodes log"
-    elif result.counts.get("move found"):
+    elif has_moves:
         commands[command("vsync", "replay", "--step", result.trace)] = "steps through it"
     if not result.check_result.accepted:
         commands = {command("vsync", "explain", result.trace): "explains the violation"} | commands
