@@ -216,6 +216,11 @@ class Application:
 
     def _multicast(self, member: Member, message: str) -> None:
         if message in member.forgotten:  # the node has stored the request
+            # Until now it could have been lost in the restart, so later requests were free to begin.
+            alike = [each for each, kind in self._primitives.items() if kind == member.forgotten[message]]
+            for later in alike[alike.index(message) + 1 :]:
+                if later in member.sent:
+                    raise _out_of_order(later, message)
             member.requested = {message: member.forgotten.pop(message), **member.requested}
         if (primitive := member.requested.get(message)) is None:
             raise Misbehaviour(
@@ -223,7 +228,7 @@ class Application:
             )
         first = next(each for each, kind in member.requested.items() if kind == primitive)
         if first != message:
-            raise Misbehaviour(f"began the multicast of {message} before that of {first}, which was requested earlier")
+            raise _out_of_order(message, first)
         del member.requested[message]
         member.sent[message] = member.view.id if member.view else 0
         self._record("multicast", member.name, message=message, primitive=primitive)
@@ -374,6 +379,10 @@ class Application:
 
     def _can_join(self, joiner: Member) -> bool:
         return any(m.name in joiner.contacts and not (m.is_doubted or m.is_leaving) for m in self.in_group())
+
+
+def _out_of_order(later: str, earlier: str) -> Misbehaviour:
+    return Misbehaviour(f"began the multicast of {later} before that of {earlier}, which was requested earlier")
 
 
 def _as_json(view: View) -> dict[str, Any]:

@@ -1,5 +1,6 @@
 """Crashes and restarts in a fixed group, and the moves that aim at one step."""
 
+import contextlib
 import itertools
 import json
 import sys
@@ -8,6 +9,7 @@ import pytest
 
 from support import gossip_node as gossip
 from vsync.conform import Scenario, Settings, check_program, run_scenario, save
+from vsync.conform.application import Application
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import (
     Burst,
@@ -23,6 +25,7 @@ from vsync.conform.moves import (
     Until,
     Wait,
 )
+from vsync.conform.protocol import Misbehaviour, MulticastOk, View
 from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 from vsync.conform.slicing import sliced
@@ -292,3 +295,19 @@ def test_the_python_api_warns_of_an_argument_without_effect(move, nodes, ignored
     settings = Settings(level="causal", nodes=nodes)
     with pytest.warns(UserWarning, match=f"{ignored} has no effect"):
         run_scenario([*PROGRAM, "restart"], settings, Scenario(2, (Multicast("n2"), move, Multicast("n2"))))
+
+
+@pytest.mark.parametrize(
+    ("order", "is_allowed"), [("m1 m2 m3", True), ("m2 m3", True), ("m2 m1", False), ("m3 m2", False)]
+)
+def test_a_restart_may_forget_requests_but_not_reorder_them(order, is_allowed):
+    """The node restarts between the requests m2 and m3."""
+    application = Application(CAUSAL, View(1, ("n1", "n2")))
+    application.request("n1", "cbcast")
+    application.request("n1", "cbcast")
+    application.suspend("n1")
+    application.resume("n1")
+    application.request("n1", "cbcast")
+    with contextlib.nullcontext() if is_allowed else pytest.raises(Misbehaviour, match="was requested earlier"):
+        for message in order.split():
+            application.told("n1", MulticastOk(message))
