@@ -150,6 +150,27 @@ def test_a_burst_that_exceeds_the_limits_of_a_run_does_not_fail_the_program(monk
     assert (tally.failed, tally.runs) == (None, 40)
 
 
+@pytest.mark.parametrize("floods", [False, True])
+def test_a_long_fault_is_not_taken_for_a_flood_and_hides_none(floods, monkeypatch):
+    """Faults grow to outlast the slow timer, and meanwhile the fast one uses up the steps of a run."""
+
+    class Node(repeater(period_ms=50)):
+        def step(self, source, body):
+            if body["type"] == "init":
+                self.tell("set_timer", timer="slow", after_ms=30_000)
+            if floods and body["type"] == "ack" and body["count"] == self.acknowledged[source]:
+                for _ in range(2):
+                    self.send(source, "data", end=0, last=[])
+            super().step(source, body)
+
+    monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 1_500)
+    tally = search(Node, Settings(level="fifo", nodes=3, patience_ms=60_000), runs=12)
+    if floods:
+        assert "flood the network" in tally.failed.failure.sentence
+    else:
+        assert (tally.failed, tally.runs) == (None, 12)
+
+
 def test_only_faults_that_had_an_effect_count_as_tried():
     moves = (Lose("n1", "n2", 50), Delay("n2", "n1", 9), Wait(10), Burst("n1", 3))
     extent = play(ReferenceNodes(repeater()), FIFO, Scenario(3, moves)).extent
