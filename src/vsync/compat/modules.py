@@ -120,6 +120,7 @@ MODULES: dict[str, str] = {
     "engines.clocked": "modelcheck.validation.node_steps",
     "engines.exercised": "vsync_dev.exercised",
     "learn.cluster": "learn.live_group",
+    "learn.course.aimed_runs": "conform.aimed.families",
     "learn.group": "learn.world",
     "learn.mutants": "sim.mutants",
     "learn.runs": "learn.schedules",

@@ -206,7 +206,10 @@ def assert_a_cancelled_batch_ends(client, program):
 def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
     from distributed import Client, LocalCluster
 
-    command, settings = program(), Settings(level="fifo", nodes=2, faults=["delay"], patience_ms=100)
+    command, settings = (
+        program(),
+        Settings(level="causal", nodes=3, faults=["delay"], patience_ms=100, without="Causal"),
+    )
     here = check_program(command, settings, runs=110)
     on_cores = check_program(command, settings, runs=110, cores=2)
     with LocalCluster(n_workers=1, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
@@ -214,6 +217,7 @@ def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
         with Client(cluster) as client:
             assert_a_cancelled_batch_ends(client, program)
     assert here.runs == 110
+    assert here.aimed_runs == on_cores.aimed_runs == on_cluster.aimed_runs > 0
     assert (
         (here.steps, here.exercised) == (on_cores.steps, on_cores.exercised) == (on_cluster.steps, on_cluster.exercised)
     )

@@ -7,6 +7,7 @@ With `--init`, only `file` (the one to edit) and `files`.
   `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`, `shrink_runs`, `repeats` (of the shrunk run),
   `recurrences` (how many of them broke the same rule) and `files` (`trace`, `picture`, `steps`, and by node its log).
   Its `out_of_budget` says whether the shrinking has left smaller runs untried for that reason.
+- `aimed_runs` were made beside `runs`. They do not count towards `exercised`, `tried` and `requests`.
 - `requests` counts each kind by outcome, and `refusals` has the last reason for each. `next_seed` gives new runs.
 - `stopped_by` is null, or what ended the search early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP".
 - `exercised` says for each guarantee and rule in how many runs it was, and `seldom_exercised` names those with under a
@@ -71,7 +72,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--level", choices=ALL_LEVELS, metavar="LEVEL", help=f"what to test: {', '.join(ALL_LEVELS)}")
     starters = f"write a starter instead: {', '.join(STARTERS)}; with --level log: {', '.join(LOG_STARTERS)}"
     add("--init", choices=STARTERS | LOG_STARTERS, metavar="LANGUAGE", help=starters)
-    runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
+    runs = f"how many runs, beside aimed ones; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
     limit = "end the command after this time, with a report of what was found (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)

@@ -39,7 +39,8 @@ def show_report(report: Report, terminal: Terminal) -> None:
     if report.failed:
         failure = report.failed.failure
         is_leak = failure and failure.needs_earlier_runs
-        when = f"when an earlier run was repeated after run {report.runs}" if is_leak else f"in run {report.runs}"
+        number = report.runs + report.aimed_runs
+        when = f"when an earlier run was repeated after run {number}" if is_leak else f"in run {number}"
         terminal.show(Text(f"{level}: failed {when}.", style="bold red"))
         if failure and failure.is_costly and not is_leak:
             terminal.show(Text("This run is not shrunk, because each try would take long."))
@@ -55,14 +56,15 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text("No time was left to repeat it, so it is unknown how reliably it recurs."))
         show_failure(report.failed, terminal)
     else:
-        size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
+        aimed = f" and {counted(report.aimed_runs, 'aimed run')}" if report.aimed_runs else ""
+        size = f"{counted(report.runs, 'run')}{aimed} with {report.steps:,} steps, in {report.seconds:.1f} s"
         idle = sum(not runs for runs in report.exercised.values())
         but = f" Not exercised: {idle} of {len(report.exercised)} guarantees." if idle else ""
         if report.seldom_exercised:
             but += f" Seldom exercised: {', '.join(report.seldom_exercised)}."
         terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")))
         if report.stopped_by:
-            tried = f"{report.runs:,} of {report.runs_planned:,} runs"
+            tried = f"{report.runs:,} of {report.runs_planned:,} runs{aimed}"
             terminal.show(Text(f"The search was ended by {report.stopped_by}, after {tried}.", style="yellow"))
         terminal.show(*(Text(sentence, style="yellow") for sentence in _never_successful(report)), Text())
         terminal.show(*_coverage(report, terminal.columns))
@@ -138,6 +140,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "features": report.features,
         "runs": report.runs,
         "runs_planned": report.runs_planned,
+        "aimed_runs": report.aimed_runs,
         "stopped_by": report.stopped_by or None,
         "steps": report.steps,
         "seconds": round(report.seconds, 3),

@@ -13,10 +13,10 @@ A submission is graded like this:
 2. `grading` starts a worker process, which builds the program and tests each stage, and adds up the points. The worker
    itself is `vsync.cli.conformance.stage_worker`.
 3. A stage is of one of three kinds. A search makes random conformance runs, and then `fixed_runs`, which do not
-   depend on the seed: `scripted_runs` has the cases in the handout, `aimed_runs` the rare situations, and
-   `extreme_runs` long waits and large backlogs. A budget limits the packets, bytes and delays of a fixed
-   run (`budgets`). For the store, `store_runs` injects faults and checks what the clients were told.
-   `ready_made` notices the parts of vsync that would solve the exercise.
+   depend on the seed: `scripted_runs` has the cases in the handout, `vsync.conform.aimed` the rare situations,
+   `timed_runs` losses just before a timer, and `extreme_runs` long waits and large backlogs. A budget limits the
+   packets, bytes and delays of a fixed run (`budgets`). For the store, `store_runs` injects faults and checks what the
+   clients were told. `ready_made` notices the parts of vsync that would solve the exercise.
 4. `spreadsheet` writes the grades of the class as CSV. `report_files` keeps the reports apart from students' work.
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading

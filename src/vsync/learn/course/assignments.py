@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Final, Literal
 
+from vsync.conform.aimed import families as aimed
 from vsync.conform.levels import FAULTS, NETWORK_FAULTS, Settings
 from vsync.conform.moves import Crash, Lose, Move, Multicast, Scenario, Wait, node_names
-from vsync.learn.course import aimed_runs as aimed
 from vsync.learn.course import extreme_runs as extreme
 from vsync.learn.course import scripted_runs as scripted
+from vsync.learn.course import timed_runs as timed
 from vsync.learn.course.stages import Assignment, Budget, Extreme, Search, Stage, StoreRuns, Timed
 
 STEP_SECONDS: Final = 5.0
@@ -74,7 +75,7 @@ CAUSAL: Final = Assignment(
                 scripted.LOST_PACKETS,
                 aimed.LOST_PACKETS,
                 extreme.LOST_PACKETS,
-                aimed.LAST_CBCAST,
+                timed.LAST_CBCAST,
                 concurrent=False,
             ),
             after=(2,),
@@ -139,7 +140,7 @@ TOTAL: Final = Assignment(
                 scripted.ORDER_UNDER_FAULTS,
                 aimed.ORDER_UNDER_FAULTS,
                 extreme.ORDER_UNDER_FAULTS,
-                aimed.LAST_ABCAST,
+                timed.LAST_ABCAST,
             ),
             after=(3,),
         ),
@@ -203,7 +204,7 @@ FLUSH: Final = Assignment(
                 scripted.FAILURES_UNDER_FAULTS,
                 aimed.FAILURES_UNDER_FAULTS,
                 extreme.FAILURES_UNDER_FAULTS,
-                aimed.LAST_FLUSH,
+                timed.LAST_FLUSH,
                 primitives="cbcast",
             ),
             after=(4,),

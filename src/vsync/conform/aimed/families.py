@@ -1,7 +1,7 @@
 """Families of runs, each aimed at one situation that a protocol has to get right, and that chance seldom reaches.
 
 A family fixes only the situation, such as "the one member that has a message installs a view, and crashes". All that
-depends on a student's design is drawn: how many nodes there are, which has which role, what has happened before, and
+depends on a program's design is drawn: how many nodes there are, which has which role, what has happened before, and
 in which round of the protocol a fault strikes. The draws are the same for every seed.
 """
 
@@ -30,7 +30,6 @@ from vsync.conform.moves import (
     node_names,
 )
 from vsync.conform.protocol import HARNESS
-from vsync.learn.course.stages import Timed
 
 Primitives = tuple[Literal["cbcast", "abcast"], ...]
 CBCAST: Final[Primitives] = ("cbcast",)
@@ -120,13 +119,6 @@ def faults_in_a_row(draw: Draw) -> Iterator[Move]:
             yield from (chance.choice(losses), *draw.sometimes(Drop(sender, peer)))
             yield from (*[draw.multicast(sender)] * chance.randint(1, 3), *draw.pause(chance.choice((2, 120))))
         yield from (Settle(), *draw.sometimes(Wait(300)))
-
-
-def last_packet(nodes: int, first: Multicast, last: Move, rounds: int, node: str = "n1") -> Timed:
-    """Each packet that the last move makes n1 or n2 send is lost in turn, just before a timer of that node fires."""
-    peer = "n2" if node == "n1" else "n1"
-    endings = tuple((Drop(node, peer, skip), last) for skip in range(rounds))
-    return Timed(Scenario(nodes, (first,)), node, rounds, endings)
 
 
 # -- Order --------------------------------------------------------------------------------------------
@@ -337,12 +329,7 @@ def cascade(draw: Draw) -> Iterator[Move]:
     yield Multicast(draw.anyone())
 
 
-# -- The runs of each stage ---------------------------------------------------------------------------
-
-_C1, _A1 = Multicast("n1"), Multicast("n1", "abcast")
-LAST_CBCAST: Final = (last_packet(2, _C1, _C1, 1), last_packet(2, _C1, Multicast("n2"), 1, "n2"))
-LAST_ABCAST: Final = (*LAST_CBCAST, *(last_packet(2, _A1, _A1, 3, node) for node in ("n1", "n2")))
-LAST_FLUSH: Final = (*LAST_CBCAST, last_packet(3, _C1, Crash("n3"), 4))
+# -- The runs of each stage of the course -------------------------------------------------------------
 
 LOST_PACKETS: Final = (*drawn(unreliable(faults_in_a_row), 12, (2, 3, 5)),)
 CAUSES: Final = (

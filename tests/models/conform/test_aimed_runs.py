@@ -1,0 +1,100 @@
+"""A search also plays the aimed runs of the course, as far as its level, its options and its length allow."""
+
+import sys
+
+import pytest
+
+from support import effort
+from support.solutions import mistakes, write_solution
+from vsync.conform import Settings, check_program
+from vsync.conform.aimed import families
+from vsync.conform.aimed.selection import aimed_runs
+from vsync.conform.batches import Batch, Tally
+from vsync.conform.cost import ReferenceNodes
+from vsync.conform.moves import FAULT_OF, Crash
+from vsync.conform.results import play
+from vsync.conform.search import RUNS, ProgramTest
+from vsync.learn.course.assignments import ASSIGNMENTS
+
+FLUSH = Settings(level="views", primitives="cbcast")
+
+
+def solution(folder, assignment, mistake=""):
+    write_solution(assignment, folder, mistakes()[assignment, mistake]["replace"] if mistake else ())
+    return [sys.executable, "-S", folder / "node.py"]
+
+
+@pytest.fixture
+def drawn_runs_pass(monkeypatch):
+    """Count the drawn runs without playing them."""
+
+    def search(batch, seed, runs):
+        batch.tally = Tally(runs=runs)
+        return batch.tally
+
+    monkeypatch.setattr(Batch, "search", search)
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"), [("causal", Settings(level="causal")), ("total", Settings(level="total")), ("flush", FLUSH)]
+)
+def test_a_default_search_has_all_aimed_runs_of_an_assignment(name, settings):
+    graded = {run for stage in ASSIGNMENTS[name].stages for run in getattr(stage.test, "aimed", ())}
+    assert graded <= {*aimed_runs(settings, (), RUNS, 0)}
+
+
+def test_the_number_of_aimed_runs_follows_the_length_of_the_search():
+    """The runs with failures are the last to be left out."""
+    chosen = {runs: aimed_runs(Settings(level="state"), (), runs, 0) for runs in (99, 100, RUNS, 900, 10**6)}
+    assert (len(chosen[99]), len(chosen[100])) == (0, 80)
+    assert {*families.MORE_FAILURES} <= {*chosen[RUNS]}
+    assert chosen[900] == chosen[10**6]
+
+
+@pytest.mark.parametrize("settings", [Settings(level="log"), Settings(level="views", real_time=True)])
+def test_a_log_and_real_time_have_no_aimed_runs(settings):
+    assert aimed_runs(settings, (), RUNS, 0) == []
+
+
+@pytest.mark.parametrize("nodes", [3, 7])
+def test_aimed_runs_keep_to_the_options(nodes):
+    settings = Settings(level="views", nodes=nodes, failures=1, faults="delay,crash", primitives="abcast")
+    runs = aimed_runs(settings, (), RUNS, 0)
+    moves = [move for run in runs for move in run.moves]
+    assert {run.nodes for run in runs} == {nodes}
+    assert {FAULT_OF.get(type(move)) for move in moves} == {None, "delay", "crash"}
+    assert {getattr(move, "primitive", None) for move in moves} == {None, "abcast"}
+    assert max(len({move.node for move in run.moves if isinstance(move, Crash)}) for run in runs) == 1
+
+
+@pytest.mark.parametrize("level", ["views", "state"])
+@pytest.mark.parametrize("stride", effort.sample([1, 100], 100))
+def test_the_reference_passes_the_aimed_runs(level, stride):
+    settings = Settings(level=level)
+    for run in aimed_runs(settings, (), 900, 0)[::stride]:
+        assert play(ReferenceNodes(), settings, run).failure is None, run
+
+
+@pytest.mark.usefixtures("drawn_runs_pass")
+def test_a_mistake_that_the_drawn_runs_miss_is_found_shrunk_and_saved(tmp_path, monkeypatch):
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 5)
+    report = check_program(solution(tmp_path, "flush", "has_one_round_after_the_first_change"), FLUSH, output=tmp_path)
+    assert (report.runs, report.runs_planned, report.shrink_runs) == (RUNS, RUNS, 5)
+    assert report.aimed_runs > 0
+    assert report.failed.failure.kind == "safety"
+    assert (tmp_path / "run.jsonl").is_file()
+
+
+@pytest.mark.usefixtures("drawn_runs_pass")
+def test_a_search_that_only_its_time_limit_ends_reaches_the_aimed_runs(tmp_path, monkeypatch):
+    """The time is over as soon as three aimed runs have followed the two fixed ones."""
+    monkeypatch.setattr(ProgramTest, "_reserve", lambda test: 3_600 if test.progress.runs >= 5 else 0)
+    report = check_program(solution(tmp_path, "causal"), Settings(level="fifo"), runs=10**6, time_limit=3_600)
+    assert (report.runs, report.aimed_runs, report.stopped_by) == (RUNS + 2, 3, "the time limit")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("mistake", [name for of, name in mistakes() if of == "flush" and name != "forgets_nothing"])
+def test_a_default_search_refutes_each_flush_that_breaks_a_guarantee(mistake, tmp_path, monkeypatch):
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
+    assert check_program(solution(tmp_path, "flush", mistake), FLUSH).failed
