@@ -104,12 +104,18 @@ AskToSave(group, view) ==
 (* Its node holds nothing back for it, so it has got all that it is owed.   *)
 CatchUp == SelectSeq(released, IsOwed) = <<>> /\ UNCHANGED queues
 
+(* A state has the same bytes, and the same borders between its chunks.     *)
+(* Those are "" if it is loaded as plain bytes, and in traces up to 0.7.0.  *)
+IsAsSaved(got, saved) ==
+    /\ got.digest = saved.digest
+    /\ got.borders # "" /\ saved.borders # "" => got.borders = saved.borders
+
 (* The node of a donor gets the state that the donor has saved.             *)
-SaveState(got, saved) == got = saved /\ UNCHANGED queues
+SaveState(got, saved) == IsAsSaved(got, saved) /\ UNCHANGED queues
 
 (* A joiner gets the state that its donor has saved for it. Other members   *)
 (* may have other bytes for an equal state.                                 *)
-LoadState(got, saved) == got = saved /\ UNCHANGED queues
+LoadState(got, saved) == IsAsSaved(got, saved) /\ UNCHANGED queues
 
 Step(e) ==
     CASE e.action = "CallConfigure" -> CallConfigure(e.setting)

@@ -49,15 +49,29 @@ IS_CONFIGURED: Final = "is configured"
 
 
 class StateDigest:
-    """The digest of some bytes, however they are split. It detects mistakes, and not forgeries."""
+    """The digests of a state. They detect mistakes, and not forgeries.
 
-    def __init__(self, *chunks: bytes) -> None:
-        self._checksum = 0
+    As a string, it is the digest of the bytes, however they are split. `borders` is that of where the chunks end,
+    since "ann", "bob" is another state than "annbob". A joiner that loads plain bytes sees no borders.
+    """
+
+    def __init__(self, *chunks: bytes, has_borders: bool = True) -> None:
+        self._checksum = self._borders = self._length = 0
+        self._has_borders = has_borders
         self.add(*chunks)
 
-    def add(self, *chunks: bytes) -> None:
-        for chunk in chunks:
+    def add(self, *chunks: bytes, continues: bool = False) -> None:
+        """Adds the next chunks. If the last one `continues`, the next call begins with its rest."""
+        for number, chunk in enumerate(chunks, start=1):
             self._checksum = zlib.crc32(chunk, self._checksum)
+            self._length += len(chunk)
+            if number < len(chunks) or not continues:
+                self._borders = zlib.crc32(self._length.to_bytes(8), self._borders)
+
+    @property
+    def borders(self) -> str:
+        """The digest of the offsets at which the chunks end; empty for plain bytes."""
+        return f"{self._borders:08x}" if self._has_borders else ""
 
     def __str__(self) -> str:
         return f"{self._checksum:08x}"
@@ -65,7 +79,7 @@ class StateDigest:
 
 def digest_of(value: Any) -> str:
     """Returns the digest of a JSON value."""
-    return str(StateDigest(json.dumps(value, sort_keys=True).encode()))
+    return f"{zlib.crc32(json.dumps(value, sort_keys=True).encode()):08x}"
 
 
 def message_digest(sender: Address | str, kind: str, to: Iterable[Address | str], payload: Any) -> str:

@@ -6,6 +6,8 @@ import asyncio
 import contextlib
 import json
 import random
+import zlib
+from functools import partial
 
 import pytest
 from msgspec.structs import replace
@@ -17,7 +19,7 @@ from vsync.modelcheck.validation.omissions import not_compared
 from vsync.modelcheck.validation.recorded.contents import TRACE_CONTENTS
 from vsync.modelcheck.validation.recorded.state_transfer import TRACE_STATE_TRANSFER
 from vsync.modelcheck.validation.recorded.system import TRACE_SYSTEM
-from vsync.node.client.state import Sender, Transferable
+from vsync.node.client.state import PIECE_BYTES, Sender, Transferable
 from vsync.node.site.notices import Notices
 from vsync.node.site.transfers import Upload
 from vsync.node.values import calls
@@ -133,6 +135,40 @@ def test_what_is_received_is_what_was_sent() -> None:
         "loaded": with_bug(Transferable, "load_whole", lambda right, self, data: right(self, more(data))),
     }
     assert accepted(TRACE_CONTENTS, correct | wrong) == correct.keys()
+
+
+class Files(Account):
+    def save(self):
+        yield from (b"name", b"", bytes(PIECE_BYTES + 1), b"end")
+
+
+async def files(node, joiner=Files):
+    """Node 2 gets a state with an empty chunk, and with one that spans two pieces."""
+    await asyncio.sleep(0.1 * node.number)
+    async with node.join("files", state=Files() if node.number == 1 else joiner()) as group:
+        if node.number == 2:
+            await group.cbcast("end")
+        async for event in group:
+            if isinstance(event, Message):
+                return
+
+
+def without_empty_chunks(right, self, piece):
+    return right(self, replace(piece, chunks=[*filter(None, piece.chunks)]))
+
+
+@pytest.mark.java
+def test_a_state_keeps_the_borders_of_its_chunks() -> None:
+    """Unless the joiner loads plain bytes. With a donor of 0.7.0, only bytes are compared, and the verdict says so."""
+    older = lines_of(files)
+    for line in older:
+        if line.get("action") == "TraceContents!SaveState":
+            del line["arguments"]["borders"]
+            assert line["arguments"]["digest"] == f"{zlib.crc32(b''.join(Files().save())):08x}"
+    correct = {"chunks": lines_of(files), "bytes": lines_of(partial(files, joiner=Account)), "older": older}
+    wrong = {each: with_bug(Upload, "give", without_empty_chunks, files, daemons=each) for each in (False, True)}
+    assert accepted(TRACE_CONTENTS, correct | wrong) == correct.keys()
+    assert [name for name, lines in correct.items() if "chunks" in " ".join(not_compared(lines))] == ["older"]
 
 
 def with_recipients(action, change):

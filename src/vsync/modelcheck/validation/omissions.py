@@ -21,6 +21,9 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
         yield "states, and what nodes hand to their processes, which only the setting steps records"
     if any(map(calls.records_contents, starts)) and deliveries and not any("digest" in line for line in deliveries):
         yield "bodies, which a replay writes only with --bodies"
+    states = (line for line in trace if line.get("action") in (calls.SAVE_STATE, calls.LOAD_STATE))
+    if any("borders" not in line["arguments"] for line in states):
+        yield "where the chunks of a state end, which releases up to 0.7.0 do not record"
     if batched := {line["message"] for line in deliveries if "+" in str(line.get("message"))}:
         batches = {name.partition("+")[0] for name in batched}
         yield f"the single messages of a batch ({len(batched) + len(batches):,} were sent as {len(batches):,})"

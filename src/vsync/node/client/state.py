@@ -91,7 +91,7 @@ class Transferable:
     async def load_whole(self, data: bytes) -> None:
         """Load these bytes. A state that expects chunks gets them as one chunk."""
         if self.on_load:
-            self.on_load(StateDigest(data))
+            self.on_load(StateDigest(data, has_borders=False))
         await (self.load_chunks(paced([data])) if self.has_chunks else resolved(self._state.load(data)))
 
     async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:

@@ -65,7 +65,7 @@ class HandOverRecorder:
             case calls.Received(group, None):
                 self._record(GIVE_UP, g=self._address_of(group))
             case calls.Received(group, calls.Piece() as piece):
-                self._received[group].add(*piece.chunks)
+                self._received[group].add(*piece.chunks, continues=piece.continues)
                 if piece.last:
                     self.loaded(group, self._received[group])
         self._listener.notify(notice)
@@ -81,7 +81,7 @@ class HandOverRecorder:
             case calls.State(group, view, data):
                 self.saved(group, view, None, StateDigest(data))
             case calls.Give(group, view, joiner, calls.Piece() as piece):
-                self._given[group, view, joiner].add(*piece.chunks)
+                self._given[group, view, joiner].add(*piece.chunks, continues=piece.continues)
                 if piece.last:
                     self.saved(group, view, joiner, self._given.pop((group, view, joiner)))
 
@@ -93,13 +93,15 @@ class HandOverRecorder:
 
     def saved(self, group: str, view: int, joiner: Address | None, digest: StateDigest) -> None:
         """Record the state that the process has saved for a joiner, or for all of a view."""
-        self._record(SAVE_STATE, g=self._address_of(group), view=view, joiner=joiner or "", digest=digest)
+        g = self._address_of(group)
+        self._record(SAVE_STATE, g=g, view=view, joiner=joiner or "", digest=digest, borders=digest.borders)
         self._recorder.write()  # before the joiner can know it
 
     def loaded(self, group: str, digest: StateDigest) -> None:
         """Record the state that the process has got at its latest join of a group."""
         joined, view = self._joined[group], self._first_views.get(group, 0)
-        self._record(LOAD_STATE, g=joined.address, view=view, donor=joined.donor or "", digest=digest)
+        donor = joined.donor or ""
+        self._record(LOAD_STATE, g=joined.address, view=view, donor=donor, digest=digest, borders=digest.borders)
 
     def _hand_view(self, notice: calls.View) -> None:
         group, view = notice.group, {"id": notice.number, "members": notice.members}
@@ -113,7 +115,7 @@ class HandOverRecorder:
         if not join or join.id != joined.id:
             self._record(GIVE_UP, g=joined.address)
         if joined.state is not None:
-            self.loaded(group, StateDigest(joined.state))
+            self.loaded(group, StateDigest(joined.state, has_borders=False))
 
     def _address_of(self, group: str) -> Address | str:
         return self._joined[group].address if group in self._joined else "unknown"

@@ -57,7 +57,7 @@ class _Run:
             case calls.SAVE_STATE:
                 saved = line["arguments"]
                 key = saved["g"], saved["view"], line["process"], saved["joiner"]
-                self._states.setdefault(key, saved["digest"])
+                self._states.setdefault(key, _digests_of_state(saved))
             case calls.HAND | calls.CATCH_UP:
                 self.handed.add(line["process"])
 
@@ -133,8 +133,12 @@ class _Run:
         """Yields the comparison with what the donor has saved. If it has not recorded that, the line is not checked."""
         for whom in (joiner, ""):  # a donor that cannot stream saves for all joiners at once
             if saved := self._states.get((got["g"], got["view"], donor, whom)):
-                yield p, action, {"got": quoted(got["digest"]), "sent": quoted(saved)}
+                yield p, action, {"got": _digests_of_state(got), "sent": saved}
                 return
+
+
+def _digests_of_state(arguments: Line) -> str:
+    return record({"digest": quoted(arguments["digest"]), "borders": quoted(arguments.get("borders", ""))})
 
 
 def _event(what: str, group: str, digest: str) -> str:
