@@ -17,13 +17,11 @@
 (*     are incarnations of one host, store their votes or are evicted, and  *)
 (*     the names of the groups;                                             *)
 (*   - those of SiteViewsNodes, so that the list of nodes may change;       *)
-(*   - the size of a large view, which a simulated run may have lowered;    *)
 (*   - NoCauses for CausalPast, which only fills a field of the histories;  *)
 (*   - those of TraceSystemHistory, for operators that read whole           *)
-(*     histories;                                                           *)
-(*   - three rules of Groups, which differ if a site of the trace has a     *)
-(*     wire version below 8;                                                *)
-(*   - a faster way to sort the GBCASTs of an epoch, for InTurn.            *)
+(*     histories.                                                           *)
+(*                                                                          *)
+(* A few more are replaced only for the traces that need it: see below.     *)
 (*                                                                          *)
 (* TraceSiteViews and TraceGbcast check traces that have the steps of one   *)
 (* layer only. Their definitions of a recorded step, and of the variables   *)
@@ -73,22 +71,27 @@ WrittenOffHere   == facts.writtenOff
 NodeOfHere(s)    == facts.nodeOf[s - BeforeSites]
 FirstViewHere    == facts.first
 NamedHere(g)     == IF g - BeforeGroups \in DOMAIN facts.names THEN facts.names[g - BeforeGroups] ELSE g
-LargeHere(s)     == Len(Casts!CurrentView(s).members) > IF facts.few = 0 THEN Casts!Few ELSE facts.few
 
 VotersHere(view)                   == OfViews!RecordedVoters(view)
 MayRelistHere(view, c)             == OfViews!RecordedMayRelist(view, c)
 WithNodesHere(next, view, changes) == OfViews!RecordedWithNodes(next, view, changes)
 
-(* An older site cannot be told who has departed, so the directory is sent  *)
-(* again when the last has gone. It also welcomes a newcomer that it has    *)
-(* seen in any view.                                                        *)
-ToldDepartedHere(s) == IF facts.older THEN {} ELSE departed[s]
-InformsHere(s) == s = siteView[s].members[1] /\ (facts.older \/ ~ (Members(siteView[s]) \subseteq informed[s]))
-HasSeenHere(q, g, p) ==
-    /\ p \in Members(Groups!ViewsSoFar(q, Groups!Group)[g])
-    /\ ~ facts.older => \A i \in DOMAIN waiting[q] : p \in Members(waiting[q][i].views[g])
+NoCauses(p) == {}
 
-NoCauses(p)      == {}
+(* In place of ToldDeparted and Informs, if a site has a wire version below *)
+(* 8. It cannot be told who has departed, so the directory is sent again    *)
+(* when the last such site has gone.                                        *)
+NoDeparted(s)   == {}
+InformsAgain(s) == s = siteView[s].members[1]
+
+(* In place of HasSeen, if such a site welcomes a newcomer. It does so even *)
+(* if it has seen the newcomer only before that left and came back.         *)
+HasEverSeen(q, g, p) == p \in Members(Groups!ViewsSoFar(q, Groups!Group)[g])
+
+(* In place of Few, if a simulated run has lowered it.                      *)
+FewHere == facts.few
+
+(* In place of InTurn, if an epoch has too many GBCASTs to try every order. *)
 InTurnByPlace(p) == OfCasts!InTurnByPlace(p)
 
 (* What distinguishes the states: only Overtake leaves a choice that        *)

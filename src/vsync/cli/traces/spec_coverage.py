@@ -3,7 +3,7 @@
 import threading
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from rich.text import Text
 
@@ -11,6 +11,9 @@ from vsync.check.wording import listed
 from vsync.cli.terminal import PROGRESS_LINES, Meter, Terminal
 from vsync.cli.traces.file_result import FileResult
 from vsync.modelcheck.validation.parts import PART_MESSAGES
+
+if TYPE_CHECKING:
+    from vsync.modelcheck.validation.protocol import ProtocolResult
 
 #: What a run may have steps of, with the modules whose names show that it has.
 _SUBJECTS: Final = {
@@ -71,6 +74,7 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         needs_directories = any(each.lacks_directories for each in protocols)
         why = ", since lifecycle steps need data directories at all nodes" if needs_directories else ""
         yield Text(f"TLC cannot check {_steps(not_checked)} ({_by_module(not_checked)}){why}.", style="yellow")
+    yield from unread_edits(protocols)
     for each in results:
         if each.stop and not each.error:
             yield Text(each.stop, style="yellow")
@@ -95,6 +99,13 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         more = f", like {len(without) - 1} more," if without[1:] else ""
         subject = f"{without[0].file}{more}" if results[1:] else "The trace"
         yield Text(f"{subject} has no protocol steps{_scope(results)}. {_HOW_TO_RECORD}", style="dim")
+
+
+def unread_edits(protocols: Sequence["ProtocolResult"]) -> Iterator[Text]:
+    """Yield a warning for each edited definition in whose place TLC has used another."""
+    for phrase, count in Counter(phrase for each in protocols for phrase in each.unread_edits).items():
+        scope = f" in {count} of {len(protocols)} traces" if count < len(protocols) else ""
+        yield Text(f"The steps were not compared with your edit of {phrase}{scope}.", style="yellow")
 
 
 def _guarantees(agreed: Sequence[FileResult]) -> Iterator[Text]:

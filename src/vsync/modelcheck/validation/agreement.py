@@ -95,6 +95,7 @@ class SpecCheckResult:
             "not_checked": _by_module(self.protocol.not_checked) if self.protocol else [],
             "lacks": list(self.protocol.lacks) if self.protocol else [],
             "not_compared": list(self.protocol.not_compared) if self.protocol else [],
+            "unread_edits": list(self.protocol.unread_edits) if self.protocol else [],
             "rejected": {
                 "module": self.protocol.module,
                 "line": self.protocol.line,

@@ -44,6 +44,7 @@ class Recorded:
         self.writer = writer
         self.module = writer.module
         self.steps = steps
+        self.replaced = {**writer.replaced, **steps.replaced}
         self.lines = array("L", (number for number, _ in steps.steps))
         self.sizes = array("L", (len(text) for _, text in steps.steps))
         self.rejected: tuple[int, str] | None = None
@@ -96,10 +97,12 @@ def write_modules(
     only the definitions that the steps can reach.
     """
     assert len(pieces) == 1 or all(piece.is_last and not piece.start for piece in pieces), "constants must not change"
-    writer = pieces[0].recorded.writer
+    part = pieces[0].recorded
+    assert all(piece.recorded.replaced == part.replaced for piece in pieces), "a run has one configuration"
+    writer = part.writer
     modules = tuple(modules_used(spec_file(f"{writer.module}.tla"), module_folders()).values())
     if prune:
-        used = [_configuration(writer, telling), "TraceInit", writer.ended, *writer.shortened.values()]
+        used = [_configuration(part, telling), "TraceInit", writer.ended, *writer.shortened.values()]
         modules = pruned(modules, " ".join(used))
     for module in modules:
         if by_value and module.path.stem in OPERATORS:
@@ -109,7 +112,7 @@ def write_modules(
     root, configuration = folder / f"{ROOT}.tla", folder / f"{ROOT}.cfg"
     (folder / "RecordedTraces.tla").write_text(_recorded_traces(pieces), encoding="utf-8")
     root.write_text(_replay(pieces[0]), encoding="utf-8")
-    configuration.write_text(_configuration(writer, telling), encoding="utf-8")
+    configuration.write_text(_configuration(part, telling), encoding="utf-8")
     return root, configuration
 
 
@@ -214,8 +217,9 @@ def _with_shared_values(text: str, prefix: str) -> tuple[str, str]:
     return "".join(definitions), written[-1]
 
 
-def _configuration(writer: Writer, telling: bool) -> str:
-    assigned = {**writer.constants, **writer.replaced}
+def _configuration(part: Recorded, telling: bool) -> str:
+    writer = part.writer
+    assigned = {**writer.constants, **part.replaced}
     replaced = "".join(f"    {name} <- {by}\n" for name, by in assigned.items())
     values = "".join(f"    {name} = {json.dumps(value)}\n" for name, value in writer.values.items())
     view = f"VIEW {writer.view}\n" if writer.view else ""

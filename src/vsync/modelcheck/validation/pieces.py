@@ -171,6 +171,14 @@ class Replayer:
         return evolve(piece, scope=scope, states=tuple(fitted(state, before.scope, scope) for state in piece.states))
 
     def batches(self, pieces: Sequence[Piece]) -> Iterator[list[Piece]]:
+        """Groups pieces into runs of TLC. Only those for which the same definitions are replaced can share one."""
+        alike: dict[frozenset[str], list[Piece]] = {}
+        for piece in pieces:
+            alike.setdefault(frozenset(piece.recorded.replaced), []).append(piece)
+        for same in alike.values():
+            yield from self._batches_by_size(same)
+
+    def _batches_by_size(self, pieces: Sequence[Piece]) -> Iterator[list[Piece]]:
         """Groups whole traces into runs of the size of a piece. A piece of a longer trace has its own run."""
         batch: list[Piece] = []
         lines = characters = 0

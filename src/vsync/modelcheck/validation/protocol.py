@@ -29,6 +29,7 @@ from typing import Final
 
 from attrs import evolve, field, frozen
 
+from vsync.modelcheck.tla.tla_source import reading_once
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.validation.node_steps import is_recorded_step
 from vsync.modelcheck.validation.omissions import not_compared
@@ -50,6 +51,7 @@ from vsync.modelcheck.validation.recorded.tools import TRACE_TOOLS
 from vsync.modelcheck.validation.recorded.watermarks import TRACE_WATERMARKS
 from vsync.modelcheck.validation.recorded.writing import Line, Steps, Writer
 from vsync.modelcheck.validation.rejection import explanations
+from vsync.modelcheck.validation.replacements import unread_edits
 
 __all__ = ["WRITERS", "OnEvaluated", "ProtocolResult", "Recorded", "accepted_parts", "check_protocol_with_tlc"]
 
@@ -73,7 +75,8 @@ class ProtocolResult:
 
     ``checked`` divides ``steps`` among the Trace modules, and ``not_checked`` divides ``unchecked`` among the modules
     of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it, and
-    ``not_compared`` what was received in the run without being compared.
+    ``not_compared`` what was received in the run without being compared. ``unread_edits`` names the edited
+    definitions of the specification that were replaced for this trace.
     ``before`` counts the steps before the rejected line in the same way. ``explanation`` has the details of
     ``reason`` as lines of text, if they were asked for.
     """
@@ -91,6 +94,7 @@ class ProtocolResult:
     before: Mapping[str, int] = field(factory=dict, eq=False)
     lacks: tuple[str, ...] = field(default=(), eq=False)
     not_compared: tuple[str, ...] = field(default=(), eq=False)
+    unread_edits: tuple[str, ...] = field(default=(), eq=False)
     explanation: tuple[str, ...] = field(default=(), eq=False)
 
     def up_to_rejection(self) -> ProtocolResult:
@@ -99,7 +103,7 @@ class ProtocolResult:
         steps = sum(self.before.values())
         return ProtocolResult(
             accepted=True, steps=steps, unchecked=rest.total(), modules=self.modules, checked=self.before,
-            not_checked=rest, lacks=self.lacks, not_compared=self.not_compared,
+            not_checked=rest, lacks=self.lacks, not_compared=self.not_compared, unread_edits=self.unread_edits,
         )  # fmt: skip
 
     @property
@@ -149,7 +153,8 @@ def check_protocol_with_tlc(
     _check_modules(replayer, [parts for parts in of_writers if parts], cores)
     if explain:
         _explain(written, replayer)
-    return [trace.result() for trace in written]
+    with reading_once():
+        return [evolve(trace.result(), unread_edits=trace.unread_edits()) for trace in written]
 
 
 def accepted_parts(parts: list[Recorded], jvm: SharedJvm | None = None) -> list[bool]:
@@ -207,6 +212,11 @@ class _WrittenTrace:
         """The part with the earliest rejected line, if there is one."""
         rejected = [part for part in self.counted if part.rejected]
         return min(rejected, key=lambda part: part.rejected or (), default=None)
+
+    def unread_edits(self) -> tuple[str, ...]:
+        """The edited definitions that are replaced for this trace. Its parts for one module replace the same."""
+        replaced = {part.module: part.replaced for part in self.counted if part.replaced}
+        return tuple(phrase for module, names in replaced.items() for phrase in unread_edits(module, names))
 
     def result(self) -> ProtocolResult:
         """The verdict, once all parts are checked."""

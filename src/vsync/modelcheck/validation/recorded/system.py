@@ -9,6 +9,7 @@ Spec: TraceSystem.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
@@ -53,6 +54,16 @@ _STOPS: Final = ("SiteViews!Crash", "SiteViews!Cease")
 SHORTEN_EVERY: Final = 50
 #: The operators that read whole histories, with those that read the shortened ones.
 OF_SHORT_HISTORIES: Final = {name: f"{name}Here" for name in ("NextNumber", "ContentOf", "Delivered", "EpochOf")}
+#: The operators that are replaced only for the traces that need it: see `_Run.replacements`.
+IF_NEEDED: Final = {
+    "ToldDeparted": "[Groups] NoDeparted",
+    "Informs": "[Groups] InformsAgain",
+    "HasSeen": "[Groups] HasEverSeen",
+    "Few": "[CbcastLists] FewHere",
+    "InTurn": "[Gbcast] InTurnByPlace",
+}
+#: To sort the n GBCASTs of an epoch, Gbcast!InTurn tries n^n sequences. For more than these, that takes too long.
+SORTED_GBCASTS_MAX: Final = 4
 
 Numbered = tuple[int, Line]
 T = TypeVar("T")
@@ -84,7 +95,7 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
         pass
     run.names.number_groups()
     steps = Packed(_with_shortening((number, step) for number, written in _each(run.write, lines) for step in written))
-    names, rules = run.names, f"few |-> {_few(trace)}, older |-> {truth(run.has_older_site)}"
+    names, rules = run.names, f"few |-> {run.few}"
     questioners = {line["site"] for line in trace if records_packets(line)} & run.sites
     rules += f", questioners |-> {names.sites.set(sorted(questioners))}"
     return Steps(
@@ -92,6 +103,7 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
         names=names.numbers(),
         initial=[*map(names.sites, initial)],
         steps=steps,
+        replaced=run.replacements(),
         lacks=("the requests of processes, and the returns of flush",) if boundary.lacks_calls(trace) else (),
     )
 
@@ -161,7 +173,10 @@ class _Run:
         self.sites: set[str] = set()  # all that take a step
         self.with_contents: set[str] = set()  # those that record what their processes receive
         self.configurations = Configurations()
-        self.has_older_site = False  # whether a site follows the rules of a wire version below 8
+        self.few = _few(trace)
+        self.by_older_rule: set[str] = set()  # the actions that some site takes as in a wire version below 8
+        self.by_present_rule: set[str] = set()  # and those that some site takes as the specification has them
+        self.gbcasts: Counter[tuple[int, int]] = Counter()  # by view and epoch
         self.witnesses = site_views.marked(trace, WITNESSES)
         self.starts = {(site, action) for site in initial for action in _STARTS}
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
@@ -180,7 +195,21 @@ class _Run:
         elif line["action"] == "Groups!Create":
             self.names.created(line["arguments"])
         elif line["action"] in ("Groups!TellDirectory", "Groups!Welcome"):
-            self.has_older_site |= bool(line["arguments"].get("older", True))  # up to 0.6.0 there is no such argument
+            is_older = line["arguments"].get("older", True)  # up to 0.6.0 there is no such argument
+            (self.by_older_rule if is_older else self.by_present_rule).add(line["action"])
+        elif line["action"] == "Gbcast!MulticastAlone":
+            self.gbcasts[int(line["variables"]["current"]), int(line["variables"]["epoch"])] += 1
+
+    def replacements(self) -> dict[str, str]:
+        """Returns those of `IF_NEEDED` that this trace needs. TLC reads the others from the specification."""
+        is_needed = {
+            "ToldDeparted": "Groups!TellDirectory" in self.by_older_rule,
+            "Informs": "Groups!TellDirectory" in self.by_older_rule & self.by_present_rule,  # an upgrade has ended
+            "HasSeen": "Groups!Welcome" in self.by_older_rule,
+            "Few": self.few > 0,
+            "InTurn": max(self.gbcasts.values(), default=0) > SORTED_GBCASTS_MAX,
+        }
+        return {name: by for name, by in IF_NEEDED.items() if is_needed[name]}
 
     def write(self, line: Line) -> list[str]:
         """Returns the steps of a line: one, after one more if it takes the packet of a witness."""
@@ -242,12 +271,7 @@ TRACE_SYSTEM: Final = Writer(
         "MayRelist": "[SiteViewsDefinitions] MayRelistHere",
         "WithNodes": "[SiteViewsDefinitions] WithNodesHere",
         "Named": "[Groups] NamedHere",
-        "ToldDeparted": "[Groups] ToldDepartedHere",
-        "Informs": "[Groups] InformsHere",
-        "HasSeen": "[Groups] HasSeenHere",
         "CausalPast": "[VSProperties] NoCauses",
-        "InTurn": "[Gbcast] InTurnByPlace",
-        "Large": "[CbcastLists] LargeHere",
         **OF_SHORT_HISTORIES,
     },
     view="Position",

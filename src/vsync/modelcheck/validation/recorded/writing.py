@@ -42,6 +42,8 @@ class Steps:
     """The numbers that stand for sites, processes and groups."""
     initial: Collection[int] = ()
     """Those of them that the initial state needs."""
+    replaced: Mapping[str, str] = field(factory=dict)
+    """The definitions that are replaced for this trace, besides those that its `Writer` replaces for all."""
 
 
 @frozen(kw_only=True)
