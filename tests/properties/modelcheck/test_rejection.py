@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
-from properties.modelcheck import test_contents
+from properties.modelcheck import test_boundary, test_contents
 from vsync.locate import spec_file, traces_directory
+from vsync.modelcheck.validation import protocol
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.modelcheck.validation.rejection import OTHER_METHODS
 
@@ -69,6 +70,94 @@ def test_an_early_abcast_of_a_site_is_explained_by_its_order() -> None:
     (result,) = check_protocol_with_tlc([[*lines[:order], delivery]], explain=True)
     assert "Abcast!DeliverInOrder" in result.explanation[0]
     assert "ReadyInOrder" in result.explanation[1]
+
+
+def with_line(lines: list[Any], change: Any, **fields: Any) -> list[Any]:
+    """The run with the lines that `change` returns in place of the first that has these fields or arguments."""
+    at = next(at for at, line in enumerate(lines) if fields.items() <= (line | line.get("arguments", {})).items())
+    return [*lines[:at], *change(lines[at]), *lines[at + 1 :]]
+
+
+def lost(line: Any) -> list[Any]:
+    return []
+
+
+def twice(line: Any) -> list[Any]:
+    return [line, line]
+
+
+def changed(**new: Any) -> Any:
+    return lambda line: [line | ({"arguments": line["arguments"] | new} if "action" in line else new)]
+
+
+def sentences(runs: list[Any], writer: Any) -> list[str]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(protocol, "WRITERS", (writer,))  # the others would accept, and take their time
+        return [result.explanation[0] for result in check_protocol_with_tlc(runs, explain=True)]
+
+
+@pytest.mark.java
+def test_wrong_contents_are_explained_in_words() -> None:
+    """The sentence names the process, what it gets, and what has happened to that."""
+    run, calls = test_contents.lines_of(), test_contents.lines_of(test_contents.question)
+    hand = {"action": "TraceContents!Hand", "process": "1.1.1"}
+    runs = [
+        with_line(run, changed(digest="0"), event="deliver", process="1.1.1"),
+        with_line(run, changed(digest="0"), **hand, kind="abcast"),
+        with_line(run, changed(kind="gbcast"), **hand, kind="abcast"),
+        with_line(run, twice, **hand, kind="abcast"),
+        with_line(run, lambda line: [line | {"action": "TraceContents!CatchUp"}], **hand, key="limit"),
+        with_line(run, lost, **hand, kind="abcast"),
+        with_line(run, changed(value=""), **hand, key="limit"),
+        with_line(run, changed(configuration="0"), **hand),
+        with_line(run, changed(digest="0"), action="TraceContents!LoadState"),
+        with_line(run, changed(borders="0"), action="TraceContents!LoadState"),
+        with_line(calls, twice, label="gets a reply"),
+        with_line(calls, changed(digest="0"), label="gets a reply"),
+        with_line(calls, lost, action="TraceContents!CallReply"),
+        with_line(calls, lambda line: [*changed(digest="0")(line), line], action="TraceContents!CallReply"),
+    ]
+    assert sentences(runs, protocol.TRACE_CONTENTS) == [
+        "1.1.1 gets message 2.1.1:1, but it was changed on the way.",
+        "1.1.1 gets message 2.1.1:1, but it was changed on the way.",
+        "1.1.1 gets a message (gbcast of 2.1.1 to g1.1.1) in place of message 2.1.1:1.",
+        "1.1.1 gets message 2.1.1:1 again, or after a later event.",
+        "1.1.1 never gets the setting 'limit' of g1.1.1: its node has dropped it.",
+        "1.1.1 gets message 2.1.1:2, but has skipped message 2.1.1:1.",
+        "1.1.1 gets the setting 'limit' of g1.1.1, but it was changed on the way.",
+        "1.1.1 joins with another configuration than the group has in view 1 of g1.1.1.",
+        "2.1.1 gets the state of g1.1.1 with other bytes than its donor has saved.",
+        "2.1.1 gets the state of g1.1.1 split into other chunks than its donor has saved.",
+        "1.1.2 gets direct reply 1 of 1.1.1 again, or after a later one.",
+        "1.1.2 gets direct reply 1 of 1.1.1, but it was changed on the way.",
+        "1.1.2 gets a direct reply of 1.1.1, but that is not due: it comes twice or too early, or was never sent.",
+        "1.1.2 gets direct reply 2 of 1.1.1, but has skipped direct reply 1 of 1.1.1.",
+    ]
+
+
+@pytest.mark.java
+@pytest.mark.long
+def test_wrong_events_of_a_site_are_explained_in_words() -> None:
+    """So is a multicast that differs from the call."""
+    run = test_boundary.mixed_calls()
+    runs = [
+        with_line(run, lost, event="deliver"),
+        with_line(run, twice, event="deliver"),
+        with_line(run, changed(message="1.1.1:2"), event="deliver"),
+        with_line(run, lost, event="multicast"),
+        with_line(run, lost, event="leave"),
+        test_boundary.with_call(run, kind="uniform"),
+        test_boundary.with_call(run, payload="other"),
+    ]
+    assert sentences(runs, protocol.TRACE_SYSTEM) == [
+        "1.1.1 gets the event that 1.1.1:2 is sent as abcast to g1.1.1, but has skipped message 1.1.1:1.",
+        "1.1.1 gets message 1.1.1:1, but that is not due: it comes twice or too early, or was never sent.",
+        "1.1.1 gets message 1.1.1:2 in place of message 1.1.1:1.",
+        "1.1.1 does not get the event that 1.1.1:1 is sent as abcast to g1.1.1, which is due by this line.",
+        "2.1.1 does not get the end of its membership of g1.1.1, which is due by this line.",
+        "The site sends message 1.1.1:1 as abcast to g1.1.1, but the process has asked for uniform to g1.1.1.",
+        "The site sends message 1.1.1:1 with another body than the process has given it.",
+    ]
 
 
 def test_the_methods_that_explanations_name_exist() -> None:

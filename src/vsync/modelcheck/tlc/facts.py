@@ -105,6 +105,7 @@ class StuckTraces(msgspec.Struct, kw_only=True):
     root: str
     folders: list[str]
     counter: str
+    variables: tuple[str, ...] = ()  # those whose values the obstacles should have
 
 
 class Obstacle(msgspec.Struct, kw_only=True):
@@ -118,6 +119,7 @@ class Obstacle(msgspec.Struct, kw_only=True):
         within: The definitions that lead to it, such as `Flush!Forward`, the outermost first.
         sides: The two sides, if it is an equation.
         terms: Other values on which it depends.
+        state: The variables that were asked for, before the step.
     """
 
     variable: str
@@ -127,3 +129,4 @@ class Obstacle(msgspec.Struct, kw_only=True):
     within: list[str]
     sides: list[Term]
     terms: list[Term]
+    state: dict[str, str] = {}

@@ -33,6 +33,8 @@ def answer(question: StuckTraces) -> dict[int, list[Obstacle]]:
                 run = Run(tool=tool, modules=modules, states=[state, state.createEmpty()], loop=1)
                 list(search.ways(defined(run, "TraceNext", 0), Way(run.states[1])))
             found[trace] = search.obstacles()
+            for obstacle in found[trace]:
+                obstacle.state = _values(search.path[-1].run.states[0], question.variables)
     return found
 
 
@@ -54,6 +56,11 @@ def _last_states(tool: Any, counter: str) -> dict[int, list[Any]]:
             trace, count = (int(state.lookup(unique(name)).val) for name in ("trace", counter))
             ends.setdefault(trace, {}).setdefault(count, []).append(state)
     return {trace: by_count[max(by_count)] for trace, by_count in ends.items()}
+
+
+def _values(state: Any, variables: tuple[str, ...]) -> dict[str, str]:
+    unique = jpype.JClass("util.UniqueString").uniqueStringOf
+    return {name: str(state.lookup(unique(name))) for name in variables}
 
 
 def _listed(states: Any) -> list[Any]:

@@ -49,6 +49,7 @@ class Recorded:
         self.sizes = array("L", (len(text) for _, text in steps.steps))
         self.rejected: tuple[int, str] | None = None
         self.rejected_piece: Piece | None = None  # the piece that has that line
+        self.rejected_step = 0  # the index of its step
 
     @cached_property
     def lifetimes(self) -> Lifetimes | None:

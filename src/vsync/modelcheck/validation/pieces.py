@@ -138,6 +138,7 @@ class Replayer:
                 reason = "the specification does not allow this step here"
             piece.recorded.rejected = piece.recorded.lines[piece.start + passed], reason
             piece.recorded.rejected_piece = piece
+            piece.recorded.rejected_step = piece.start + passed
 
     def _lines_max(self, part: Recorded) -> int:
         if self.on_evaluated is None:

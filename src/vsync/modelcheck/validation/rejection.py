@@ -2,7 +2,8 @@
 
 TLC only says that a trace stops. So the piece that has the line is replayed once more in TLC's evaluator, where
 `vsync.modelcheck.tlc.obstacles` takes the next step apart. Nothing here knows a guard of any module, so the explanation
-also fits a specification that has just been edited. It has no part in the verdict.
+also fits a specification that has just been edited. It has no part in the verdict. If the line is about what a process
+gets, `mismatches` puts a sentence in front.
 
 Spec: the Trace modules.
 """
@@ -28,6 +29,7 @@ from vsync.modelcheck.tla.values import as_text, differences, read_value
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
 from vsync.modelcheck.tlc.steps import ask_process
+from vsync.modelcheck.validation.mismatches import QUEUES, in_words
 from vsync.modelcheck.validation.piece_modules import Piece, write_modules
 from vsync.modelcheck.validation.recorded.numbering import with_names
 
@@ -89,8 +91,6 @@ OTHER_METHODS: Final = {
     "CoordinatorCohort!Coordinates": ("vsync.tools.members.cohorts.CohortMachine.take_over",),
     "CoordinatorCohort!Unanswered": ("vsync.tools.rpc.replies.CallMachine.answered",),
 }
-#: These steps reject a line because another one is missing.
-_OVERDUE: Final = ("Boundary!EndInput", "Boundary!EndProcess")
 
 
 def explanations(
@@ -119,7 +119,9 @@ def _obstacles(pieces: Sequence[Piece], stop: threading.Event | None) -> dict[in
     with scratch_directory("vsync-") as scratch:
         root, _ = write_modules(pieces, scratch, telling=False)
         folders = [str(folder.resolve()) for folder in (scratch, *module_folders())]
-        question = StuckTraces(root=root.stem, folders=folders, counter=pieces[0].recorded.writer.counter)
+        writer = pieces[0].recorded.writer
+        queues = QUEUES.get(writer.module, ())
+        question = StuckTraces(root=root.stem, folders=folders, counter=writer.counter, variables=queues)
         answer = ask_process("obstacles_process", question, root, scratch, stop)
         found = msgspec.json.decode(answer, type=dict[int, list[Obstacle]])
         for obstacle in chain.from_iterable(found.values()):
@@ -138,10 +140,10 @@ def _line_in_original(copy: Path, line: int) -> int:
 
 def _explanation(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterator[str]:
     names = piece.recorded.steps.names
+    if obstacles and (sentence := in_words(piece.recorded.steps, piece.recorded.rejected_step, obstacles[0])):
+        yield sentence
     lines = [with_names(line, names) for obstacle in obstacles[:SHOWN_MAX] for line in _described(obstacle)]
     yield from lines or ["TLC's evaluator could not find the condition that is false."]
-    if any(name in obstacle.within for obstacle in obstacles for name in _OVERDUE):
-        yield "These events are due by this line, but the trace does not show that the process is told of them."
     for module in _MACHINES:
         import_module(f"vsync.{module}")
     methods = [ACTIONS[action]] if action in ACTIONS else []

@@ -20,6 +20,7 @@ from vsync.traces.calls import digest_of, message_digest
 def _steps(trace: Sequence[Line]) -> list[Steps]:
     run, number = _Run(), 0
     steps: defaultdict[str, Packed[tuple[int, str]]] = defaultdict(Packed)
+    subjects: defaultdict[str, Packed[str]] = defaultdict(Packed)
     if not any(map(calls.records_contents, trace)):
         return []
     try:
@@ -28,9 +29,13 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
         for number, line in enumerate(trace, start=2):
             for process, action, fields in run.steps_of(line):
                 steps[process].append((number, record({"action": f'"{action}"', **fields})))
+                subjects[process].append(_subject(line))
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise InputError(f"line {number} is not a valid step of a process: {what_is_wrong(error)}") from error
-    return [Steps(prologue=f"isHanded |-> {truth(p in run.handed)}", steps=own) for p, own in steps.items()]
+    return [
+        Steps(prologue=f"isHanded |-> {truth(p in run.handed)}", steps=own, process=p, subjects=subjects[p])
+        for p, own in steps.items()
+    ]
 
 
 class _Run:
@@ -135,6 +140,26 @@ class _Run:
             if saved := self._states.get((got["g"], got["view"], donor, whom)):
                 yield p, action, {"got": _digests_of_state(got), "sent": saved}
                 return
+
+
+def _subject(line: Line) -> str:
+    """What a process gets in a line, in words; empty if it gets nothing."""
+    match line:
+        case {"event": "deliver", "message": name}:
+            return f"message {name}"
+        case {"label": calls.GETS_REPLY, "of": sender}:
+            return f"a direct reply of {sender}"
+        case {"action": calls.SAVE_STATE | calls.LOAD_STATE, "arguments": {"g": group}}:
+            return f"the state of {group}"
+        case {"arguments": {"sender": sender, "kind": kind, "to": to}}:
+            return f"a message ({_described(sender, kind, to)})"
+        case {"group": group, "view": {"id": number}} | {"arguments": {"g": group, "view": {"id": number}}}:
+            return f"view {number} of {group}"
+        case {"of": group, "key": key} | {"arguments": {"g": group, "key": key}}:
+            return f"the setting {key!r} of {group}"
+        case {"event": "leave", "group": group} | {"action": calls.HAND, "arguments": {"g": group}}:
+            return f"the end of its membership of {group}"
+    return ""
 
 
 def _digests_of_state(arguments: Line) -> str:

@@ -48,6 +48,7 @@ _INITIAL: Final[Mapping[str, Any]] = {
     "asked": [],
     "unwelcomed": [],
 }
+NO_VARIABLES: Final = "[x \\in {} |-> 0]"  # an empty record
 _INTEGERS: Final = 1 << 31  # the integers of TLC are below this
 
 
@@ -156,7 +157,7 @@ def group_step(line: Line, known: GroupNames, before: Mapping[str, Any] | None, 
         written = (record({"group": known.group(g), "digest": quoted(digest_of(pair))}) for g, *pair in settings)
         fields["settings"] = f"<<{', '.join(written)}>>"
     now = {name: _variable(name, variables[name], known) for name in _INITIAL if variables[name] != before[name]}
-    return record(fields | {"now": record(now) if now else "[x \\in {} |-> 0]"})
+    return record(fields | {"now": record(now) if now else NO_VARIABLES})
 
 
 def checksum(payload: Any) -> int:

@@ -44,6 +44,10 @@ class Steps:
     """Those of them that the initial state needs."""
     replaced: Mapping[str, str] = field(factory=dict)
     """The definitions that are replaced for this trace, besides those that its `Writer` replaces for all."""
+    process: str = ""
+    """Whose steps they are, if each process is checked by itself."""
+    subjects: Sequence[str] = ()
+    """In that case, what each step is about, such as "message 2.1.1:3". Only the report of a rejection uses them."""
 
 
 @frozen(kw_only=True)
