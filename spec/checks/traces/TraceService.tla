@@ -22,6 +22,7 @@
 (*   groups     the groups, as numbers that are not those of processes      *)
 (*   unsent     the messages whose multicasts may be in a gap of a log      *)
 (*   crashed, complete, unpromised   the arguments of Survivors!End         *)
+(*   unchecked  the formulas for which it lacks a kind of events            *)
 (*   views      the views, as a sequence                                    *)
 (*   addresses  a sequence of <<group or NoGroup, primitive, destinations>> *)
 (*   events     a sequence of the events, which name views and addresses by *)
@@ -204,14 +205,17 @@ HasRead ==
         /\ PrintT(<<"conflicts", trace, Cardinality(found)>>)
     /\ UNCHANGED <<log, trace, sent, scopes, scope, length, astray, first>>
 
+(* The formulas of this scope. Even without messages, those about messages  *)
+(* would take long in a large group.                                        *)
+Checked == (IF scope = NoGroup THEN AcrossGroups ELSE InOneGroup) \ Traces[trace].unchecked
+
 Evaluate ==
     /\ phase = "evaluate"
     /\ phase' = "search"
     /\ first' =
         (IF scope = NoGroup /\ astray > 0
          THEN "DeliveryIntegrity" :> <<astray - 1, astray>> ELSE <<>>)
-        @@ [f \in {g \in IF scope = NoGroup THEN AcrossGroups ELSE InOneGroup : ~ Holds(g)} |->
-                <<0, length>>]
+        @@ [f \in {g \in Checked : ~ Holds(g)} |-> <<0, length>>]
     /\ UNCHANGED <<history, log, trace, sent, scopes, scope, length, astray>>
 
 Undecided == {f \in DOMAIN first : first[f][2] - first[f][1] > 1}

@@ -292,11 +292,13 @@ def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     unsent = sorted({numbers.message(each.event) for each in sequence.events if isinstance(each.event, Unsent)})
     ending = sequence.ending
     unpromised = ", ".join(f'"{name}"' for name in _MAKE_DUE if name in ending.unpromised)
+    kinds = {each.event.kind for each in sequence.events} | ending.recorded
+    unchecked = ", ".join(f'"{name}"' for name in GUARANTEES if lacking(name, kinds))
     crashed = ", ".join(str(numbers.processes[name]) for name in sorted(ending.crashed & numbers.processes.keys()))
     return (
         f"[groups |-> {{{groups}}}, views |-> <<{views}>>, addresses |-> <<{addresses}>>,\n"
         f"   crashed |-> {{{crashed}}}, complete |-> {str(ending.complete).upper()}, "
-        f"unpromised |-> {{{unpromised}}},\n"
+        f"unpromised |-> {{{unpromised}}}, unchecked |-> {{{unchecked}}},\n"
         f"   unsent |-> {{{', '.join(map(str, unsent))}}}, events |-> <<{events}>>]"
     )
 
