@@ -15,7 +15,9 @@ from support.short_logs import CROSSED, trace
 from vsync.check import CheckResult, check_file
 from vsync.check.guarantees import GUARANTEES
 from vsync.check.profiles import PROFILES
+from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.traces.format import Marked, ServiceEvent
 from vsync.traces.record import record_of
 from vsync.traces.writer import event_fields
@@ -198,3 +200,10 @@ def test_a_module_that_a_header_names_is_not_imported(vsync, in_a_folder, field)
     Path("uninvited.py").write_text("raise SystemExit")
     path = trace("p 1:p !m m", **{field: ["uninvited:rule", "SelfInclusion"]})
     assert vsync("check", path) == vsync("explain", path) == vsync("show", path, "-o", "t.html") == 0
+
+
+@pytest.mark.parametrize("name", ['"SiteViews!Ask"', '"Cbcast!Install"', '"fail"'])
+def test_a_name_in_a_step_does_not_reach_tlc_as_a_formula(name) -> None:
+    text = min(traces_directory().glob("good/site_views/*")).read_text().replace(name, name[:-1] + '\\""')
+    with pytest.raises(InputError, match="wrong form"):
+        check_protocol_with_tlc([[json.loads(line) for line in text.splitlines()[1:]]])

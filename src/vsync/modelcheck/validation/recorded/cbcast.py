@@ -19,6 +19,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     marks,
     message,
     messages,
+    quoted,
     recipients,
     record,
     variable,
@@ -63,7 +64,7 @@ def _process_step(line: Line, names: Names) -> str:
         members = names.sequence(arguments["view"]["members"])
     heard = ", ".join(f"<<{names(q)}, {counts(t)}>>" for q, t in variables.get("heard", {}).items())
     fields = {
-        "action": f'"{action}"',
+        "action": quoted(action),
         "p": names(line["process"]),
         "q": names(arguments["q"]) if "q" in arguments else 0,
         "n": n,

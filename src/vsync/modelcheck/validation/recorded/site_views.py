@@ -17,6 +17,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     actions,
     counts,
     initial_sites,
+    quoted,
     recipients,
     record,
     set_of,
@@ -70,7 +71,7 @@ def site_step(line: Line, names: SiteNames) -> str:
     arguments, variables = line["arguments"], line["variables"]
     other = arguments.get("q")
     fields = {
-        "action": f'"{line["action"]}"',
+        "action": quoted(line["action"]),
         "s": names(line["site"]),
         "q": names(other) if other is not None else 0,
         "sites": names.set(arguments.get("Q", ())),
@@ -104,7 +105,7 @@ def _change(change: Sequence[Any], names: SiteNames) -> str:
         return record({"change": '"relist"', "who": _node_list(nodes), "by": names(site)})
     kind, who = change
     number = names(who) if kind in ("fail", "join") else names.process(who)
-    return f'[change |-> "{kind}", who |-> {number}]'
+    return f"[change |-> {quoted(kind)}, who |-> {number}]"
 
 
 def _site_view(view: Mapping[str, Any] | None, names: SiteNames) -> str:

@@ -113,8 +113,8 @@ def word(text: str) -> str:
 
 
 def quoted(text: str) -> str:
-    """A name or a digest as a string."""
-    if not re.fullmatch(r"[\w.: ]*", text, re.ASCII):
+    """A name or a digest as a string. Other characters could end the string, and TLC would evaluate the rest."""
+    if not re.fullmatch(r"[\w.:! ]*", text, re.ASCII):
         raise ValueError(text)
     return f'"{text}"'
 
