@@ -104,7 +104,7 @@ class BreakBulk:
 
 @frozen(kw_only=True)
 class Recover:
-    """A crashed site starts again. If none has crashed, a process joins at a site that has no member."""
+    """A crashed site starts again. If none has crashed, a new site starts."""
 
 
 @frozen(kw_only=True)
@@ -219,15 +219,11 @@ def _arrive_everywhere(group: SimulatedGroup, step: ArriveEverywhere) -> None:
 
 
 def _recover(group: SimulatedGroup) -> None:
-    """Start the first crashed site again; if there is none, let a process join at a site that has no member."""
+    """Start the first crashed site again; if there is none, start a new one."""
     running = {site.site for site in group.world.sites}
     down = [number for number in range(1, max(running, default=0) + 2) if number not in running]
     if down and (started := group.recover(down[0])):
         group.steps.append(f"site {started} starts")
-        return
-    at = {member.at for member in group.members()}
-    if empty := [site for site in group.sites() if site not in at]:
-        _join(group, empty[0])
 
 
 def _which(options: Sequence[T], number: int) -> T:

@@ -14,6 +14,7 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 import contextlib
+import warnings
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -33,7 +34,7 @@ from vsync.testing.states import ReplicasDiffer as ReplicasDiffer
 from vsync.testing.states import Trail, compare
 from vsync.traces.format import PROMISED, Header
 from vsync.traces.writer import TraceWriter
-from vsync.types import Address, View
+from vsync.types import Address, Kind, View
 
 NAME = "group"
 #: Small limits, so that larger states go through a separate channel.
@@ -112,8 +113,15 @@ class SimulatedGroup(Generic[A]):
         return {p: cast(A, state.application) for p, state in states.items() if isinstance(state, Replica)}
 
     def view_of(self, process: Address) -> View:
-        """The present view of a member."""
-        return next(view for (member, _), view in self.world.member_views.items() if member == process)
+        """The present view of a member.
+
+        Raises:
+            InputError: The process is not a member.
+        """
+        for (member, _), view in self.world.member_views.items():
+            if member == process:
+                return view
+        raise InputError(f"{process!r} is not a member of the group: choose from members()")
 
     def sites(self) -> list[Address]:
         """The running sites that are in a view."""
@@ -173,6 +181,7 @@ class SimulatedGroup(Generic[A]):
 
     def leave(self, process: Address) -> None:
         """Let a member leave the group."""
+        _warn_unless(Kind.PROCESS, process)
         for member, group in self.world.memberships():
             if member == process:
                 self._make(moves.LeaveGroup(process=process, group=group))
@@ -181,6 +190,7 @@ class SimulatedGroup(Generic[A]):
 
     def arrive(self, source: Address, destination: Address, packets: int = 1) -> None:
         """Let the next packets from one site to another arrive, as far as there are any."""
+        _warn_unless(Kind.SITE, source, destination)
         for _ in range(packets):
             if self.world.network.waiting(source, destination):
                 self._make(moves.Arrive(source=source, destination=destination))
@@ -363,3 +373,12 @@ class SimulatedGroup(Generic[A]):
         self.lines.append(line)
         if violations := [each for each in self._checker.observe(line) if each.guarantee != "StateAtJoin"]:
             raise GuaranteeViolated(violations)
+
+
+def _warn_unless(kind: Kind, *addresses: object) -> None:
+    """Warn of an address of another kind. The test would go on without the step that it has asked for."""
+    for address in addresses:
+        if not isinstance(address, Address) or address.kind is not kind:
+            remedy = "write process.at" if kind is Kind.SITE else "choose from members()"
+            problem = f"{address!r} is not the address of a {kind.name.lower()}, so nothing happens"
+            warnings.warn(f"{problem}: {remedy}", stacklevel=3)

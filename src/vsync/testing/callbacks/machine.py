@@ -29,7 +29,7 @@ from hypothesis import HealthCheck, Phase
 from hypothesis import settings as Settings
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
 from vsync.errors import InputError
 from vsync.testing import failures
@@ -41,6 +41,22 @@ from vsync.testing.states import ReplicasDiffer
 
 ASKING = ("ask", "ask_more", "ask_again")
 """The rule for calls has several names, so that it is drawn more often, and few runs are without it."""
+
+
+def _calls_of(machine: ApplicationMachine) -> Any:
+    return getattr(type(machine), "calls", vars(machine).get("calls"))
+
+
+def _asking(name: str) -> Callable[..., None]:
+    """Make a rule for the calls. It looks them up during the run, since they need not be in the body of the class."""
+
+    def ask(self: ApplicationMachine, step: faults.Step) -> None:
+        """A member makes a call."""
+        self._take(step)
+
+    ask.__name__ = name
+    if_it_has_calls = precondition(lambda machine: isinstance(_calls_of(machine), st.SearchStrategy))
+    return if_it_has_calls(rule(step=faults.asks(st.runner().flatmap(_calls_of)))(ask))
 
 
 class ApplicationMachine(RuleBasedStateMachine):
@@ -72,14 +88,11 @@ class ApplicationMachine(RuleBasedStateMachine):
         """
 
     def __init_subclass__(cls, **arguments: Any) -> None:
-        """Add a rule for the calls of the subclass."""
+        """Give the subclass its test case, and check its calls."""
         super().__init_subclass__(**arguments)
         cls.TestCase = _test_case(cls)
-        if "calls" in vars(cls):
-            if not isinstance(cls.calls, st.SearchStrategy):
-                raise InputError(f"{cls.__name__}.calls is not a strategy: write st.sampled_from([Call(...), ...])")
-            for name in ASKING:
-                setattr(cls, name, rule(step=faults.asks(cls.calls))(_asking(name)))
+        if hasattr(cls, "calls") and not isinstance(cls.calls, st.SearchStrategy):
+            raise InputError(f"{cls.__name__}.calls is not a strategy: write st.sampled_from([Call(...), ...])")
 
     @classmethod
     def search(cls, settings: Settings | None = None) -> None:
@@ -91,7 +104,7 @@ class ApplicationMachine(RuleBasedStateMachine):
             settings: The settings of Hypothesis, such as the number of runs.
 
         Raises:
-            InputError: The class lacks ``application`` or ``calls``.
+            InputError: The class lacks ``application``, or has its ``calls`` under another name.
         """
         __tracebackhide__ = True
         if not hasattr(cls, "application"):
@@ -139,6 +152,8 @@ class ApplicationMachine(RuleBasedStateMachine):
                 self._report(error, group)
             raise
         self.over = False
+
+    ask, ask_more, ask_again = map(_asking, ASKING)
 
     @rule(step=faults.arrivals())
     def arrive(self, step: faults.Step) -> None:
@@ -218,18 +233,9 @@ class ApplicationMachine(RuleBasedStateMachine):
 
     @classmethod
     def _has_own_rules(cls) -> bool:
-        own = {*dir(cls)} - {*dir(ApplicationMachine), *ASKING, "application"}
-        marks = (mark for name in own for mark in getattr(getattr(cls, name), "__dict__", ()))
+        own = (name for name in dir(cls) if getattr(cls, name, None) is not getattr(ApplicationMachine, name, None))
+        marks = (mark for name in own for mark in getattr(getattr(cls, name, None), "__dict__", ()))
         return any(mark.startswith("hypothesis_stateful") for mark in marks)
-
-
-def _asking(name: str) -> Callable[[ApplicationMachine, faults.Step], None]:
-    def ask(self: ApplicationMachine, step: faults.Step) -> None:
-        """A member makes a call."""
-        self._take(step)
-
-    ask.__name__ = name
-    return ask
 
 
 def _test_case(machine: type[ApplicationMachine]) -> type[unittest.TestCase]:

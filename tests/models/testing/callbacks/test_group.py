@@ -233,3 +233,26 @@ def test_a_group_gets_the_time_that_its_work_needs(monkeypatch: pytest.MonkeyPat
         group.call("2.1.1", Call("add", "gbcast"))
     group.settle()
     assert [each.value for each in group.replicas().values()] == [50] * 3
+
+
+def test_recover_brings_back_what_has_crashed_before_it_adds_a_site() -> None:
+    """Neither has a member until a process joins there."""
+    group = SimulatedGroup(Cars)
+    group.crash_site(group.sites()[2])
+    for sites, members in (3, 2), (4, 2):
+        faults.take(group, faults.Recover())
+        group.settle()
+        assert (len(group.sites()), len(group.members())) == (sites, members)
+
+
+def test_a_wrong_address_does_not_go_unnoticed() -> None:
+    """Otherwise a test would pass without the step that it is about."""
+    group = SimulatedGroup(Cars)
+    one, two, _ = group.members()
+    with pytest.warns(UserWarning, match="not the address of a site"):
+        group.arrive(one, two.at)
+    with pytest.warns(UserWarning, match="not the address of a process"):
+        group.leave(one.at)
+    group.crash(one)
+    with pytest.raises(InputError, match="not a member"):
+        group.view_of(one)

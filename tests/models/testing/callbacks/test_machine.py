@@ -9,7 +9,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, assume, given, settings
 from hypothesis import strategies as st
 from hypothesis.errors import StopTest
-from hypothesis.stateful import invariant, run_state_machine_as_test
+from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from support.callback_applications import Counter
 from vsync.check.checker import GuaranteeViolated, check_file
@@ -223,3 +223,43 @@ def test_at_rest_is_checked_only_if_everything_is_delivered(rounds: int, crashin
     steps = [faults.Suspect(site=0, suspected=1), faults.ArriveEverywhere(rounds=rounds)]
     steps += [faults.CrashSite(site=crashing), faults.Ask(member=0, call=Call("add", "abcast"))]
     assert Delivered._error_of(steps, is_reducing=True) is None
+
+
+@pytest.mark.parametrize("place", ["mixin", "later", "instance"])
+def test_the_calls_are_made_wherever_they_are_defined(place: str) -> None:
+    """A search in which nobody multicasts would pass any application."""
+    adding = st.just(Call("add"))
+
+    class Requests:
+        if place == "mixin":
+            calls = adding
+
+    class Machine(Requests, ApplicationMachine):
+        application = Counter
+
+        def __init__(self):
+            super().__init__()
+            if place == "instance":
+                self.calls = adding
+
+        def consistent(self, group):
+            assert not any(each.value for each in group.replicas().values()), "it has counted"
+
+    if place == "later":
+        Machine.calls = adding
+    with pytest.raises(AssertionError, match="it has counted"):
+        Machine.search(settings(QUICK, stateful_step_count=5))
+
+
+def test_a_rule_of_the_subclass_is_not_replaced() -> None:
+    """That holds also if it has the name of the rule for calls."""
+
+    class Asking(CounterMachine):
+        calls = st.just(Call("add"))
+
+        @rule()
+        def ask(self):
+            raise KeyError("own rule")
+
+    with pytest.raises(KeyError, match="own rule"):
+        Asking.search(settings(SEARCH, max_examples=40, stateful_step_count=5))
