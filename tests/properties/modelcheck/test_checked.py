@@ -78,3 +78,14 @@ def test_an_unexpected_result_is_not_recorded(tmp_path: Path) -> None:
     record.record(result)
     assert result.tlc.violated == "Inv"
     assert record.changed() == (result.model,)
+
+
+@pytest.mark.parametrize("before", ["Spare == LET a == 1 IN a", 'Spare == "DELETE"', "THEOREM TRUE"])
+@pytest.mark.parametrize(
+    "unit",
+    ["\n  Other == @", "  Other == @", "\n  Other[n \\in {1}] == @", "\n  ASSUME @ > 0", "\nOther == LET\nb == 1 IN @"],
+)
+def test_a_change_counts_in_any_layout(tmp_path: Path, before: str, unit: str) -> None:
+    """A unit is not taken for a part of the unused one before it, nor a part of a LET for a unit."""
+    first, second = (record_in(tmp_path, "Other == 5", before + unit.replace("@", value)).digests for value in "12")
+    assert first != second

@@ -19,7 +19,7 @@ from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.theorems import theorems_in
 from vsync.modelcheck.tla.sources import Sources
-from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, reading_once, without_comments
+from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, hides_a_unit, reading_once, without_comments
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, watched_modules
 from vsync.modelcheck.tlc.tlc import find_jar
 
@@ -143,12 +143,16 @@ def _parts_of(module: Module) -> dict[str, _Part]:
     text, parts, rest, done = module.plain, {}, "", 0
     for each in sorted(module.definitions.values(), key=lambda each: each.start):
         begins = text.rfind("\n", 0, each.start) + 1
-        rest += UNNAMED_THEOREM.sub("", _compact(text[done:begins]))
+        rest += _without_theorems(text[done:begins])
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
-        if "==" in each.body.partition("LET")[0]:  # an indented definition follows, which any model may use
+        if hides_a_unit(each.body):  # any model may depend on that unit
             rest += _compact(each.body)
-    return parts | {"": _Part(rest + UNNAMED_THEOREM.sub("", _compact(text[done:])), module.extends)}
+    return parts | {"": _Part(rest + _without_theorems(text[done:]), module.extends)}
+
+
+def _without_theorems(text: str) -> str:
+    return UNNAMED_THEOREM.sub(lambda theorem: theorem[0] if hides_a_unit(theorem[0]) else "", _compact(text))
 
 
 def _other_jar() -> tuple[str, ...]:

@@ -1,6 +1,6 @@
 """Reads the outline of TLA+ modules: their definitions, and the modules that they use.
 
-This is no parser. A definition must begin in the first column, and ends where the next unit of the module begins.
+This is no parser. A definition must be the first thing on its line, and ends where the next unit of the module begins.
 """
 
 import os
@@ -19,11 +19,13 @@ UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)
 _COMMENT_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\(\*|\*\)|\\\*[^\n]*')
 _COMMENT_BRACKETS: Final = re.compile(r"\(\*|\*\)")
 _UNIT: Final = re.compile(
-    r"^(?:LOCAL[ \t]+)?(?P<name>\w+)[ \t]*(?:\((?P<parameters>(?:[^()]|\([^()]*\))*)\))?[ \t]*==(?!=)"
+    r"^[ \t]*+(?:LOCAL[ \t]+)?(?P<name>\w++)[ \t]*(?:\((?P<parameters>(?:[^()]|\([^()]*\))*)\))?[ \t]*==(?!=)"
     r"|^(?:\w[^\n=]*==|----|====|(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|COROLLARY|INSTANCE|LEMMA|LOCAL|PROPOSITION"
     r"|RECURSIVE|THEOREM|VARIABLES?)\b)",
     re.MULTILINE,
 )
+_LET_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|LET(?<!\wLET)\b|IN(?<!\wIN)\b')
+_FURTHER_UNIT: Final = re.compile(r"==|\b(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|INSTANCE|VARIABLES?)\b")
 _NAMES: Final = r"\s+(\w+(?:\s*,\s*\w+)*)"
 _HEADER: Final = re.compile(rf"-{{4,}}\s*MODULE\s+\w+\s*-{{4,}}(?:\s*EXTENDS{_NAMES})?")
 
@@ -91,6 +93,24 @@ def without_comments(text: str) -> str:
     return "".join([*parts, text[done:]])
 
 
+def hides_a_unit(formula: str) -> bool:
+    """Whether the body of a definition or a theorem runs on into another unit, such as an indented ASSUME."""
+    claim = re.sub(r"^\s*(?:INSTANCE|THEOREM\s+ASSUME\b.*?\bPROVE)\b", "", formula, flags=re.DOTALL)
+    return _FURTHER_UNIT.search(_without_lets(claim)) is not None
+
+
+def _without_lets(plain: str) -> str:
+    """Returns the text with spaces between each LET and its IN, so that only the module's own definitions remain."""
+    opened = []
+    for token in _LET_PARTS.finditer(plain):
+        if token[0] == "LET":
+            opened.append(token.end())
+        elif token[0] == "IN" and opened:
+            start, end = opened.pop(), token.start()
+            plain = plain[:start] + _blank(plain[start:end]) + plain[end:]
+    return plain
+
+
 def _blank(text: str) -> str:
     return "\n".join(" " * len(line) for line in text.split("\n"))
 
@@ -148,7 +168,7 @@ def outline(path: Path, text: str) -> Module:
 
 
 def _definitions(module: str, plain: str) -> Iterator[Definition]:
-    units = list(_UNIT.finditer(plain))
+    units = list(_UNIT.finditer(_without_lets(plain)))
     for unit, following in zip(units, [*units[1:], None], strict=False):
         if unit["name"]:
             parameters = tuple(word.strip() for word in (unit["parameters"] or "").split(",") if word.strip())
