@@ -16,8 +16,10 @@ version = 1
 def digests_in(spec: Path) -> dict[str, str]:
     """Return the digests of the modules, and of those configurations that vsync would report as having no table."""
     paths = list(spec.rglob("*.tla"))
-    for tables in spec.rglob("models.toml"):
-        paths += [path for path in tables.parent.glob("*.cfg") if f"[{path.stem}]" not in tables.read_text()]
+    for path in spec.rglob("*.cfg"):
+        tables = path.with_name("models.toml")
+        if not tables.is_file() or f"[{path.stem}]" not in tables.read_text():
+            paths.append(path)
     return {path.name: digest_of(path.read_bytes()) for path in paths}
 
 

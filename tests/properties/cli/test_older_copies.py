@@ -58,6 +58,8 @@ def test_a_real_release_is_recognized(version, tmp_path):
     for path in spec_of_previous_release(tmp_path, version).rglob("*.tla"):
         path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
     assert unread.unread_edits(tmp_path, ()) == []
+    assert unread.unused_modules((), tmp_path) == []
+    assert unread.edited(tmp_path.rglob("paths/*.cfg")) == []
     assert version in older_copies.why_too_old(module_folders(tmp_path))
 
 

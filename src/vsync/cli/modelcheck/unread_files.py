@@ -6,7 +6,13 @@ from pathlib import Path
 
 from vsync.cli.layout import command
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.unread import edited_checkout, smallest_readers, unlisted_configurations, unread_edits
+from vsync.modelcheck.catalog.unread import (
+    edited_checkout,
+    smallest_readers,
+    unlisted_configurations,
+    unread_edits,
+    unused_modules,
+)
 
 
 def ignored_checkout(directory: Path | None) -> str:
@@ -19,9 +25,15 @@ def ignored_checkout(directory: Path | None) -> str:
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
-    """Yield a sentence for each configuration that no table names."""
-    for path in unlisted_configurations(known) if directory else ():
+    """Yield a sentence for each configuration that no table names, and for each new module that nothing uses."""
+    if directory is None:
+        return
+    configurations = unlisted_configurations(known, directory)
+    for path in configurations:
         yield f"{path} was not checked, because it has no table in models.toml: add one, or move the file away"
+    for path in unused_modules(known, directory):
+        if path.with_suffix(".cfg") not in configurations:
+            yield f"{path} was not checked, because no model uses it: add one to models.toml, or move the file away"
 
 
 def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path]) -> Iterator[str]:

@@ -5,6 +5,7 @@ has no table would never be checked.
 """
 
 import os
+import re
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import cache
@@ -14,8 +15,10 @@ from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
+from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.older_copies import digest_of, is_released
-from vsync.modelcheck.tla.tla_source import reading_once
+from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.tla_source import read_module, reading_once
 
 
 def edited(files: Iterable[Path]) -> list[Path]:
@@ -45,11 +48,34 @@ def _written_files(spec: Path) -> dict[Path, list[bytes]]:
     return {path.relative_to(spec): path.read_bytes().splitlines() for path in paths if os.access(path, os.R_OK)}
 
 
-def unlisted_configurations(models: Sequence[Model]) -> list[Path]:
-    """Returns the author's configurations that lie beside the lists of these models, and belong to none of them."""
-    listed = {model.configured_in for model in models}
+def unlisted_configurations(models: Sequence[Model], directory: Path | None = None) -> list[Path]:
+    """Returns the author's configurations that none of these models has, beside their lists or in `directory`."""
+    listed = {path.resolve() for path in {model.configured_in for model in models}}
     beside = {path for folder in {model.folder for model in models} for path in folder.glob("*.cfg")}
-    return edited(sorted(beside - listed))
+    elsewhere = set(_files_below(directory, "*.cfg")) - beside if directory else set()
+    for_tlc = {path for path in elsewhere if Configuration.read(path).sections}  # unlike a setup.cfg
+    return edited(path for path in sorted(beside | for_tlc) if path.resolve() not in listed)
+
+
+def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
+    """Returns the author's new modules that nothing uses: no other module, none of these models, and not Apalache."""
+    modules = _files_below(directory, "*.tla")
+    used = {name for path in modules for name in read_module(path).uses}
+    used.update(model.module.stem for model in models)
+    for path in _files_below(directory, "apalache.toml"):
+        used.update(re.findall(r"\w+", path.read_text(encoding="utf-8", errors="replace")))
+    new = edited(path for path in modules if path.stem not in used and path.stem not in bundled_modules())
+    with_cases = smallest_readers(new, models)  # a model finds the module of its `reaches` without naming it
+    return [path for path in new if path not in with_cases]
+
+
+def _files_below(directory: Path, pattern: str) -> list[Path]:
+    """Returns the files that match, except hidden ones, and those that the TLA+ Toolbox generates."""
+
+    def is_written(path: Path) -> bool:
+        return not any(name.startswith(".") or name.endswith(".toolbox") for name in path.relative_to(directory).parts)
+
+    return [path for path in sorted(directory.rglob(pattern)) if is_written(path) and path.is_file()]
 
 
 def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
