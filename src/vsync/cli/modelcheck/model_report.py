@@ -21,6 +21,9 @@ MODEL_LINES_MAX = 18
 FILE_NAMES_MAX = 20
 """More files than this are only counted, except those that the author has edited or added."""
 
+PRINTED_MAX = 10
+"""More values than this that a model has printed are only counted."""
+
 _FOUND = {
     "planted bug": ("{} planted bug is found", "{} planted bugs are found"),
     "reached": ("{} case is reached", "{} cases are reached"),
@@ -72,7 +75,7 @@ def style_of(result: ModelResult) -> str:
     """Return the style for a verdict. A model that holds only because little happens in it gets a warning's."""
     if not _holds(result):
         return "" if result.as_expected and result.model.verdict == "violated" else "bold red"
-    return "yellow" if result.never_reached or not result.as_expected else "green"
+    return "yellow" if result.never_reached or result.warnings or not result.as_expected else "green"
 
 
 def in_a_line(result: ModelResult) -> str:
@@ -84,6 +87,22 @@ def unclaimed(model: Model) -> Iterator[Text]:
     """Yield which guarantees a model is no evidence for, and why."""
     if parts := [f"{name} (for {', '.join(guarantees)})" for name, guarantees in model.unclaimed.items()]:
         yield Text(f"Premises that it is not known to reach: {'; '.join(parts)}", style="dim")
+
+
+def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield what the models have printed, and each warning once, with the models that it is about."""
+    warned: dict[str, list[str]] = defaultdict(list)
+    for result in results:
+        name, printed = result.model.name, result.printed
+        for value in printed[:PRINTED_MAX]:
+            yield Text(f"{name} prints {visible(' '.join(map(str.strip, value.splitlines())))}")
+        if len(printed) > PRINTED_MAX:
+            yield Text(f"{name} prints {counted(len(printed) - PRINTED_MAX, 'more value')} (see --json)", style="dim")
+        for warning in result.warnings:
+            warned[warning].append(name)
+    for warning, names in warned.items():
+        which = ", ".join(names) if len(names) <= MODEL_LINES_MAX else counted(len(names), "model")
+        yield Text(f"Warning for {which}: {visible(warning)}", style="yellow")
 
 
 def unchecked_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:

@@ -15,6 +15,7 @@ JSON: `models`, an object for each model, and `unread`, a sentence for each file
 - A run adds `verdict`, `violated`, `as_expected`, `reasons` (if not), `pinned`, `generated`, `counterexample_length`,
   `runs` (if random), `seconds`, `workers`, `distributed`, `tlc` (its version), `formulas`, `bounds`, `files`, and the
   cases that were reached or not: `premises`, `unreached` and `never_reached`. `resumed` marks an earlier result.
+  `warnings` has a text for each likely mistake in the model, and `printed` the values that the model has printed.
 - If one model is checked and violated, `found` lists the states of its counterexample, with `state`, `action`,
   `changes`, `told`, `variables` and `forbidden`. `conclusion` then has `finding`, `rule`, `argument`, `source`,
   `legend` and `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
@@ -236,7 +237,7 @@ def _check(
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(shown))
-    terminal.show(*model_report.unchecked_deadlocks(results))
+    terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
     if more:
         terminal.show(more)
     if arguments.distributed:

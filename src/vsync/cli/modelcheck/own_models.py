@@ -63,7 +63,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
-    terminal.show(*model_report.unchecked_deadlocks(results))
+    terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
@@ -158,6 +158,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
     if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
+        terminal.show(*model_report.messages([ModelResult(model=model, tlc=tlc, reasons=())]))
         raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing

@@ -46,6 +46,8 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "by": result.model.by,
             "as_expected": result.as_expected,
             "reasons": list(result.reasons),
+            "warnings": list(result.warnings),
+            "printed": result.printed,
             "pinned": result.pinned,
             "runs": result.model.random.runs if result.model.random else None,
             "verdict": result.tlc.verdict.value if result.tlc else None,

@@ -28,7 +28,7 @@ _FORMAT: Final = "vsync-own-result"
 
 class _Saved(msgspec.Struct, kw_only=True):
     format: Literal["vsync-own-result"]
-    version: Literal[1]
+    version: Literal[1, 2]
     tlc: TlcResult
     reasons: tuple[str, ...]
     distributed: bool
@@ -52,6 +52,9 @@ class OwnResults:
             saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
         except (OSError, msgspec.MsgspecError):
             return None
+        is_constrained = model.configuration.constraints or model.configuration.action_constraints
+        if saved.version == 1 and (model.random or saved.distributed or is_constrained):
+            return None  # its check may have skipped the assumptions, or counted a case that a constraint excludes
         files = tuple(module.path.resolve() for module in modules_of(model, self._library))
         return ModelResult(
             model=model,
@@ -70,7 +73,7 @@ class OwnResults:
             return
         saved = _Saved(
             format=_FORMAT,
-            version=1,
+            version=2,
             tlc=attrs.evolve(result.tlc, files=(), output=""),
             reasons=result.reasons,
             distributed=result.distributed,

@@ -25,7 +25,7 @@ from vsync.modelcheck.catalog.theorems import refuse_other_theorem
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.newer_features import advice_on
-from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules
+from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
 
@@ -67,6 +67,16 @@ class ModelResult:
     def as_expected(self) -> bool:
         """Whether the result is exactly as in `models.toml`."""
         return not self.reasons
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What may be a mistake in the model, whatever its verdict."""
+        return self.tlc.warnings if self.tlc else ()
+
+    @property
+    def printed(self) -> list[str]:
+        """The values that the model has printed with `Print` or `PrintT`."""
+        return without_reports(self.tlc.printed) if self.tlc else []
 
     @property
     def files(self) -> tuple[Path, ...]:

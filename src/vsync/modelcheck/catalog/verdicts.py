@@ -28,6 +28,10 @@ def verdict_of(result: ModelResult) -> str:
         extent = "its only state, which no step changes"
     else:
         extent = f"all {tlc.distinct} states"
+    if tlc.initial_only and set(tlc.initial_only) == set(formulas_of(model)):
+        extent = "its initial states, and checks nothing in later ones"
+    elif tlc.initial_only:
+        extent += f" ({', '.join(tlc.initial_only)} only in the initial states)"
     if not result.never_reached or tlc.distinct == 1:  # where nothing happens, a list of what does not says no more
         return f"holds in {extent}"
     *others, last = result.never_reached
@@ -52,7 +56,6 @@ def bounds_of(model: Model) -> tuple[str, ...]:
     """Returns what limits the runs of a model, as its configuration states it. A note might be out of date."""
     configuration = model.configuration
     constants = (f"{name} {given}" for name, given in configuration.constants.items() if given != f"= {name}")
-    sections = ("CONSTRAINTS", "ACTION_CONSTRAINTS")
-    constraints = (name for section in sections for name in configuration.sections.get(section, ()))
+    constraints = (*configuration.constraints, *configuration.action_constraints)
     steps = [f"at most {model.random.steps} steps in a run"] if model.random else []
     return (*constants, *(f"the constraint {name}" for name in constraints), *steps)

@@ -84,6 +84,16 @@ class Configuration:
         return Listed(invariants=self.sections.get("INVARIANTS", ()), properties=self.sections.get("PROPERTIES", ()))
 
     @property
+    def constraints(self) -> tuple[str, ...]:
+        """The formulas that a state must satisfy for TLC to continue from it."""
+        return self.sections.get("CONSTRAINTS", ())
+
+    @property
+    def action_constraints(self) -> tuple[str, ...]:
+        """The formulas that a step must satisfy for TLC to continue after it."""
+        return self.sections.get("ACTION_CONSTRAINTS", ())
+
+    @property
     def checks_deadlock(self) -> bool | None:
         """What CHECK_DEADLOCK says; None without that section. Raises InputError unless it is TRUE or FALSE."""
         words = self.sections.get("CHECK_DEADLOCK")

@@ -7,6 +7,8 @@ it.
 In TLC 2.15, this mode
 
 - silently ignores temporal properties, so models with a property are checked in the ordinary mode;
+- evaluates no ASSUME, so the ordinary mode checks these first;
+- leaves the warnings about steps in the output of the workers;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
   and name it;
 - fails with a null pointer if a worker registers just as the work ends, so such a check is made again;
@@ -30,8 +32,18 @@ import attrs
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import read_config
-from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcRun, run_class, run_tlc, scratch_for
-from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of
+from vsync.modelcheck.tlc.engine_process import outputs_in
+from vsync.modelcheck.tlc.tlc import (
+    Progress,
+    TlcResult,
+    TlcRun,
+    TlcVerdict,
+    check_start,
+    run_class,
+    run_tlc,
+    scratch_for,
+)
+from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of, unframed_warnings
 
 SERVER: Final = "tlc2.tool.distributed.TLCServer"
 WORKER: Final = "tlc2.tool.distributed.TLCWorker"
@@ -80,14 +92,20 @@ def run_distributed(
         brief=brief,
     )
     began = time.monotonic()
+    start = check_start(run)
+    if start.verdict is not TlcVerdict.HOLDS:
+        return start
     for _ in range(_ATTEMPTS):
         with exit_on_signals(), scratch_for(run) as scratch:
             done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
             listed = read_config(scratch / "model.cfg")
+            of_workers = "".join(outputs_in(path.parent)[0] for path in sorted(scratch.glob("worker*/stdout")))
         if _NULL_POINTER not in done.stdout + done.stderr:
             break
     if _BEHAVIOUR not in done.stdout:
-        return result_of(done, listed, workers, time.monotonic() - began)
+        result = result_of(done, listed, workers, time.monotonic() - began)
+        warnings = (*start.warnings, *result.warnings, *unframed_warnings(of_workers))
+        return attrs.evolve(result, warnings=tuple(dict.fromkeys(warnings)))
     named = run_tlc(
         module,
         config,

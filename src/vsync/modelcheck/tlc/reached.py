@@ -8,6 +8,10 @@ false.
 A name that ends with `Inv` is a formula about a state, one that ends with `Step` about a step. They are defined in the
 module of the model, in one that it extends, or in one that extends these and whose name ends with `_Reached`.
 
+A case counts only within the model's constraints, since TLC explores nothing after a state or step that breaks one.
+TLC does evaluate invariants there, so the watch of a state repeats the constraints. It evaluates the action constraints
+in their order until one is false, and only if the constraints hold, so the watch of a step just has to come last.
+
 The premises of the model's guarantees are watched in the same way. TLC orders strings by their first mention, and that
 order decides each CHOOSE and each random run. So their formulas stand in a module that is parsed last, as an instance.
 
@@ -20,10 +24,14 @@ from typing import Final
 
 import attrs
 
+from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.tla_source import modules_used, read_module, resolve
 
 WATCH: Final = "VsyncWatches"
 """The name of the module that TLC runs."""
+
+NO_STATE: Final = "VsyncNoState"
+"""A constraint in that module which no state satisfies. With it, TLC ends when it has checked the initial states."""
 
 HISTORY_PREMISES: Final = "HistoryPremises"
 """A module that the formulas of premises can use under this name."""
@@ -59,19 +67,21 @@ def watching(
     *,
     once: bool = True,
     premises: Sequence[Premise] = (),
+    configuration: Configuration | None = None,
 ) -> tuple[str, str]:
     """Returns the text of a module that watches these formulas in `module`, and what its configuration needs for that.
 
     `library` names further directories of modules. Without `once`, a formula is reported again in each random run:
     the workers of TLC's simulation mode do not see what an ASSUME puts into the registers that remember a report, so
     these are cleared when a run starts. Then, or with `premises`, the module needs those of `premise_modules`.
+    `configuration` has the constraints of the model.
     """
     extended = [path.stem for path in watched_modules(module, reaches, library)]
     if premises or not once:
         extended.append("VsyncLast")
     formulas = {name: name for name in reaches} | {each.label: f"VsyncPremises!{each.label}" for each in premises}
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
-    lines += [f"ASSUME \\A i \\in 1..{len(formulas)} : VsyncTLC!TLCSet(i, FALSE)"]
+    lines.append(f"{NO_STATE} == ~ ENABLED TRUE")  # TLC refuses a constraint that is the constant FALSE
     config = []
     for number, (name, formula) in enumerate(formulas.items(), 1):
         text = f'"{_PREFIX}{name}"'
@@ -81,17 +91,30 @@ def watching(
             reported = f"(IF VsyncPremises!VsyncAtStart(0) THEN {cleared} ELSE {reported})"
             text = f'IF VsyncPremises!VsyncAtStart(0) THEN "{_PREFIX}{name}{_AT_START}" ELSE {text}'
         report = f"VsyncTLC!PrintT({text}) /\\ VsyncTLC!TLCSet({number}, TRUE)"
-        lines.append(f"VsyncWatch{number} == {reported} \\/ {formula} \\/ ({report})")
-        config.append(f"{kind_of(name)} VsyncWatch{number}")
+        section, not_reached = _within_constraints(kind_of(name), formula, configuration)
+        lines.append(f"ASSUME VsyncTLC!TLCSet({number}, FALSE)")
+        lines.append(f"VsyncWatch{number} == {reported} \\/ {not_reached} \\/ ({report})")
+        config.append(f"{section} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
+
+
+def _within_constraints(
+    section: str | None, formula: str, configuration: Configuration | None
+) -> tuple[str | None, str]:
+    """Returns the section and the formula of a watch that ignores what the constraints exclude."""
+    if section != "INVARIANT" or configuration is None:
+        return section, formula
+    if configuration.action_constraints:  # an invariant cannot tell by which step its state was reached
+        return "ACTION_CONSTRAINT", f"({formula} /\\ ({formula})')"
+    return section, " \\/ ".join([formula, *(f"(~ {name})" for name in configuration.constraints)])
 
 
 def premise_modules(module: Path, premises: Sequence[Premise]) -> dict[str, str]:
     """Returns the texts of the modules with the formulas of some premises, by name."""
     needs_histories = any(f"{HISTORY_PREMISES}!" in each.formula for each in premises)
     units = [f"{HISTORY_PREMISES} == INSTANCE {HISTORY_PREMISES}"] * needs_histories
-    # without a parameter, TLC would evaluate it only once
-    units += ["VsyncTLC == INSTANCE TLC", 'VsyncAtStart(vsyncAny) == VsyncTLC!TLCGet("level") <= 2']
+    # without a parameter, TLC would evaluate it only once; and the model need not have the operators of Naturals
+    units += ["VsyncTLC == INSTANCE TLC", 'VsyncAtStart(vsyncAny) == VsyncTLC!TLCGet("level") \\in {0, 1, 2}']
     units += [f"{each.label} == ~ (\n{each.formula}\n)" for each in premises]
     bodies = {"VsyncPremises": "\n".join(units), "VsyncLast": "VsyncPremises == INSTANCE VsyncPremises"}
     return {name: f"---- MODULE {name} ----\nEXTENDS {module.stem}\n{body}\n====\n" for name, body in bodies.items()}
@@ -107,6 +130,11 @@ def reached_in(printed: Sequence[str]) -> Iterator[str]:
     for value in printed:
         if value.strip('"').startswith(_PREFIX):
             yield value.strip('"').removeprefix(_PREFIX).removesuffix(_AT_START)
+
+
+def without_reports(printed: Sequence[str]) -> list[str]:
+    """Returns the values that the model itself has printed."""
+    return [value for value in printed if not value.strip('"').startswith(_PREFIX)]
 
 
 def runs_reaching(name: str, printed: Sequence[str]) -> int:

@@ -45,6 +45,10 @@ def _run(scratch: str, folders: list[str], arguments: list[str]) -> int:
 
     for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
         name.setLoc(-1)
+    printer, warned = map(JClass("tlc2.output.MP").class_.getDeclaredField, ("instance", "warningHistory"))
+    printer.setAccessible(True)
+    warned.setAccessible(True)
+    warned.set(printer.get(None), JClass("util.Set")())  # TLC gives each warning only once
     system, tool_io = JClass("java.lang.System"), JClass("util.ToolIO")
     out, err = (JClass("java.io.PrintStream")(str(Path(scratch, name)), "UTF-8") for name in ("stdout", "stderr"))
     tool_io.out, tool_io.err = out, err

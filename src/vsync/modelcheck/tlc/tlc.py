@@ -36,9 +36,10 @@ import attrs
 from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import Configuration, Listed, read_config, text_of, with_only_property
+from vsync.modelcheck.tlc.caveats import with_caveats, with_start
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.newer_features import for_tlc
-from vsync.modelcheck.tlc.reached import WATCH, Premise, premise_modules, watching
+from vsync.modelcheck.tlc.reached import NO_STATE, WATCH, Premise, premise_modules, watching
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, jvm_library
 from vsync.modelcheck.tlc.tlc_output import (
     ActionCoverage,
@@ -65,6 +66,7 @@ __all__ = [
     "TlcResult",
     "TlcRun",
     "TlcVerdict",
+    "check_start",
     "embedding",
     "find_jar",
     "find_java",
@@ -94,6 +96,7 @@ _FRUGAL_OPTIONS = (
     "-Xmn32m",
     "-XX:MaxTenuringThreshold=0",  # what survives one collection is the parsed text, which need not be copied again
 )
+_FEW_STATES = ("-fpmem", "0.005")  # the share of the heap for the fingerprints of states
 MODULES = ("java.se", "jdk.management", "jdk.unsupported")
 """The modules of Java that TLC may need."""
 _NOT_INSTALLED = {
@@ -198,9 +201,10 @@ def run_tlc(
     """
     mode = random.options if random else ()
     if frugal:
-        mode += ("-fpmem", "0.005")  # the share of the heap for the fingerprints of states
+        mode += _FEW_STATES
     module, config = _existing(module, "a TLA+ module"), _existing(config, "a TLC configuration")
-    deadlock = deadlock or bool(Configuration.read(config).checks_deadlock)
+    configuration = Configuration.read(config)
+    deadlock = deadlock or bool(configuration.checks_deadlock)
     run = TlcRun(
         module=module,
         config=config,
@@ -215,12 +219,29 @@ def run_tlc(
         premises=tuple(premises),
         jvm=jvm,
     )
+    start = check_start(run) if random else None
+    if start and start.verdict is not TlcVerdict.HOLDS:
+        return start
     with exit_on_signals():
         try:
             result = _check(run, 1 if liveness or random or jvm else workers, on_progress)
         except _TemporalWithSeveralWorkers:
             result = _check(run, 1, on_progress)
-        return result if result.violated or len(result.candidates) < 2 else _identify_property(run, result)
+        result = _identify_property(run, result)
+    if start:
+        result = with_start(result, start)
+    return with_caveats(result, module, configuration, library, is_random=random is not None)
+
+
+def check_start(run: "TlcRun") -> TlcResult:
+    """Checks only the assumptions and the initial states of a model, as a full search would. Errors: as for `run_tlc`.
+
+    TLC's simulation mode and its distributed mode evaluate no ASSUME. The former also skips what a property says about
+    the initial states, such as the initial predicate of a refined specification.
+    """
+    start = attrs.evolve(run, options=_FEW_STATES, brief=True, only_start=True)
+    with exit_on_signals():
+        return _identify_property(start, _check(start, 1, None))
 
 
 def sany(module: Path, *, library: Sequence[Path] = (), timeout_seconds: float | None = 120) -> SanyResult:
@@ -268,6 +289,7 @@ class TlcRun:
     brief: bool = False
     frugal: bool = False
     only_property: str | None = None
+    only_start: bool = False
     reaches: tuple[str, ...] = ()
     premises: tuple[Premise, ...] = ()
     jvm: SharedJvm | None = None
@@ -275,7 +297,7 @@ class TlcRun:
     @property
     def root(self) -> str:
         """The module that TLC runs: that of the model, or one that watches it."""
-        return WATCH if self.reaches or self.premises else self.module.stem
+        return WATCH if self.reaches or self.premises or self.only_start else self.module.stem
 
 
 class _TemporalWithSeveralWorkers(Exception):
@@ -307,6 +329,8 @@ def _check(run: TlcRun, workers: int, on_progress: Callable[[Progress], None] | 
 
 def _identify_property(run: TlcRun, result: TlcResult) -> TlcResult:
     """Returns `result` with the name of the violated property, found by checking each candidate alone."""
+    if result.violated or len(result.candidates) < 2:
+        return result
     for candidate in result.candidates:
         try:
             again = _check(attrs.evolve(run, only_property=candidate), 1, None)
@@ -329,12 +353,21 @@ def scratch_for(run: TlcRun) -> Iterator[Path]:
                 text = for_tlc(text_of(run.config))
                 if run.only_property is not None:
                     text = with_only_property(text, run.only_property)
-                if run.reaches or run.premises:
+                if run.root == WATCH:
                     once = "-simulate" not in run.options
-                    watch, more = watching(run.module, run.reaches, run.library, once=once, premises=run.premises)
+                    watch, more = watching(
+                        run.module,
+                        run.reaches,
+                        run.library,
+                        once=once,
+                        premises=run.premises,
+                        configuration=Configuration.parse(text),
+                    )
                     for name, each in {run.root: watch, **premise_modules(run.module, run.premises)}.items():
                         (scratch / f"{name}.tla").write_text(each, encoding="utf-8")
                     text += more
+                if run.only_start:
+                    text += f"CONSTRAINT {NO_STATE}\n"
                 (scratch / "model.cfg").write_text(text, encoding="utf-8")
         yield scratch
 

@@ -1,0 +1,67 @@
+"""Finds the cases in which TLC reports success, has checked less than the configuration suggests, and does not warn."""
+
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
+from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict, checks_temporal_properties
+
+_TEMPORAL: Final = re.compile(r"\[\]|(?<!<)<>(?!>)|~>|-\+->|\b[WS]F_|[□◇↝⇝⇸]")
+_ARM_OF_CASE: Final = re.compile(r"\[\](?=(?:(?!\[\]|\bCASE\b).)*?(?<![|+])->)", re.DOTALL)
+"""The `[]` between two arms of a CASE, which does not mean "always"."""
+
+
+def with_caveats(
+    result: TlcResult, module: Path, configuration: Configuration, library: Sequence[Path], *, is_random: bool
+) -> TlcResult:
+    """Returns the result of a model, with a warning for each way in which its properties were only partly checked."""
+    properties = configuration.listed.properties
+    if result.verdict is not TlcVerdict.HOLDS or not properties:
+        return result
+    modules = modules_used(module, library)
+    defined = [name for name in properties if resolve(modules, module.stem, name)]
+    initial_only = tuple(name for name in defined if not is_temporal(name, modules, configuration.replacements))
+    warnings = [
+        f"The property {name} has no temporal operator, so it is only about the initial states. "
+        "To check it in all states, list it under INVARIANT."
+        for name in initial_only
+    ]
+    if checks_temporal_properties(result.output):
+        if is_random:
+            warnings.append("Random runs are finite, so they do not show liveness. Check that in a full search.")
+        elif configuration.constraints or configuration.action_constraints:
+            warnings.append(
+                "Liveness may hold only because a constraint cuts off the runs that violate it. "
+                "Bound the model by conditions in its actions instead."
+            )
+    return attrs.evolve(result, initial_only=initial_only, warnings=(*result.warnings, *warnings))
+
+
+def with_start(runs: TlcResult, start: TlcResult) -> TlcResult:
+    """Returns the result of random runs, with the warnings that follow from the check of their initial states."""
+    warnings = [*start.warnings, *runs.warnings]
+    if runs.verdict is TlcVerdict.HOLDS and runs.generated == start.generated:
+        warnings.append(
+            "No random run has taken a step. Look at the constraints, and at the conditions of the actions."
+        )
+    return attrs.evolve(runs, warnings=tuple(dict.fromkeys(warnings)))
+
+
+def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:
+    """Whether a definition may use a temporal operator, directly or not. A name stands for it in all the modules."""
+    seen, waiting = {name}, [name]
+    for used in waiting:
+        bodies = [module.definitions[used].body for module in modules.values() if used in module.definitions]
+        for body in (*bodies, replacements.get(used, "")):
+            before_case, _, after_case = body.partition("CASE")
+            if _TEMPORAL.search(before_case + _ARM_OF_CASE.sub("", after_case)):
+                return True
+            new = set(re.findall(r"\w+", body)) - seen
+            seen |= new
+            waiting += new
+    return False
