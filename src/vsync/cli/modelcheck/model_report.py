@@ -59,7 +59,7 @@ def of_single(result: ModelResult) -> Iterator[Text | Hanging]:
     if result.as_expected:
         yield from unclaimed(result.model)
         return
-    yield Text(f"Not as expected: {remark_on(result)}.", style="yellow")
+    yield Text(f"Not as expected: {remark_on(result).removesuffix('.')}.", style="yellow")
     if _holds(result) and result.model.states not in (None, result.tlc and result.tlc.distinct):
         yield Text("An edit that adds or removes runs changes the counts. --pin records the new ones.", style="dim")
 
