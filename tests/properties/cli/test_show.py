@@ -1,5 +1,6 @@
 """`vsync show`: what it says about the diagram that it wrote."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -23,3 +24,18 @@ def test_a_drawing_says_what_it_shows(screen: CommandLine, tmp_path: Path, monke
     assert "--group draws another" in unwrapped(screen.out)
     assert screen("show", TWO_VIOLATIONS) == 1
     assert "vsync explain" in screen.out
+
+
+def test_a_picture_leaves_out_the_step_that_would_exceed_its_limit(screen, tmp_path, monkeypatch) -> None:
+    """In a large group, one step has an event of each member."""
+    monkeypatch.setattr("vsync.check.show.selection.EVENTS_MAX", 12)
+    members = [*"abcdefghij"]
+    lines = [
+        {"format": "vsync-trace", "version": 1},
+        *({"event": "install", "process": each, "view": {"id": 1, "members": members}} for each in members),
+        {"event": "multicast", "process": "a", "message": "x", "primitive": "abcast"},
+        *({"event": "deliver", "process": each, "message": "x"} for each in members),
+    ]
+    (trace := tmp_path / "run.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    assert screen("show", trace, "-o", tmp_path / "run.svg") == 0
+    assert "11 of 21 events" in unwrapped(screen.out)

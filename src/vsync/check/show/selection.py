@@ -28,7 +28,7 @@ STEPS_AROUND: Final = 12
 """How many steps to draw before and after a line."""
 STEPS_AROUND_MARKED: Final = 3
 EVENTS_MAX: Final = 600
-"""By default, an SVG file has no more events than about this."""
+"""By default, an SVG file has no more events than this, unless its first step or its marked ones have more."""
 SHORT_STEPS: Final = 30
 """The history of so many steps fits a screen."""
 _SOURCES_IN_ORDER: Final = ("vsync simulate", "vsync scenario", "vsync learn", "vsync.testing", "TLC", "Apalache")
@@ -205,10 +205,15 @@ def still_part_of(model: Model) -> tuple[Collection[int], str]:
         return range(len(model.steps)), ""
     others = "--from, --to and --around choose other parts"
     if marked := [model.step_of[line] for line in model.marks if line in model.step_of]:
-        near = {step + distance for step in marked for distance in range(-STEPS_AROUND_MARKED, STEPS_AROUND_MARKED + 1)}
-        return near.intersection(range(len(model.steps))), f"around the violation; {others}"
-    counts = accumulate(len(step.events) for step in model.steps)
-    return range(1 + sum(count < EVENTS_MAX for count in counts)), f"the beginning; {others}"
+        distances = sorted(range(-STEPS_AROUND_MARKED, STEPS_AROUND_MARKED + 1), key=abs)
+        near = dict.fromkeys(step + distance for distance in distances for step in marked)
+        steps = [step for step in near if 0 <= step < len(model.steps)]
+        return {*marked, *steps[: _how_many_fit(model, steps)]}, f"around the violation; {others}"
+    return range(max(1, _how_many_fit(model, range(len(model.steps))))), f"the beginning; {others}"
+
+
+def _how_many_fit(model: Model, steps: Iterable[int]) -> int:
+    return sum(count <= EVENTS_MAX for count in accumulate(len(model.steps[step].events) for step in steps))
 
 
 def opening_step(model: Model, steps: Collection[int]) -> int:
