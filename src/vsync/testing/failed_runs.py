@@ -21,6 +21,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+import msgspec
 from attrs import evolve, field, frozen
 
 from vsync.check.narration.steps import ToldStep
@@ -29,6 +30,7 @@ from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
 from vsync.node.client.journal_format import Entry
 from vsync.shell import command as quoted
+from vsync.testing.divergence.telling import divergence_of
 from vsync.testing.failures import (
     SECONDS_MAX,
     TRACES,
@@ -41,7 +43,7 @@ from vsync.testing.failures import (
 )
 from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
-from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Header, TraceReader
+from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Divergence, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
 
 S = TypeVar("S")
@@ -76,10 +78,12 @@ class FailedRun:
         """Return what has happened, up to the failure."""
         return steps_of(self.timeline, self.entries, self.error, with_bodies=with_bodies)
 
-    def story(self, lines: Sequence[str]) -> list[str]:
+    def story(self, lines: Sequence[str], divergence: Divergence | None) -> list[str]:
         """Return the paragraphs that say what has happened, with these lines as the timeline."""
         dropped = "" if self.timeline.is_complete or self.entries else ", without the earliest calls of this long run"
         timeline = "\n".join([f"The timeline{dropped}:", *lines])
+        if divergence:
+            timeline = "\n".join([timeline, *divergence.lines()])
         return [numbered(self.steps), timeline] if self.steps else [timeline]
 
 
@@ -108,16 +112,19 @@ class FailureReport:
         self._names = self._names or file_names(self._test, run.error)
         trace, text = TRACES / f"{self._names[0]}.jsonl", TRACES / f"{self._names[0]}.txt"
         journals = TRACES.with_name(f"{TRACES.name}-journals") / self._names[0]
-        if run.journals:
-            command = "The next command shows all steps. Add --only KEY for fewer, or --page run.html for a picture.\n"
-            command += f"To replay its calls: vsync replay {quoted(journals)} --step --bodies"
-        else:
-            command = f"The trace is in {trace}: see vsync show {quoted(trace)} -o page.html"
-        told = run.told(with_bodies=False)
+        told, main = run.told(with_bodies=False), _name_for_replay(self._test)
+        divergence = divergence_of(run.error, told)
+        # Only a machine itself can make its calls, so a replay cannot lead to its code.
+        command = _what_to_run(run, None if isinstance(self._test, type) else divergence, main, trace, journals)
+        details = {
+            "main": main,
+            "journals": str(journals) if run.journals else "",
+            "repeat": "" if "\n" in run.how_to_repeat else run.how_to_repeat,
+        }
         try:
             TRACES.mkdir(parents=True, exist_ok=True)
-            write_whole(text, _report_text(run, told, command))  # first, since it says how to get all else again
-            earlier = _write_traces(run, told, _name_for_replay(self._test), trace, TRACES / f"{self._names[1]}.jsonl")
+            write_whole(text, _report_text(run, told, divergence, command))  # first: it says how to get all else again
+            earlier = _write_traces(run, told, divergence, details, trace, TRACES / f"{self._names[1]}.jsonl")
             _write_journals(run, journals, trace)
         except (OSError, InputError) as problem:  # the failure of the application matters more than this one
             self._files = f"The run cannot be saved in {TRACES}: {problem}"
@@ -183,7 +190,9 @@ class FailureReport:
         """Add to the error of a run what has happened, where its files are, and how to repeat it. Return the error."""
         progress = self._progress
         early_end = progress.how_far() if progress and progress.stopped_by else self._why_not_smaller
-        story = run.story(short_lines(run.told(with_bodies=True)))
+        told = run.told(with_bodies=True)
+        divergence = divergence_of(run.error, told)
+        story = run.story(short_lines(told, divergence), divergence)
         for note in (*story, early_end, self._files, run.how_to_repeat):
             if note:
                 run.error.add_note(note)
@@ -209,9 +218,36 @@ def report_failure(run: FailedRun, test: Any, *, saves: bool = True) -> None:
     report.add_notes(run)
 
 
-def _report_text(run: FailedRun, told: Sequence[ToldStep], command: str) -> str:
+def divergence_commands(divergence: Divergence, journals: str, main: str) -> dict[str, str]:
+    """Return the commands that lead from a divergence to the code, each with what it does."""
+    replay = quoted("vsync", "replay", journals, "--bodies", "--main", main or "FILE:FUNCTION")
+    commands = {replay: "names the lines that sent the messages"}
+    if divergence.step:
+        commands[f"{replay} --until {quoted(f'step {divergence.step}')}"] = "stops where your code reads the event"
+    return commands
+
+
+def _what_to_run(run: FailedRun, divergence: Divergence | None, main: str, trace: Path, journals: Path) -> str:
+    """Return the lines of a report that suggest commands."""
+    lines = [f"This shows the divergence again: vsync explain {quoted(trace)}"] if divergence else []
+    if divergence and run.journals:
+        commands = divergence_commands(divergence, str(journals), main)
+        lines += [f"This {effect}: {command}" for command, effect in commands.items()]
+    elif divergence:
+        command, *_ = divergence_commands(divergence, "journals", main)
+        lines.append('To reach your code, create an empty folder journals, and add journal="journals/app.journal".')
+        lines.append(f"Then this names the lines that sent the messages: {command}")
+    if run.journals:
+        lines.append("The next command shows all steps. Add --only KEY for fewer, or --page run.html for a picture.")
+        lines.append(f"To replay its calls: vsync replay {quoted(journals)} --step --bodies")
+    else:
+        lines.append(f"The trace is in {trace}: see vsync show {quoted(trace)} -o page.html")
+    return "\n".join(lines)
+
+
+def _report_text(run: FailedRun, told: Sequence[ToldStep], divergence: Divergence | None, command: str) -> str:
     error = "".join(traceback.format_exception(run.error)).rstrip()
-    paragraphs = [error, run.how_to_repeat, command, *run.story(all_lines(told))]
+    paragraphs = [error, run.how_to_repeat, command, *run.story(all_lines(told), divergence)]
     text = "\n\n".join(filter(None, paragraphs)) + "\n"
     return text.encode(errors="backslashreplace").decode()  # an error may quote a lone surrogate
 
@@ -237,16 +273,26 @@ def _write_journals(run: FailedRun, folder: Path, trace: Path) -> None:
         partial.rename(folder)
 
 
-def _write_traces(run: FailedRun, told: Sequence[ToldStep], main: str, path: Path, copy: Path) -> list[str]:
+def _write_traces(
+    run: FailedRun,
+    told: Sequence[ToldStep],
+    divergence: Divergence | None,
+    details: dict[str, str],
+    path: Path,
+    copy: Path,
+) -> list[str]:
     """Write the latest trace with the failure in its header, and any earlier ones beside it. Return their paths."""
     for stale in path.parent.glob(f"{path.stem}.before-*.jsonl"):
         stale.unlink(missing_ok=True)
     *earlier, latest = run.traces or [encoded(header_fields(Header()))]
     reader = TraceReader(io.BytesIO(latest), path.name)
-    for_pages = {SHUT_DOWN: sorted({*run.timeline.shut_down}), NAMES: run.timeline.groups, TIMELINE: as_stored(told)}
+    stored = as_stored(told, divergence)
+    for_pages = {SHUT_DOWN: sorted({*run.timeline.shut_down}), NAMES: run.timeline.groups, TIMELINE: stored}
     header = evolve(reader.header, configuration={**reader.header.configuration, **for_pages})
-    header = with_failure(header, run.error, [re.sub(r"^(\d+) ", r"\1.", line.strip()) for line in short_lines(told)])
-    header.configuration[FAILURE].update(faults=faults_of(run.timeline, run.error), main=main)
+    lines = [re.sub(r"^(\d+) ", r"\1.", line.strip()) for line in short_lines(told, divergence)]
+    header = with_failure(header, run.error, lines)
+    faults = faults_of(run.timeline, run.error)
+    header.configuration[FAILURE].update(details, faults=faults, divergence=msgspec.to_builtins(divergence))
     latest = encoded(header_fields(header)) + latest.partition(b"\n")[2]
     others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}
     for place, trace in {path: latest, copy: latest, **others}.items():

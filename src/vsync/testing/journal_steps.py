@@ -46,12 +46,30 @@ PROCESS_ENDED: Final = "the process has ended"
 
 
 class Detail(NamedTuple):
-    """How much the steps say. A value is cut after ``characters_max``."""
+    """How much the steps say. A value is cut after ``characters_max``.
+
+    Steps that ``are_searched`` can be found by their words with and without bodies, their primitive and their line.
+    """
 
     with_bodies: bool = False
     with_internal: bool = False
     with_addresses: bool = False
     characters_max: int | None = None
+    are_searched: bool = False
+
+
+class Sent(NamedTuple):
+    """One body of a multicast, with the names of the groups that it goes to."""
+
+    sender: Address | None
+    kind: str
+    body: bytes
+    groups: tuple[object, ...]
+
+    @property
+    def primitive(self) -> str:
+        """The name of its kind."""
+        return "uniform ABCAST" if self.kind == "uniform" else self.kind.upper()
 
 
 class Moment(NamedTuple):
@@ -63,6 +81,10 @@ class Moment(NamedTuple):
         kind: What it is about. Deliveries are among the others.
         request: The caller and the number of the request, in its call and in its reply.
         needs_reply: Whether it is a call that has had no reply unless a step has that.
+        process: Whose step it is, unless it is a fault.
+        is_call: Whether the application acts in it, and is not told of something.
+        message: What it sends or delivers.
+        view: The group and the number of the view that it installs.
     """
 
     seconds: float
@@ -70,6 +92,15 @@ class Moment(NamedTuple):
     kind: Kind = "other"
     request: tuple[Address | None, int] | None = None
     needs_reply: bool = False
+    process: Address | None = None
+    is_call: bool = False
+    message: Sent | None = None
+    view: tuple[str, int] = ("", 0)
+
+    @property
+    def is_delivery(self) -> bool:
+        """Whether it delivers its ``message``."""
+        return self.message is not None and not self.is_call
 
 
 def time_text(opened: Opened | None, seconds: float) -> str:
@@ -109,12 +140,13 @@ class JournalTeller(Observer):
         with_bodies = self._detail.with_bodies and not is_old
         named = attrs.evolve(call, to=tuple(self._names.of(e) if isinstance(e, Address) else e for e in call.to))
         words, text = call.text(with_bodies=with_bodies), named.text(with_bodies=with_bodies, characters_max=limit)
-        moment, drawn = self._moment(call.seconds), _mark(text)
+        moment, drawn = self._moment(call.seconds)._replace(is_call=True), _mark(text)
         if isinstance(made, calls.Leave):
             moment, drawn = moment._replace(kind="view"), {"event": "leave", "group": _title(made.group)}
             self._members.discard((spawn, made.group))
         elif isinstance(made, calls.Multicast):
-            moment, ask = moment._replace(kind="call"), envelope_in(made.bodies)
+            sent = Sent(self._latest.get(spawn), made.kind, bytes(made.bodies), call.to)
+            moment, ask = moment._replace(kind="call", message=sent), envelope_in(made.bodies)
             if call.local_reply is None:
                 drawn = self._message("multicast", self._latest.get(spawn), made.bodies, with_bodies)
             if isinstance(ask, Ask) and with_bodies and call.local_reply is not None:
@@ -125,7 +157,11 @@ class JournalTeller(Observer):
                 # A member's reply to its own update is no message, so it may have one that is not recorded.
                 answers_itself = ask.takes_batches and self._is_member(spawn, call.to)
                 moment = moment._replace(request=(self._latest.get(spawn), ask.number), needs_reply=not answers_itself)
-        self._show(self._step(moment, spawn, f"{call.verb} {words}", f"{call.verb} {text}", drawn, call.place))
+        step = self._step(moment, spawn, f"{call.verb} {words}", f"{call.verb} {text}", drawn, call.place)
+        if self._detail.are_searched:
+            texts = (each.text(with_bodies=b, characters_max=None) for each in (call, named) for b in (True, False))
+            step = _also_worded(step, (f"{call.verb} {each}" for each in texts))
+        self._show(step)
 
     def notice_read(self, entry: Entry) -> None:
         """Tell a notice, if the application can see it."""
@@ -144,7 +180,8 @@ class JournalTeller(Observer):
                 view = {"id": number, "members": [*map(str, members)]}
                 install = {"event": "install", "group": _title(group), "view": view}
                 words, text = (f"installs {sentence_of(install, names).rest}" for names in (None, self._names))
-                show(words, text, install)
+                moment = self._moment(entry.seconds, "view")._replace(view=(group, number))
+                self._show(self._step(moment, entry.spawn, words, text, install))
             case calls.Majority(heard):
                 words = "has a majority again" if heard else "has lost the majority"
                 show(words, words, _mark(words))
@@ -152,16 +189,26 @@ class JournalTeller(Observer):
                 show(f"is excluded: {reason}", "stops", {"event": "crash", "is_orderly": True})
             case calls.Excluded(reason):
                 show(f"is excluded: {reason}", f"is excluded: {reason}", _mark("excluded"))
-            case calls.Messages(sender=sender) as messages:
+            case calls.Messages() as messages:
                 for body in bodies_in(messages.bodies):
                     for answer in answers_in(body):
                         self._tell_first_reply(entry, answer)
                     if self._detail.with_internal or not self._is_internal(messages, body, entry.spawn):
-                        delivery = self._message("deliver", sender, body, self._detail.with_bodies)
-                        words = f"delivers {body_text(body, with_bodies=self._detail.with_bodies)} from {sender}"
-                        if sender in self._own and envelope_in(body) and not self._detail.with_internal:
-                            words = ""  # JSON lacks a member's own requests
-                        show(words, f"delivers {delivery['label']} from {self._names.of(sender)}", delivery, "other")
+                        self._tell_delivery(entry, messages, bytes(body))
+
+    def _tell_delivery(self, entry: Entry, messages: calls.Messages, body: bytes) -> None:
+        sender, name = messages.sender, self._names.of(messages.sender)
+        delivery = self._message("deliver", sender, body, self._detail.with_bodies)
+        words = f"delivers {body_text(body, with_bodies=self._detail.with_bodies)} from {sender}"
+        if sender in self._own and envelope_in(body) and not self._detail.with_internal:
+            words = ""  # JSON lacks a member's own requests
+        sent = Sent(sender, messages.kind, body, tuple(map(self._reader.names.get, messages.to)))
+        moment = self._moment(entry.seconds)._replace(message=sent)
+        step = self._step(moment, entry.spawn, words, f"delivers {delivery['label']} from {name}", delivery)
+        if self._detail.are_searched:
+            texts = (body_text(body, with_bodies=each, characters_max=None) for each in (True, False))
+            step = _also_worded(step, (f"delivers {each} from {name}" for each in texts))
+        self._show(step)
 
     def _tell_first_reply(self, entry: Entry, answer: Answer) -> None:
         if answer.caller not in self._own or not (call := self._asked.pop((entry.spawn, answer.number), None)):
@@ -186,6 +233,7 @@ class JournalTeller(Observer):
         who = self._names.of(self._latest[spawn]) if spawn in self._latest else node_name(self._node)
         told = Told(f"{who} {text}", who, (words,), drawn=(drawn | {"process": who},) if drawn else ())
         time = time_text(self._reader.opened, moment.seconds)
+        moment = moment._replace(process=self._latest.get(spawn))
         return ToldStep(sentences=(told,), words=words, time=time, place=str(place or ""), source=moment)
 
     def _message(self, event: str, sender: Address | None, body: bytes, with_bodies: bool) -> Line:
@@ -219,6 +267,24 @@ def in_order(journals: Iterable[Iterable[ToldStep]], faults: Sequence[Fault]) ->
         yield attrs.evolve(step, number=number)
         if told and step is told[-1]:
             return
+
+
+def printable(text: str) -> str:
+    """Return a text with its control characters escaped. A name must not move the cursor of a terminal."""
+    return "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
+
+
+def note_on(step: ToldStep) -> str:
+    """Return what follows a step in the report of a race: its primitive and its line, as far as it has them."""
+    notes = [step.source.message.primitive if step.source.message else "", step.place]
+    return f"   ({', '.join(filter(None, notes))})" if any(notes) else ""
+
+
+def _also_worded(step: ToldStep, texts: Iterable[str]) -> ToldStep:
+    """Return a step that a search also finds by these words, each as a line of a report has it."""
+    (told,) = step.sentences
+    wordings = (*told.wordings, *(f"{told.process} {text}{note_on(step)}" for text in texts))
+    return attrs.evolve(step, sentences=(attrs.evolve(told, wordings=wordings),))
 
 
 def _fault_step(seconds: float, subjects: tuple[str, ...], verb: str, rest: str) -> ToldStep:

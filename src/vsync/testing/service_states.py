@@ -7,11 +7,10 @@ from typing import Any, Final
 
 from vsync.check.narration import Names
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
-from vsync.testing.states import ReplicasDiffer, brief
+from vsync.testing.states import Cause, ReplicasDiffer, brief
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.replica import CHECKPOINT, ITEM
-from vsync.tools.rpc.envelopes import Ask
-from vsync.tools.rpc.replies import Replies
+from vsync.tools.rpc.updates import DifferentResults
 from vsync.types import Address
 
 RESULT_CHARACTERS: Final = 200
@@ -24,11 +23,6 @@ ADVICE: Final = (
 def name_of(process: Address) -> str:
     """Return what the timeline of a run calls a process."""
     return Names(by_node=True).of(process)
-
-
-def described_request(ask: Ask) -> str:
-    """Return a request as a call, such as ``update total(1)``."""
-    return f"{ask.entry}({brief(_decoded(ask.body))})"
 
 
 def comparable(member: MemberInterface, saved: bytes) -> bytes:
@@ -56,16 +50,22 @@ def differing_part(one: bytes, other: bytes) -> tuple[str, Callable[[bytes], str
     return f"the state {name!r}", lambda state: repr(parts(state).get(name))
 
 
-def different_results(item: str, change: object, replies: Replies) -> ReplicasDiffer | None:
+def different_results(update: DifferentResults) -> ReplicasDiffer | None:
     """Return the error for the unequal results of an update.
 
     There is none if they differ only in the order of lists, because equal sets are sent as such lists.
     """
-    if len({_unordered(body) for body in replies.bodies}) == 1:
+    item, change, replies, request = update
+    members = [*{_unordered(body): sender for body, sender in replies}.values()]
+    if len(members) == 1:
         return None
     results = [f"  {name_of(sender)} returned {brief(body, RESULT_CHARACTERS)}" for body, sender in replies]
-    problem = f"the replicas of the item {item!r} gave different results for update({brief(change)}):"
-    return ReplicasDiffer("\n".join([problem, *results, ADVICE]))
+    problem = (
+        f"the replicas of the item {item!r} gave different results for update({brief(_decoded(encoded(change)))}):"
+    )
+    error = ReplicasDiffer("\n".join([problem, *results, ADVICE]))
+    error._cause = Cause(members=(members[0], members[1]), update=request)
+    return error
 
 
 def _item(saved: bytes | None) -> str:

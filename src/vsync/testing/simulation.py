@@ -28,8 +28,7 @@ from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
-from vsync.tools.rpc.replies import Replies
-from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS
+from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS, DifferentResults
 
 T = TypeVar("T")
 
@@ -234,8 +233,8 @@ class Simulation:
     async def _comparing_results(self, work: Callable[[], Awaitable[T]]) -> T:
         """Fail the run if replicas give different results. The application cannot catch that error."""
 
-        def report(item: str, change: object, replies: Replies) -> None:
-            if error := different_results(item, change, replies):
+        def report(update: DifferentResults) -> None:
+            if error := different_results(update):
                 self.cluster._fail(error)
 
         ON_DIFFERENT_RESULTS.set(report)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import traceback
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
 from typing import Final
@@ -18,11 +18,11 @@ from vsync.check.narration.steps import ToldStep
 from vsync.node.client.journal_format import Entry, Opened
 from vsync.node.values import calls
 from vsync.testing.failures import summary_of
-from vsync.testing.journal_steps import Detail, in_order, recorded_steps
+from vsync.testing.journal_steps import Detail, in_order, printable, recorded_steps
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.players.reader import Reader
 from vsync.testing.timeline import Cut, Timeline
-from vsync.traces.format import Fault
+from vsync.traces.format import Divergence, Fault
 
 STEPS_OF_A_KIND: Final = 10
 """A short timeline has the last so many faults, views and calls."""
@@ -60,28 +60,31 @@ def steps_of(
 
 
 def all_lines(steps: Iterable[ToldStep]) -> list[str]:
-    """Return each step as text. A name with control characters must not move the cursor of a terminal."""
-    lines = (margin + told.text + place for step in steps for margin, told, place in step.rows())
-    return ["".join(each if each.isprintable() else ascii(each)[1:-1] for each in line) for line in lines]
+    """Return each step as text."""
+    return [printable(margin + told.text + place) for step in steps for margin, told, place in step.rows()]
 
 
-def short_lines(steps: Sequence[ToldStep]) -> list[str]:
+def short_lines(steps: Sequence[ToldStep], divergence: Divergence | None = None) -> list[str]:
     """Return the last faults, views and calls as text, and say which of those are left out between them.
 
     Simply taking the last steps would show only calls, of which a busy application makes thousands after a fault.
+    If replicas have diverged, the timeline leads up to that, and has only the failure after it.
     """
-    steps = [*_main_steps(steps)]
-    kinds = [step.source.kind for step in steps]
-    kept: set[int] = set()
+    blamed = {number for number, _ in divergence.steps} if divergence else set()
+    steps = [*_main_steps(steps, blamed)]
+    places_blamed = [place for place, step in enumerate(steps) if step.number in blamed]
+    kinds = [step.source.kind for step in steps[: max(places_blamed, default=len(steps)) + 1]]
+    kept = {*places_blamed, len(steps) - 1}
     for kind in {*kinds}:
         kept.update([place for place, each in enumerate(kinds) if each == kind][-STEPS_OF_A_KIND:])
     # The call just before a fault is often the one that the fault has interrupted.
-    kept.update([place - 1 for place in kept if place and kinds[place] == "fault"])
-    kept.update(_suspect_calls(steps))
-    for place in reversed(range(len(steps))):
-        if len(kept) >= STEPS_MIN:
-            break
-        kept.add(place)
+    kept.update([place - 1 for place in kept if 0 < place < len(kinds) and kinds[place] == "fault"])
+    if not blamed:
+        kept.update(_suspect_calls(steps))
+        for place in reversed(range(len(steps))):
+            if len(kept) >= STEPS_MIN:
+                break
+            kept.add(place)
 
     lines = []
     for is_kept, places in groupby(range(len(steps)), kept.__contains__):
@@ -119,8 +122,11 @@ def _suspect_calls(steps: Sequence[ToldStep]) -> list[int]:
     return places[: STEPS_OF_A_KIND // 2] + places[-STEPS_OF_A_KIND:]
 
 
-def _main_steps(steps: Sequence[ToldStep]) -> Iterator[ToldStep]:
-    """Yield the faults, each view at the first process that installs it, and each call with a note of its reply."""
+def _main_steps(steps: Sequence[ToldStep], blamed: Collection[int]) -> Iterator[ToldStep]:
+    """Yield the faults, each view at the first process that installs it, and each call with a note of its reply.
+
+    Of the other steps, such as deliveries, there are only those whose numbers are ``blamed``.
+    """
     replies = {step.source.request: step for step in steps if step.source.kind == "reply"}
     views: set[str] = set()
     for step in steps:
@@ -130,6 +136,8 @@ def _main_steps(steps: Sequence[ToldStep]) -> Iterator[ToldStep]:
             yield attrs.evolve(step, place="no reply" * step.source.needs_reply)
         elif step.source.kind in ("fault", "view") and step.words not in views:
             views.update([step.words] if step.words.startswith("installs") else ())
+            yield step
+        elif step.number in blamed:
             yield step
 
 

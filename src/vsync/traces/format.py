@@ -311,6 +311,20 @@ Fault = tuple[float, tuple[str, ...], str, str]
 """The time of a fault, and the subjects, the verb and the rest of its sentence."""
 
 
+class Divergence(msgspec.Struct):
+    """Where two replicas begin to differ: the `steps` that are to blame, by number, and the `step` that decides it."""
+
+    sentence: str
+    steps: list[tuple[int, str]]
+    advice: list[str]
+    step: int
+
+    def lines(self) -> list[str]:
+        """Returns it as a report has it."""
+        steps = (f"  step {number}: {text}" for number, text in self.steps)
+        return [f"The first divergence: {self.sentence}", *steps, *self.advice]
+
+
 class Failure(msgspec.Struct):
     """How an application failed in a simulated run: the error, the steps, and a table of two differing states."""
 
@@ -321,6 +335,11 @@ class Failure(msgspec.Struct):
     """The failure itself is the last."""
     main: str = ""
     """The application as `vsync replay --main` takes it, if it is a function that can be imported."""
+    divergence: Divergence | None = None
+    journals: str = ""
+    """The folder of the run's journals, if it has any."""
+    repeat: str = ""
+    """How to make the run again, if one line says that."""
 
 
 def of_other_protocols(header: Header) -> str:

@@ -16,7 +16,7 @@ from vsync.testing import ReplicasDiffer, search, simulate
     [
         (chat.hasty, ReplicasDiffer, "hi from", 0),
         (locks.forgetful, AssertionError, "holds the printer forever", 1),
-        (bank.leaky, ReplicasDiffer, "Transfer", 0),
+        (bank.leaky, ReplicasDiffer, r'delivers \{"order": 1, "source"', 0),
     ],
 )
 def test_each_mistake_is_found(mistake, error, message, faults, tmp_path, monkeypatch) -> None:

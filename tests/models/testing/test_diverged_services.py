@@ -69,6 +69,7 @@ def test_simulate_reports_different_results(daemons):
     assert len({line.partition(" returned ")[2] for line in results}) > 1
     assert {line.split()[0] for line in results} == {"n1", "n2", "n3"}
     assert "checkpoint()" in advice
+    assert "has joined only in step" in "".join(caught.value.__notes__)
 
 
 def test_search_finds_a_field_that_the_checkpoint_omits():
@@ -110,7 +111,7 @@ def test_different_checkpoints_are_shown_with_the_item_and_the_change():
     with pytest.raises(ReplicasDiffer, match="differ in the checkpoint of the item 'tickets'") as caught:
         search(application(Uneven), faults=0)
     text = str(caught.value)
-    assert "update tickets('Ann') from n" in text
+    assert 'delivers tickets.update("Ann") from n' in text
     assert text.count(" has [b'") == 2
     assert "Ask(" not in text
     assert "\\x" not in text

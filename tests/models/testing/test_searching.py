@@ -52,7 +52,7 @@ def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
 
     search(seller("abcast"), runs=effort.runs(3, 20), seed=effort.seed())
     for wrong, steps in ((seller("cbcast"), 1), (seller("abcast", Forgetful), 2)):
-        with pytest.raises(ReplicasDiffer, match=r"reads view \d+ -> .*\|") as caught:
+        with pytest.raises(ReplicasDiffer, match=r"installs view \d+ -> .*\|") as caught:
             search(wrong)
         *_, listed, _, where, _ = caught.value.__notes__
         assert len(listed.splitlines()[1:]) == steps

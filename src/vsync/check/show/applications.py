@@ -13,27 +13,43 @@ from vsync.check.narration.steps import ToldStep
 from vsync.check.show.model import Model
 from vsync.check.show.naming import renamed
 from vsync.check.show.steps import Stopped
-from vsync.traces.format import TIMELINE, Crashed, Delivered, Header, Installed, Left, Marked, Multicasted, ServiceEvent
+from vsync.traces.format import (
+    TIMELINE,
+    Crashed,
+    Delivered,
+    Divergence,
+    Header,
+    Installed,
+    Left,
+    Marked,
+    Multicasted,
+    ServiceEvent,
+)
 from vsync.traces.record import Record
 
 STORED_STEPS_MAX: Final = 5000
-"""A header has no more than the last so many steps."""
+"""A header has no more than so many steps: those around a divergence, or else the last."""
 
 _KINDS: Final[dict[str, Any]] = {each.kind: each for each in (Installed, Left, Crashed, Multicasted, Delivered, Marked)}
 
 
-def model_of_steps(steps: Sequence[ToldStep], *, with_addresses: bool = False) -> Model:
-    """Returns a model that has no more than the steps. So it has bodies only if they do.
+def model_of_steps(
+    steps: Sequence[ToldStep], *, with_addresses: bool = False, divergence: Divergence | None = None
+) -> Model:
+    """Returns a model that has no more than the steps. So it has bodies only if they do. A divergence is marked.
 
     A name has one colour, so calls that read the same are told apart by the steps in which they are made.
     """
     first_steps: dict[str, int] = {}
+    blamed, marked = dict(divergence.steps if divergence else ()), list[int]()
     names, events, told, lines = Names(by_node=not with_addresses), list[ServiceEvent](), [], count(1)
     for step in steps:
         told.append(attrs.evolve(step, line=next(lines)))
         for line in (line for sentence in step.shown for line in sentence.drawn):
             kind = Stopped if line.get("is_orderly") else _KINDS[line["event"]]
             events.append(renamed(msgspec.convert(line | {"line": next(lines)}, kind), Names(by_node=names.by_node)))
+            if step.number in blamed:
+                marked.append(events[-1].line)
             if "message" in line:
                 names.known[line["message"]] = line["label"]
                 first_steps.setdefault(line["message"], step.number or len(told))
@@ -41,10 +57,10 @@ def model_of_steps(steps: Sequence[ToldStep], *, with_addresses: bool = False) -
     names.known |= {m: f"{label} of step {first_steps[m]}" for m, label in names.known.items() if uses[label] > 1}
     groups = {event.group for event in events if isinstance(event, Installed)}
     group = groups.pop() if len(groups) == 1 else None
-    return Model(Record(events), events, group=group, told=told, names=names, has_trace=False)
+    return Model(Record(events), events, group=group, marked=marked, told=told, names=names, has_trace=False)
 
 
-def as_stored(steps: Sequence[ToldStep]) -> list[dict[str, Any]]:
+def as_stored(steps: Sequence[ToldStep], divergence: Divergence | None = None) -> list[dict[str, Any]]:
     """Returns steps for the header of a trace. Messages get numbers, since an identifier may be a hash of a body."""
     numbers: dict[str, int] = {}
 
@@ -55,6 +71,8 @@ def as_stored(steps: Sequence[ToldStep]) -> list[dict[str, Any]]:
         sentences = [{"text": each.text, "drawn": [*map(numbered, each.drawn)]} for each in step.shown]
         return {"number": step.number, "time": step.time, "sentences": sentences}
 
+    if divergence and divergence.step:
+        steps = steps[: max(STORED_STEPS_MAX, divergence.step + STORED_STEPS_MAX // 2)]
     return [*map(stored, steps[-STORED_STEPS_MAX:])]
 
 

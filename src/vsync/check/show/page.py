@@ -16,7 +16,7 @@ from vsync.check.show.markup import escape, quoteattr
 from vsync.check.show.model import Model
 from vsync.check.show.playback import playback_of
 from vsync.check.show.style import page_rules
-from vsync.traces.format import Failure
+from vsync.traces.format import Divergence, Failure
 
 ASSETS: Final = Path(__file__).with_name("assets")
 
@@ -60,6 +60,7 @@ def as_page(
             '<button id="dark" aria-pressed="false">Dark</button></header>',
             "<noscript>This page needs JavaScript. A picture does not: vsync show -o FILE.svg</noscript>",
             '<main><div id="run"></div><aside>',
+            _divergence(failure.divergence, sheets[0].model) if failure and failure.divergence else "",
             _failure(failure) if failure else "",
             *(_contradiction(each, sheets[0].model, numbered=each is explanations[0]) for each in explanations),
             '<p id="note"></p>',
@@ -97,6 +98,21 @@ def _about_the_step(model: Model) -> str:
     return f'<details{state}><summary>This step in the trace</summary><dl id="sources"></dl></details>'
 
 
+def _divergence(divergence: Divergence, model: Model) -> str:
+    """Returns the steps of a divergence. Those that the history marks have their numbers, and links."""
+    lines = {model.steps[model.step_of[line]].number: line for line in model.marks if not model.has_trace}
+    items = ""
+    for number, text in divergence.steps:
+        mark, step = "·", f"step {number}"
+        if line := lines.get(number):
+            mark, step = str(model.marks[line]), f'<a href="#line-{line}" data-line="{line}">{step}</a>'
+        items += f'<li><b class="number">{mark}</b><span>{step} {escape(text)}</span>'
+    return (
+        f'<section class="contradiction"><h2>The first divergence</h2><p>{escape(divergence.sentence)}</p>'
+        f'<ol class="events">{items}</ol><p class="however">{escape(" ".join(divergence.advice))}</p></section>'
+    )
+
+
 def _failure(failure: Failure) -> str:
     steps = "".join(f"<p>{escape(step)}</p>" for step in failure.steps)
     tags = ("td" if place else "th" for place in range(len(failure.table)))
@@ -104,7 +120,7 @@ def _failure(failure: Failure) -> str:
         f"<tr><{tag}>{escape(one)}<{tag}>{escape(other)}" for tag, (one, other) in zip(tags, failure.table, strict=True)
     )
     table = f"<h2>Where the states diverge</h2><table>{''.join(rows)}</table>" if failure.table else ""
-    return f'<section class="failure contradiction"><h2>The run</h2>{steps}{table}</section>'
+    return f'<section class="failure contradiction">{table}<h2>The run</h2>{steps}</section>'
 
 
 def _contradiction(explanation: Explanation, model: Model, *, numbered: bool) -> str:

@@ -6,7 +6,8 @@
   `replay_steps` prints a step of any run, and `replay_page` draws them all. `replay_navigation` finds where to stop
   and follows a reader's keys. `replay_files` takes several traces in turn.
 - `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_contents` says
-  whose a journal is. `journal_stops` stops the program at a line, in the debugger.
+  whose a journal is. `journal_run` replays one journal. `journal_targets` decides where `--until` stops it, and
+  `journal_stops` stops the program there, in the debugger. `journal_replicas` compares the replicas in the end.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations.
 

@@ -1,16 +1,26 @@
-"""Stops a replayed application in its own code, for `--until`: it watches for a line, and opens the debugger."""
+"""Stops a replayed application in its own code, for `--until`: it waits for a line or a read, and opens pdb."""
 
+import asyncio
 import bdb
 import contextlib
 import os
 import pdb
 import re
 import sys
+from collections import defaultdict
 from collections.abc import Callable, Iterator
+from functools import partial
 from types import FrameType
 from typing import Any, Final, Self
+from unittest.mock import patch
 
-from vsync.testing.players.made_calls import is_application
+from vsync.check.narration.steps import ToldStep
+from vsync.node.client.membership import Membership
+from vsync.node.client.stream import Stream
+from vsync.node.values.events import View
+from vsync.testing.divergence.reading import watch_reads
+from vsync.testing.players.made_calls import application_frames, is_application
+from vsync.tools.request_text import body_text
 
 NEAREST_LINES: Final = 4
 """How many lines an error offers in place of one that does not run."""
@@ -66,6 +76,92 @@ class LineWatch:
         return f"line {self._line} of {self._file} does not run in the replay: the nearest lines that do are {nearest}"
 
 
+class ReadWatch:
+    """Follows a message or a view from its delivery to the first line of the application that has it.
+
+    `reached` gets the step and the frame of that line; or None, if a tool handles the event without the application.
+    `module` is that of its `main`, which may be installed like a library.
+    """
+
+    def __init__(self, reached: Callable[[ToldStep, FrameType | None], None], module: str) -> None:
+        self._reached, self._package = reached, module.partition(".")[0]
+        self._unread: defaultdict[object, list[tuple[ToldStep, bool]]] = defaultdict(list)
+        self._outer_trace = sys.gettrace()
+
+    @contextlib.contextmanager
+    def watching(self) -> Iterator[None]:
+        """Watch the streams that are opened in this block."""
+        open_stream = Stream.__init__
+
+        def open_and_watch(stream: Stream[Any], *arguments: Any, **keywords: Any) -> None:
+            open_stream(stream, *arguments, **keywords)
+            watch_reads(stream, partial(self._on_read, stream))
+
+        try:
+            with patch.object(Stream, "__init__", open_and_watch):
+                yield
+        finally:
+            sys.settrace(self._outer_trace)
+
+    def delivered(self, step: ToldStep, *, is_target: bool) -> None:
+        """Note a delivery or a view. Those that are no target count too, since an equal one may follow them."""
+        sent = step.source.message
+        self._unread[(sent.sender, body_text(sent.body)) if sent else step.source.view].append((step, is_target))
+
+    def unread_target(self) -> ToldStep | None:
+        """Return a target that was delivered, and that the application has not read."""
+        return next((step for waiting in self._unread.values() for step, is_target in waiting if is_target), None)
+
+    def _on_read(self, stream: Stream[Any], event: Any, body: bytes | None) -> None:
+        key: object = None
+        if body is not None:
+            key = event.sender, body_text(body)
+        elif isinstance(event, View) and isinstance(stream, Membership):
+            key = stream.name, event.number
+        for index, (step, is_target) in enumerate(self._unread.get(key, ())):
+            if not isinstance(stream, Membership) or stream._me == step.source.process:
+                del self._unread[key][index]
+                if is_target:
+                    self._trace_to_application(step)
+                return
+
+    def _trace_to_application(self, step: ToldStep) -> None:
+        """The event goes to the task that reads, or to one that it starts for an ``async`` handler."""
+        reader = asyncio.current_task()
+        assert reader is not None
+        bystanders = asyncio.all_tasks() - {reader}
+
+        def stop(frame: FrameType | None) -> None:
+            if sys.gettrace() is on_call:  # else it has stopped already
+                sys.settrace(self._outer_trace)
+                self._reached(step, frame)
+
+        def on_call(frame: FrameType, event: str, argument: object) -> Any:
+            task = asyncio.current_task(reader.get_loop())
+            if task is reader and frame.f_code.co_name == "__anext__":
+                stop(None)
+            elif self._may_handle_events(frame):
+                return on_line if task not in bystanders or reader.done() else None
+            return None
+
+        def on_line(frame: FrameType, event: str, argument: object) -> None:
+            if event == "line":
+                stop(frame)
+
+        for frame in application_frames():
+            frame.f_trace = on_line
+        if any(application_frames()):  # the event returns to these, so whatever is called meanwhile is no handler
+            bystanders.add(reader)
+        sys.settrace(on_call)
+
+    def _may_handle_events(self, frame: FrameType) -> bool:
+        """The tools also call libraries, and the special or generated methods that build the body of a message."""
+        file, name = frame.f_code.co_filename, frame.f_code.co_name
+        is_library = "-packages" in file and frame.f_globals.get("__name__", "").partition(".")[0] != self._package
+        is_special = file.startswith("<") or (name.startswith("__") and name != "__call__")
+        return is_application(file) and not is_library and not is_special
+
+
 class Debugger(pdb.Pdb):
     """A debugger that opens in a frame of the application, even if that is in the middle of a call to vsync.
 
@@ -80,6 +176,10 @@ class Debugger(pdb.Pdb):
     def break_at(self, frame: FrameType) -> None:
         """Open before the line that a frame is about to run, and again whenever it is reached. For a trace function."""
         self.set_break(frame.f_code.co_filename, frame.f_lineno)
+        self.open_at(frame)
+
+    def open_at(self, frame: FrameType) -> None:
+        """Open before the line that a frame is about to run. For a trace function."""
         self.set_trace(frame)
         self.trace_dispatch(frame, "line", None)
 

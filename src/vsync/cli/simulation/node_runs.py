@@ -8,7 +8,7 @@ import attrs
 from rich.text import Text
 
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.replay_navigation import Target
+from vsync.cli.simulation.replay_navigation import Target, nothing_has
 from vsync.cli.terminal import Terminal
 from vsync.sim.campaign import Run
 from vsync.sim.replaying.replay import ReplayResult, is_from_this_version
@@ -37,6 +37,8 @@ def replay_nodes(reader: TraceReader, terminal: Terminal, *, step: bool, only: S
     timeline = [line for line in recorded.timeline if all(target.is_in(line) for target in targets)]
     if step:
         terminal.show(*map(Text, timeline))
+        if only and not timeline:
+            terminal.say(nothing_has([*only]))
     departure = None if is_from_this_version(reader.header) else difference
     failure = recorded.run.failure if departure or not difference else ""
     if departure and failure:

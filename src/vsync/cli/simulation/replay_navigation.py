@@ -47,6 +47,8 @@ class Target:
         # letter does end a word, so that "stock" and "put" are both in "stock.put(...)".
         literal = ", ?".join(re.escape(part.strip()) for part in words.split(","))  # a space after a comma is optional
         literal = re.sub("['\"]", "['\"]", literal)  # and either kind of quote will do
+        literal = re.sub(r"(\w+)=", r'(?:\1=|"\1": )', literal)  # lot=3, as Python shows a field, is "lot": 3
+        literal = literal.replace(re.escape("..."), ".*")  # what a report has cut off
         before = r"(?<![\w-])(?<!\d[.:+])" if re.match(r"\w", words) else ""
         after = r"(?![\w-]|[.:+]\d)" if re.search(r"\w$", words) else ""
         self._pattern = re.compile(before + literal + after)
@@ -90,8 +92,19 @@ class Target:
         return any(map(self.is_in, (event.text, *event.wordings)))
 
 
-def narrowed(steps: Iterable[ToldStep], wanted: list[str] | None) -> Iterator[ToldStep]:
-    """Yield the steps, with each event hidden that lacks some of the wanted words, and each step that has no other."""
+def nothing_has(wanted: list[str]) -> str:
+    """Return the note for words of `--only` that have selected nothing."""
+    return f"No event has {' and '.join(map(repr, wanted))}. Leave out --only to see how events are written."
+
+
+def narrowed(
+    steps: Iterable[ToldStep], wanted: list[str] | None, terminal: Terminal | None = None
+) -> Iterator[ToldStep]:
+    """Yield the steps, with each event hidden that lacks some of the wanted words, and each step that has no other.
+
+    If that leaves nothing, the `terminal` is told so.
+    """
+    is_empty = True
     targets = [Target(words) for words in wanted or ()]
     for step in steps:
         if targets:
@@ -99,7 +112,10 @@ def narrowed(steps: Iterable[ToldStep], wanted: list[str] | None) -> Iterator[To
             sentences = [attrs.evolve(each, is_hidden=True) if each in unwanted else each for each in step.sentences]
             step = attrs.evolve(step, sentences=tuple(sentences))
             step = attrs.evolve(step, is_hidden=step.is_hidden or all(event.is_hidden for event in step.events))
+        is_empty &= step.is_hidden
         yield step
+    if terminal and wanted and is_empty:
+        terminal.say(nothing_has(wanted))
 
 
 def show_steps(steps: Iterable[ToldStep], terminal: Terminal, *, may_ask: bool) -> None:

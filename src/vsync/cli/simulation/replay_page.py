@@ -17,7 +17,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.sim.replaying.replay import NoMoves
 from vsync.sim.replaying.trace_steps import TraceSteps
-from vsync.traces.format import STANDARD_STREAM, Moved, Stepped, open_trace
+from vsync.traces.format import STANDARD_STREAM, Failure, Moved, Stepped, open_trace
 from vsync.traces.record import Record
 from vsync.traces.writer import write_whole
 
@@ -45,10 +45,18 @@ def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal) -> 
 
 
 def draw_steps(
-    steps: Sequence[ToldStep], verdict: str, arguments: argparse.Namespace, terminal: Terminal, *, fails: bool = False
+    steps: Sequence[ToldStep],
+    verdict: str,
+    arguments: argparse.Namespace,
+    terminal: Terminal,
+    *,
+    fails: bool = False,
+    failure: Failure | None = None,
 ) -> None:
-    """Write the page of an application's run."""
-    _write(model_of_steps(steps, with_addresses=arguments.addresses), verdict, arguments, terminal, fails=fails)
+    """Write the page of an application's run. It opens at the divergence of a `failure`, if that has one."""
+    divergence = failure.divergence if failure else None
+    model = model_of_steps(steps, with_addresses=arguments.addresses, divergence=divergence)
+    _write(model, verdict, arguments, terminal, fails=fails, failure=failure if divergence else None)
 
 
 def _draw_selected(file: str, arguments: argparse.Namespace, terminal: Terminal) -> None:
@@ -74,7 +82,15 @@ def _draw_selected(file: str, arguments: argparse.Namespace, terminal: Terminal)
     _write(model, "Leave out --only for the whole run and its verdict.", arguments, terminal, fails=False)
 
 
-def _write(model: Model, verdict: str, arguments: argparse.Namespace, terminal: Terminal, *, fails: bool) -> None:
+def _write(
+    model: Model,
+    verdict: str,
+    arguments: argparse.Namespace,
+    terminal: Terminal,
+    *,
+    fails: bool,
+    failure: Failure | None = None,
+) -> None:
     from vsync.check.show.page import Sheet, as_page
 
     if arguments.only:
@@ -86,5 +102,5 @@ def _write(model: Model, verdict: str, arguments: argparse.Namespace, terminal: 
         )
         verdict = f"{selection} {verdict}"
     sheet = Sheet(name=arguments.file, model=model, opens_at_end=fails)
-    write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict))
+    write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict, failure=failure))
     terminal.show(Text(f"{arguments.page}: the page is written. {verdict}"))

@@ -130,9 +130,9 @@ def _replay(paths: list[Path], arguments: argparse.Namespace, terminal: Terminal
     with _trace(trace, replay, is_whole) as write:
         steps = walk.steps(write)
         if arguments.step and terminal.json:
-            steps_as_json = [_step_as_json(step) for step in narrowed(steps, arguments.only)]
+            steps_as_json = [_step_as_json(step) for step in narrowed(steps, arguments.only, terminal)]
         elif arguments.step:
-            show_steps(narrowed(steps, arguments.only), terminal, may_ask=True)
+            show_steps(narrowed(steps, arguments.only, terminal), terminal, may_ask=True)
         else:
             for step in steps:
                 if step is walk.stop or step is walk.faulty:

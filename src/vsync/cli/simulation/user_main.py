@@ -15,13 +15,14 @@ from unittest.mock import patch
 
 import vsync
 import vsync.node
+import vsync.testing
 from vsync.errors import InputError
 from vsync.node.running import Main
 from vsync.testing.players.made_calls import Place, is_application
 
 
 class _ReachedRun(BaseException):
-    """The program calls `vsync.run` while it is imported. The argument is its application."""
+    """The program calls `vsync.run` or `search` while it is imported. The argument is its application."""
 
 
 @contextlib.contextmanager
@@ -105,6 +106,7 @@ def _without_nodes(program: str) -> Iterator[None]:
     with (
         patch.object(vsync, "run", run),
         patch.object(vsync.node, "run", run),
+        patch.object(vsync.testing, "search", run),
         patch.object(vsync.node.Node, "__aenter__", refuse),
     ):
         yield

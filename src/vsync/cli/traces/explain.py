@@ -9,7 +9,9 @@ its lines has the original line number in the field `line`. The output is determ
 JSON: `file` (null for the examples), `explanations`, a list of objects with `guarantee`, `group`, `rule`, `events`
 (objects with `line`, `process`, `sentence`), `because` (a list of sentences) and `however` (a sentence); `minimised`,
 null or an object with `guarantee`, `file` and `lines` (the original lines of its events). Without a violation,
-`unused` has a phrase for each cause of `--allow` that applies.
+`unused` has a phrase for each cause of `--allow` that applies. If the application has failed in a simulated run,
+`failure` is its error, and `divergence` is null or has `sentence`, `steps` (pairs of number and words), `advice`
+(a list of sentences), and the `step` in which it takes effect.
 
 Spec: VSProperties. Paper: 2.4.
 """
@@ -20,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 import attrs
+import msgspec
 from rich.console import Group
 from rich.text import Text
 
@@ -38,14 +41,17 @@ from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
 from vsync.traces.files import rereadable
-from vsync.traces.format import CONFORM, STANDARD_STREAM, Header
+from vsync.traces.format import CONFORM, STANDARD_STREAM, Failure, Header, failure_of
 from vsync.traces.record import Record
 
-DESCRIPTION = "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument."
+DESCRIPTION = (
+    "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. "
+    "For a simulated run whose replicas differ, show the first divergence."
+)
 EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o small.jsonl", "vsync explain --examples")
 EXIT_CODES = {
     0: "every guarantee that was checked holds",
-    1: "a violation was explained",
+    1: "a violation, or the failure of a simulated application, was explained",
     2: "the trace is invalid or undecided, exercises no guarantee, has nothing to minimise, or does not show its "
     "run's failure",
 }
@@ -80,6 +86,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError("--minimise and --output FILE must be given together")
     if arguments.output == STANDARD_STREAM:
         terminal.results_to_messages()
+    elif arguments.output and _is_same_file(Path(arguments.file), Path(arguments.output)):
+        raise InputError(f"the smaller trace would overwrite {arguments.file}: give --output another file")
     requested = None if arguments.guarantee is None else [arguments.guarantee]
     options = check_options(arguments, requested)
     with rereadable(arguments.file) as path:
@@ -92,6 +100,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return Outcome(
             exit=Exit.VIOLATED, fields={"file": str(arguments.file), "explanations": told, "minimised": None}
         )
+    failure = failure_of(loaded.header)
+    if failure and not (check_result.violations or requested or arguments.minimise):
+        return _explain_failure(failure, check_result, arguments.file, terminal)
     header = attrs.evolve(loaded.header, profile=options.profile or loaded.header.profile)
     header = loaded.normalized.header_for_part(header)
     with terminal.progress("checking", None) as meter:
@@ -136,6 +147,28 @@ def explanations_of_a_log(header: Header, path: Path | str) -> tuple[Explanation
     from vsync.conform.evidence import explained_log
 
     return explained_log(header, path)
+
+
+def _is_same_file(one: Path, other: Path) -> bool:
+    return one.exists() and other.exists() and one.samefile(other)
+
+
+def _explain_failure(failure: Failure, check_result: CheckResult, file: str, terminal: Terminal) -> Outcome:
+    """Explain a simulated run in which vsync has kept its guarantees, and the application has failed."""
+    from vsync.testing.failed_runs import divergence_commands
+    from vsync.testing.states import ReplicasDiffer
+
+    terminal.show(Text("No guarantee is violated, but the application fails.", style="bold red"))
+    terminal.show(Text(str(ReplicasDiffer(failure.error, tuple(failure.table)))))
+    terminal.show(*map(Text, failure.divergence.lines() if failure.divergence else failure.steps))
+    commands = {} if file == STANDARD_STREAM else {command("vsync", "show", file): "draws it"}
+    if failure.divergence and failure.journals and failure.main:
+        commands |= divergence_commands(failure.divergence, failure.journals, failure.main)
+    if commands:
+        terminal.show(Text(), suggested(commands, terminal.columns))
+    fields = {"file": file, "explanations": [], "minimised": None, "unused": dict(check_result.unused)}
+    told = {"failure": failure.error, "divergence": msgspec.to_builtins(failure.divergence)}
+    return Outcome(exit=Exit.VIOLATED, fields={**fields, **told})
 
 
 def _failure_outside_the_events(header: Header) -> str | None:

@@ -144,12 +144,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if is_still and len(record.events) > EVENTS_MAX and not arguments.packets:  # its part is chosen by events
         shown_run.told = ()
     is_whole = part.whole and not (found or arguments.group or arguments.addresses)
+    failure = failure_of(loaded.header)
     if timeline := stored_steps(loaded.header) if is_whole else []:
-        sheets = [Sheet(name=ALL_GROUPS, model=model_of_steps(timeline), steps=range(len(timeline)))]
+        model = model_of_steps(timeline, divergence=failure.divergence if failure else None)
+        sheets = [Sheet(name=ALL_GROUPS, model=model, steps=range(len(timeline)))]
     else:
         sheets = [_sheet(shown_run, group, part, found) for group in groups]
     explained = [named(each, shown_run.names) for each in found]
-    failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
     is_clean = check_result.accepted and not check_result.conflicts  # a part of a run is worth drawing, too
@@ -174,7 +175,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if holds:
         show_unused(check_result.unused, terminal)
-    if found and not is_itf:
+    if (found and not is_itf) or (failure and failure.divergence):
         explain = command(
             "vsync", "explain", arguments.file, *repeat_options(loaded.options, requested, check_result.profile)
         )

@@ -29,9 +29,10 @@ from vsync.sim.environment.moves import Move
 from vsync.sim.world import Line, World
 from vsync.testing.callbacks.application import Application, Call
 from vsync.testing.callbacks.replicas import BLOCK_BYTES, Raised, Replica, Replicas
+from vsync.testing.divergence.comparing import compare
+from vsync.testing.divergence.trails import Trail
 from vsync.testing.failures import with_failure
 from vsync.testing.states import ReplicasDiffer as ReplicasDiffer
-from vsync.testing.states import Trail, compare
 from vsync.traces.format import PROMISED, Header
 from vsync.traces.writer import TraceWriter
 from vsync.types import Address, Kind, View

@@ -16,7 +16,9 @@ from vsync.errors import InputError
 from vsync.messages import ProcessMessage
 from vsync.sim.environment.application import Applications, Blocks, State
 from vsync.testing.callbacks.application import Application, Call, plain
-from vsync.testing.states import States, Trail, brief, compare
+from vsync.testing.divergence.comparing import States, compare
+from vsync.testing.divergence.trails import Step, Trail
+from vsync.testing.states import brief
 from vsync.types import Address, View
 
 BLOCK_BYTES: Final = 64
@@ -54,7 +56,7 @@ class Replicas(Applications):
             raise _usage_error(replica.application.restore, f"{problem}, or use vsync.testing.search")
         replica.note("has, after restore()")
         compare(
-            Trail("an older member", [("gives", given)]),
+            Trail("an older member", [Step("gives", given)]),
             replica.trail,
             "at a join, restore() does not restore everything:",
         )
@@ -104,7 +106,7 @@ class Replica:
 
     def note(self, what: str) -> None:
         """Add a step to the trail."""
-        self.trail.add(what, self.state())
+        self.trail.add(Step(what, self.state()))
 
     def check_unchanged(self) -> None:
         """Add a step to the trail if the state has changed since the last event."""

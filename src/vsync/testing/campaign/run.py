@@ -40,8 +40,7 @@ from vsync.testing.cluster import Cluster, joined_by_run
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
-from vsync.tools.rpc.replies import Replies
-from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS
+from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS, DifferentResults
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import encoded, header_fields
 
@@ -162,8 +161,8 @@ class _NodeRun:
         return Recorded(run=run, trace=trace, timeline=tuple(self.timeline), traces=tuple(traces))
 
     async def _run(self) -> None:
-        def compare(item: str, change: object, replies: Replies) -> None:
-            if error := different_results(item, change, replies):
+        def compare(update: DifferentResults) -> None:
+            if error := different_results(update):
                 self.cluster._fail(error)
 
         if self.is_strict:

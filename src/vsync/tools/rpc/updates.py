@@ -18,9 +18,20 @@ from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Replies, Unanswered, raise_if_no_space
+from vsync.types import Address
 
-ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
-"""Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
+
+class DifferentResults(NamedTuple):
+    """An update to which the members have sent different replies. ``request`` is its caller and its number."""
+
+    item: str
+    change: object
+    replies: Replies
+    request: tuple[Address, int]
+
+
+ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[DifferentResults], None] | None]("on_results", default=None)
+"""Called when an update gives different results. A simulation sets it."""
 
 
 class Subject(NamedTuple):
@@ -70,7 +81,7 @@ async def update_everywhere(
         results = {str(sender): repr(body)[:200] for body, sender in replies}
         Log(caller.process.settings.address).warning("the replicas give different results", item=name, of=results)
         if report := ON_DIFFERENT_RESULTS.get():
-            report(name, subject.change, replies)
+            report(DifferentResults(name, subject.change, replies, (caller.process.address, batch.first + index)))
     return replies[0].body
 
 

@@ -1,0 +1,66 @@
+"""Decides at which steps of a journal `--until` stops the application."""
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from vsync.check.narration.steps import ToldStep
+from vsync.cli.simulation.replay_navigation import Target
+
+_STEP: Final = re.compile(r"step (\d+)")
+
+
+class JournalTarget(Target):
+    """The words of `--until`. `recorded` yields the numbered steps of all journals, in case the words are `step 12`."""
+
+    def __init__(self, words: str, recorded: Callable[[], Iterable[ToldStep]]) -> None:
+        super().__init__(words)
+        self._is_call = False
+        self._is_numbered = False
+        self._step: ToldStep | None = None
+        self._twins = 0  # how many steps that look the same are to be passed before it
+        if named := _STEP.fullmatch(self.words):
+            self._is_numbered = True
+            self._find(int(named[1]), recorded())
+
+    def concerns(self, node: int) -> bool:
+        """Return whether the journals of a node may have the target."""
+        return not self._is_numbered or (self._step is not None and self._step.source.order[1] == node)
+
+    def begin_journal(self, recorded: Iterable[ToldStep]) -> None:
+        """Look ahead. Words that fit a call mean that call, and not the delivery of somebody else's like it."""
+        self._is_call = any(step.source.is_call and self.matches(step.sentences[0]) for step in recorded)
+
+    def is_at(self, step: ToldStep, seconds: float) -> bool:
+        """Return whether to stop at the next step of the replay, which has this time."""
+        if self._is_numbered:
+            is_like = self._step is not None and _look_of(step) == _look_of(self._step)
+            self._twins -= is_like
+            return is_like and self._twins == -1
+        if self.at_ms is not None:
+            return bool(step.source.is_call) and seconds >= self.at_ms / 1000
+        return (step.source.is_call or not self._is_call) and self.matches(step.sentences[0])
+
+    def why_not_found(self) -> str:
+        """Return the error for replays that have all ended without a stop."""
+        if self._is_numbered:
+            return f"no application takes {self.words}: --step shows the numbers of the calls and deliveries"
+        if self.at_ms is not None:
+            return f"no call is made at {self.words} or later: --step shows the times of the calls"
+        if self.words == "crash":
+            return "nothing crashes in these journals: each application ends by itself"
+        return f"no call contains {self.words!r}, nor any event: --step --bodies shows how they are written"
+
+    def _find(self, number: int, steps: Iterable[ToldStep]) -> None:
+        """A replay takes one journal after the other, so it has no such numbers. It knows the step by its look."""
+        looks = Counter[object]()
+        for step in steps:
+            if step.number == number:
+                self._step, self._twins = step, looks[_look_of(step)]
+                return
+            looks[_look_of(step)] += 1
+
+
+def _look_of(step: ToldStep) -> object:
+    return step.source.process, step.sentences[0].text

@@ -1,0 +1,197 @@
+"""From `ReplicasDiffer`, the report and the commands lead to the messages and the lines that are to blame."""
+
+import os
+import re
+import runpy
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support.command_line import as_process
+from vsync.testing import ReplicasDiffer, search, simulate
+
+PROGRAM = """
+import asyncio, json
+import vsync
+from vsync import tools
+
+class Stand:
+    def __init__(self, result=None):
+        self.values, self.result = {"visits": 0, "owner": 0}, result
+    def update(self, change):
+        if change == "visit":  # handler
+            self.values["visits"] += 1
+        else:
+            self.values["owner"] = change["claim"]
+            return self.result
+    def save(self):
+        return json.dumps(self.values).encode()
+    def load(self, data):
+        self.values = json.loads(data)
+    def checkpoint(self):
+        return [self.save()]
+    def restore(self, chunks):
+        self.load(chunks[0])
+
+async def act(node, send):
+    for turn in range(8):
+        await asyncio.sleep(0.3 + turn / 20 - asyncio.get_running_loop().time())
+        if turn == 2 and node.number < 3:
+            await send({"claim": node.number})  # race
+        await send("visit")
+
+async def plain(node):
+    stand = Stand()
+    async with node.join("fair", state=stand) as group, asyncio.TaskGroup() as tasks:
+        tasks.create_task(act(node, group.cbcast))
+        async for event in group:
+            if isinstance(event, vsync.Message):  # reader
+                stand.update(event.body)
+
+async def service(node, updates="cbcast", result=None):
+    fair = tools.Service(node, "fair")
+    stand = tools.Replicated(fair, "stand", lambda: Stand(result), updates=updates)
+    async with fair:
+        await act(node, stand.update)
+        await fair.serve()
+
+async def results(node):
+    await service(node, "abcast", node.number)
+"""
+
+
+def line_of(comment: str) -> str:
+    return f"fair.py:{PROGRAM[: PROGRAM.index(f'# {comment}')].count(chr(10)) + 1}"
+
+
+def report_of(name: str, run=search, program: str = PROGRAM, **options) -> str:
+    Path("fair.py").write_text(program)
+    with pytest.raises(ReplicasDiffer) as caught:
+        run(runpy.run_path("fair.py")[name], seconds=1, **(options or {"schedule": []}))
+    return "\n".join([str(caught.value), *caught.value.__notes__])
+
+
+def blamed_in(text: str) -> dict[str, str]:
+    return dict(re.findall(r"^  step (\d+): (.*)", text, re.MULTILINE))
+
+
+def commands_in(report: str) -> list[list[str]]:
+    return [shlex.split(each) for each in re.findall(r": vsync (replay .*)", report)]
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.dont_write_bytecode", True)
+
+
+@pytest.mark.parametrize(("name", "reader"), [("plain", "reader"), ("service", "handler")])
+def test_the_report_and_its_commands_lead_to_the_race(vsync, name, reader):
+    """Visits cross before, beside and after the two claims, and are not blamed."""
+    report = report_of(name)
+    blamed = blamed_in(report)
+    assert len(blamed) == 6
+    for number, text in blamed.items():
+        assert '"claim"' in text
+        assert re.search(rf"^ *{number}  .* s  {re.escape(text.removesuffix('   (CBCAST)'))}", report, re.MULTILINE)
+    lines, stop, _ = commands_in(report)
+    assert vsync(*lines) == 1
+    assert vsync.out.count(f"(CBCAST, {line_of('race')})") == 2
+    assert blamed_in(vsync.out.replace(f", {line_of('race')}", "")) == blamed
+    assert vsync(*stop) == 0
+    assert f"({line_of(reader)})" in vsync.out
+    assert "'claim'" in vsync.out
+
+    Path("fair.py").write_text(PROGRAM.replace('= change["claim"]', '+= change["claim"]'))
+    assert vsync(*lines) == 0
+    assert "The replicas agree" in vsync.out
+    Path("fair.py").write_text(PROGRAM.replace("cbcast", "abcast"))
+    assert vsync(*lines) == 1
+    assert "still differ" not in vsync.out
+    assert "seed=0" in vsync.out
+
+
+def test_a_fix_passes_although_a_joiner_gets_a_state_of_the_old_code(vsync):
+    """Node 3 is down during the race, and its return reveals the difference."""
+    program = PROGRAM.replace("0.3 + turn", "0.6 + turn")
+    lines, *_ = commands_in(report_of("plain", program=program, schedule=[("crash", 3, 0.1, 1)]))
+    assert vsync(*lines) == 1
+    Path("fair.py").write_text(program.replace('= change["claim"]', '+= change["claim"]'))
+    assert vsync(*lines) == 0
+
+
+def test_explain_and_the_pages_go_to_the_divergence(vsync):
+    report = report_of("plain")
+    (trace,) = shlex.split(re.search(r"vsync explain (.*)", report)[1])
+    assert vsync("explain", trace) == 1
+    assert blamed_in(vsync.out).keys() == blamed_in(report).keys()
+    for words in (["show", trace, "-o"], [*commands_in(report)[-1], "--page"]):
+        assert vsync(*words, "run.html") == 1
+        page = Path("run.html").read_text(encoding="utf-8")
+        assert f'"opens_at":{max(map(int, blamed_in(report))) - 1},' in page
+        assert page.count('<a href="#line-') == 6
+
+
+def test_words_of_the_report_select_and_stop_and_others_say_that_they_do_not(vsync):
+    report = report_of("plain")
+    lines, _, steps = commands_in(report)
+    in_table = re.search(r'delivers \{"claim.*? from n\d', report)[0]
+    for words in (in_table, [*blamed_in(report).values()][-1], "claim=2", 'delivers {"cl... from n1'):
+        vsync(*steps, "--only", words)
+        assert re.search(r'delivers \{"claim', vsync.out)
+        assert '"visit"' not in vsync.out
+        assert vsync(*lines, "--until", words) == 0
+        assert line_of("reader") in vsync.out
+    vsync(*steps, "--only", "claim=7")
+    assert "No event has 'claim=7'" in vsync.err
+    assert vsync(*lines, "--until", "step 9999") == 2
+
+
+def test_simulate_leads_to_the_update_with_different_results(vsync):
+    Path("journals").mkdir()
+    report = report_of("results", simulate, journal="journals/app.journal")
+    assert ['"claim"' in text and "ABCAST" in text for text in blamed_in(report).values()] == [True] * 3
+    assert vsync(*commands_in(report)[0]) == 1
+    assert line_of("race") in vsync.out
+
+
+def test_a_message_that_a_tool_handles_stops_where_the_application_waits(vsync):
+    program = PROGRAM.replace("    async with fair:", '    m = tools.Map(fair, "m")\n    async with fair:')
+    program = program.replace("await fair.serve()", 'await m.put("k", 1)\n        await fair.serve()')
+    lines, *_ = commands_in(report_of("service", program=program))
+    assert vsync(*lines, "--until", "n2 delivers m.put") == 0
+    assert "The task of service waits at" in vsync.out
+
+
+def test_a_change_between_events_is_named():
+    early = "lambda change: (stand.update(change), group.abcast(change))[1]"
+    program = PROGRAM.replace("group.cbcast", early).replace("Message):", "Message) and event.sender != group.me:")
+    report = report_of("plain", program=program)
+    assert "changes between two events" in report
+    assert all('"claim"' in text for text in blamed_in(report).values())
+
+
+def test_a_joiner_that_loads_another_state_is_named():
+    program = PROGRAM.replace("json.loads(data)", '{"visits": 1}')
+    report = report_of("plain", program=program)
+    assert "joins, and then has another state" in report
+    assert ["installs view 2" in text for text in blamed_in(report).values()] == [True]
+
+
+def test_minimise_does_not_overwrite_its_input(vsync):
+    Path("run.jsonl").write_text("mine")
+    assert vsync("explain", "run.jsonl", "--minimise", "-o", "./run.jsonl") == 2
+    assert "would overwrite" in vsync.err
+
+
+@pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
+def test_the_debugger_opens_in_the_handler_of_each_matching_message():
+    lines, *_ = commands_in(report_of("service"))
+    keyboard, terminal = os.openpty()
+    with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as stdin:
+        keys.write(b"p change\nn\nc\np change\nq\n")
+        words = as_process(*lines, "--until", 'delivers stand.update({"claim"')
+        done = subprocess.run(words, stdin=stdin, capture_output=True, text=True, timeout=120, check=True)
+    assert re.findall(r"\(Pdb\) \{'claim': (\d)", done.stdout) == ["1", "2"]
