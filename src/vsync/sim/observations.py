@@ -156,7 +156,7 @@ class Observations:
             case steps.SeesSetting(processes=who):
                 return "; ".join(f"{p} has seen {', '.join(self._of(str(p))) or 'nothing'}" for p in who)
             case steps.InView(who=who, group=group) | steps.Installs(who=who, group=group):
-                return "; ".join(f"{p} is in {self._describe_view(str(p), group)}" for p in who)
+                return "; ".join(self._describe_view(str(p), group) for p in who)
             case steps.ComesBy(message=message, site=site) | steps.ComesBefore(message=message, site=site):
                 kind, source = self.first_arrivals.get((message, site), ("", None))
                 return f"it came by {kind} from {source}" if kind else f"{message} has not come to {site}"
@@ -221,7 +221,8 @@ class Observations:
 
     def _describe_view(self, p: str, group: str) -> str:
         view = self._view(p, group)
-        return f"view {view['id']} with {', '.join(view['members'])}" if view else f"no view of {group}"
+        where = f"view {view['id']} with {', '.join(view['members'])}" if view else f"no view of {group}"
+        return f"{p} has crashed or was stopped in {where}" if p in self.crashed else f"{p} is in {where}"
 
     def _blocks(self, site: Address) -> bool:
         state = self.world.sites.get(site)

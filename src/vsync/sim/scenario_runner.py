@@ -183,9 +183,10 @@ class ScenarioRunner:
         self.checker = LiveChecker(header_of(scenario), name=scenario.title)
         self.world = World(on_line=self._line, limits=limits_of(header_of(scenario).configuration))
         self.observed = Observations(self.world, names=self.groups)
-        self.holds: dict[NumberedStep, int] = {}  # the active `hold` steps, and how often each has held a packet
+        self.holds: dict[NumberedStep, int] = {}  # the active `hold` steps, and how often each has matched a packet
         self.unused_holds: list[NumberedStep] = []  # the released `hold` steps that have held no packet
         self.never: list[NumberedStep] = []  # the facts that must not become true
+        self._awaited: Fact | None = None  # the fact of `run until`, as long as it has not held
         self.tickets = 0
         self.met = 0
         self.unmet: list[Unmet] = []
@@ -302,6 +303,7 @@ class ScenarioRunner:
 
     def _make(self, move: Move) -> None:
         """Make a move, and record its consequences."""
+        self._count_held()
         if isinstance(move, moves.Arrive):
             arriving = self.world.network.channels[move.source, move.destination][0]
             self.observed.arrived(move.source, move.destination, arriving)
@@ -313,7 +315,6 @@ class ScenarioRunner:
             if len(packets) >= left[channel]:  # otherwise a crash in the middle of the move has lost it
                 self.observed.sent.append((kind_of(packets[-left[channel]]), *channel))
             left[channel] -= 1
-        self._learn_groups()
         self._watch()
 
     # -- Packets ------------------------------------------------------------------------------------
@@ -322,7 +323,9 @@ class ScenarioRunner:
         """Let packets arrive until a fact holds, or until no packet is left that may arrive."""
         made = 0
         moving = True
-        while moving and not (fact and self.observed.holds(fact)):
+        self._awaited = fact
+        self._watch()
+        while moving and (fact is None or self._awaited):
             moving = False
             for move in self._due(with_timers):
                 self._make(move)
@@ -330,9 +333,9 @@ class ScenarioRunner:
                 made += 1
                 if made > MOVES_MAX:
                     raise StepFailed(f"the run has not ended after {made} moves. Use 'run until'")
-                if fact and self.observed.holds(fact):
+                if fact and not self._awaited:
                     return
-        if fact and not self.observed.holds(fact):
+        if fact and self._awaited:
             raise StepFailed(f"this never happens, and no packet is left to arrive: {self.observed.instead(fact)}")
 
     def _due(self, with_timers: bool) -> Iterator[Move]:
@@ -348,12 +351,15 @@ class ScenarioRunner:
                     yield moves.Fire(owner=owner, timer=timer)
 
     def _is_held(self, channel: Channel) -> bool:
-        """Return whether a `hold` step holds the next packet of a channel; also counts that for the step."""
+        """Return whether a `hold` step holds the next packet of a channel."""
         kind = kind_of(self.world.network.channels[channel][0])
-        holding = [numbered for numbered in self.holds if _hold(numbered).matches(kind, *channel)]
-        for numbered in holding:
-            self.holds[numbered] += 1
-        return bool(holding)
+        return any(_hold(numbered).matches(kind, *channel) for numbered in self.holds)
+
+    def _count_held(self) -> None:
+        """Count the packets in flight that each `hold` step matches, before they arrive or are lost."""
+        for numbered in self.holds:
+            for channel, packets in self.world.network.channels.items():
+                self.holds[numbered] += sum(_hold(numbered).matches(kind_of(each), *channel) for each in packets)
 
     def _arrive_up_to(self, kind: str, source: Address, destination: Address) -> None:
         """Let the packets of a channel arrive, up to the first of a kind, or all that are in flight."""
@@ -361,7 +367,6 @@ class ScenarioRunner:
         packets = self.world.network.waiting(source, destination)
         for _ in range(packets if kind == EVERYTHING else packets - tail + 1):
             if self.world.network.waiting(source, destination):
-                self._is_held((source, destination))
                 self._make(moves.Arrive(source=source, destination=destination))
 
     def _tail(self, kind: str, source: Address, destination: Address) -> int:
@@ -373,10 +378,7 @@ class ScenarioRunner:
         return len(kinds) - (0 if kind == EVERYTHING else kinds.index(kind))
 
     def _release(self) -> None:
-        for numbered in self.holds:
-            for channel in self.world.network.arriving():
-                kind = kind_of(self.world.network.channels[channel][0])
-                self.holds[numbered] += _hold(numbered).matches(kind, *channel)
+        self._count_held()
         self.unused_holds += [numbered for numbered, times in self.holds.items() if not times]
         self.holds = {}
 
@@ -395,7 +397,10 @@ class ScenarioRunner:
             self.unmet.append(Unmet(line=numbered.line, text=numbered.text, reason=reason))
 
     def _watch(self) -> None:
-        """Report the `never` facts that have become true."""
+        """Report the `never` facts that have become true, and note whether the awaited one has."""
+        self._learn_groups()
+        if self._awaited and self.observed.holds(self._awaited):
+            self._awaited = None
         for numbered in list(self.never):
             assert isinstance(numbered.step, Expect)
             if self.observed.holds(numbered.step.fact):
@@ -409,6 +414,8 @@ class ScenarioRunner:
         self.lines.append(line)
         self.observed.line(line)
         self.checker.observe(line)
+        if line.get("event") == "install":  # the same move may install the next view, too
+            self._watch()
 
     def _learn_groups(self) -> None:
         """Store the addresses of the groups that sites know; keep those of former groups."""

@@ -16,6 +16,7 @@ from vsync.sim.environment import moves
 from vsync.sim.replaying.replay import replay
 from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.sim.seeded.faults import FAULTS, faults_of
+from vsync.sim.simulation import Simulation
 from vsync.sim.world import Line, World
 from vsync.traces.format import open_trace
 from vsync.types import Address
@@ -110,3 +111,13 @@ def test_a_crash_is_counted_once() -> None:
     """A site that is to crash in its next step, and takes none, crashes when the fault phase ends."""
     one_crash = attrs.evolve(IDLE, detector=False, site_crashes=1)
     assert {checked_run(one_crash, seed, recording=False).faults["site crashes"] for seed in range(10)} == {1}
+
+
+def test_a_suspicion_of_a_crashed_site_is_not_counted_as_wrong() -> None:
+    """A crashed site may still be in the view from which the suspect is drawn."""
+    simulation = Simulation(Configuration(sites=2), seed=1)
+    simulation.fault_phase.bootstrap()
+    simulation.faults.suspect_wrongly()
+    simulation.agenda.make(moves.CrashSite(site=Address.of_site(2)))
+    simulation.faults.suspect_wrongly()
+    assert faults_of(simulation.counts)["wrong suspicions"] == 1

@@ -222,3 +222,32 @@ def test_comments_are_no_steps() -> None:
     """A scenario that does nothing must not be said to hold."""
     with pytest.raises(InputError, match="has no steps"):
         parse_scenario(HEAD + "# the system begins with 1.1\n\n", "a scenario")
+
+
+def test_a_view_counts_even_if_the_same_move_installs_the_next() -> None:
+    """`never` and `run until` see a view that lasts only for a part of a move."""
+    two_views_at_once = """\
+        the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1
+        hold Ready from 4.1
+        5.1 crashes
+        1.1 suspects 5.1
+        run
+        4.1 crashes losing Ready to 1.1
+        1.1 suspects 4.1
+    """
+    fact = "1.1 is in view 2 of sites"
+    assert run_steps(f"{two_views_at_once}run until {fact}\nexpect 1.1 is in view 3 of sites").holds
+    (failure,) = run_steps(f"{two_views_at_once}expect never {fact}\nrun").failures
+    assert "it does, at line" in failure
+
+
+@pytest.mark.parametrize("crash", ["1.1 crashes losing Data to 2.1", "2.1 crashes"])
+def test_a_held_packet_may_be_lost(crash: str) -> None:
+    """A `hold` fails only if there is never such a packet."""
+    assert not failures_of(f"hold Data from 1.1\n1.1.1 multicasts m1 to g\n{crash}\nrun")
+
+
+def test_a_crashed_process_is_not_said_to_be_in_a_view() -> None:
+    """The reason for an unmet expectation does not repeat the expectation."""
+    (failure,) = failures_of("2.1.1 crashes\nexpect 2.1.1 is in view 2 of g")
+    assert failure.endswith("2.1.1 has crashed or was stopped in view 2 with 1.1.1, 2.1.1")

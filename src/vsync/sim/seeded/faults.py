@@ -127,13 +127,13 @@ class Faults:
     # -- Sites that seem to have failed ---------------------------------------------------------
 
     def suspect_wrongly(self) -> None:
-        """Let a site suspect another running one; sometimes it withdraws the suspicion."""
+        """Let a site suspect another of its view; sometimes it withdraws the suspicion."""
         site = self.agenda.choose(self.agenda.operational())
         view = self.world.sites[site].agreed_view() if site else None
         if site is None or view is None:
             return
         if suspected := self.agenda.choose([other for other in view.sites if other != site]):
-            self.agenda.counts["wrong suspicion"] += 1
+            self.agenda.counts["wrong suspicion"] += suspected in self.world.sites  # it may have crashed just now
             self.agenda.make(moves.Suspect(site=site, suspected=suspected))
             if self.chance.random() < 0.5:
                 after = self.chance.randint(1, 100)
