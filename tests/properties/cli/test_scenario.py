@@ -4,8 +4,11 @@ import json
 import shlex
 from pathlib import Path
 
+import pytest
+
 from support.command_line import ROWS, CommandLine, rows, unwrapped
 from support.scenarios import HEAD
+from vsync.errors import EngineError
 from vsync.sim.scenario import bundled_scenarios
 
 
@@ -97,3 +100,21 @@ def test_an_expectation_about_an_unknown_name_gets_a_warning(vsync: CommandLine,
     assert "line 12: no step mentions 1.1.2, gg, m11" in unwrapped(vsync.err)
     assert vsync("scenario", "flush") == 0
     assert not vsync.err
+
+
+def test_a_scenario_that_tlc_cannot_check_neither_holds_nor_fails(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its golden trace is kept, and the summary gives no verdict on it."""
+
+    def without_java(*arguments: object, **keywords: object) -> None:
+        raise EngineError("Java is not installed")
+
+    monkeypatch.setattr("vsync.cli.simulation.scenario.check_by_spec", without_java)
+    files = [tmp_path / "a.story", tmp_path / "b.story"]
+    for file in files:
+        file.write_text(f"{HEAD}the system begins with 1.1\n")
+    golden = tmp_path / "a.jsonl"
+    golden.write_text("earlier")
+    assert vsync("scenario", *files, "--spec", "--write-golden") == 2
+    assert (golden.read_text(), vsync.out.partition(";")[0]) == ("earlier", "2 scenarios: 0 hold, 2 not checked by TLC")

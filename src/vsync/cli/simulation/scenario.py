@@ -232,7 +232,7 @@ def _is_golden(path: Path, scenario_file: Path, *, in_use: bool) -> bool:
 
 
 def _write_golden(report: ScenarioReport) -> ScenarioReport:
-    if report.failures:
+    if report.exit is not Exit.HOLDS:
         return report
     report.result.write(golden_path(report.file), service_only=True)
     return attrs.evolve(report, golden=WRITTEN)
@@ -318,11 +318,12 @@ def _summary(reports: Sequence[ScenarioReport], columns: int) -> Iterator[Text]:
     """Yield how many scenarios hold, why the others do not, and the names of the former if they fit the screen."""
     failing = [each for each in reports if each.exit]
     met = sum(each.result.met for each in reports)
-    verdict = (
-        f"{len(reports) - len(failing)} hold, {len(failing)} {'does' if len(failing) == 1 else 'do'} not"
-        if failing
-        else "all hold"
-    )
+    violated = sum(each.exit is Exit.VIOLATED for each in failing)
+    verdict = f"{len(reports) - len(failing)} hold" if failing else "all hold"
+    if violated:
+        verdict += f", {violated} {'does' if violated == 1 else 'do'} not"
+    if violated < len(failing):
+        verdict += f", {len(failing) - violated} not checked by TLC"
     style = STYLES[Exit.worst(each.exit for each in reports)]
     head = [Text(f"{len(reports)} scenarios: {verdict}; {met} expectations met.", style)]
     for each in failing:
