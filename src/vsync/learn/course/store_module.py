@@ -1,32 +1,107 @@
-"""A student's `store.py`, loaded once for each simulated process, so that those share no variables."""
+"""A student's `store.py`, loaded once for each simulated process, so that those share no variables.
+
+Python has one table of modules, `sys.modules`. So each copy of the program has a table of its own, which its `import`
+statements use. But pickle, dataclasses and type hints look for a class in `sys.modules`, by the name of its module.
+There they find a proxy, which leads to the module of the copy that is running.
+"""
 
 from __future__ import annotations
 
+import builtins
 import importlib.util
 import sys
 import traceback
-from itertools import count
+from collections.abc import Sequence
+from contextvars import ContextVar
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from types import ModuleType
-from typing import Final
+from typing import Any, Final
 
-_NUMBERS: Final = count(1)
+_RUNNING: Final = ContextVar[dict[str, ModuleType]]("modules of the running copy")
+
+
+class StoreCopy:
+    """The modules of one server or client: `store.py`, and the files in its folder that it imports."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        # A package of the same name is what an import would find.
+        self._main = f"{path.stem}_main" if (path.with_suffix("") / "__init__.py").is_file() else path.stem
+        self._modules: dict[str, ModuleType] = {}
+        if str(path.parent) not in sys.path:
+            sys.path.append(str(path.parent))
+
+    def enter(self) -> ModuleType:
+        """Make this the copy of the current task and of the tasks that it starts, and return its main module."""
+        _RUNNING.set(self._modules)
+        return self._module(self._main)
+
+    def _import(
+        self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
+    ) -> ModuleType:
+        """What an `import` statement calls in place of `__import__`."""
+        if level:
+            name = importlib.util.resolve_name("." * level + name, globals["__package__"])
+        top = name.partition(".")[0]
+        if not self._is_own(top):
+            return __import__(name, globals, locals, fromlist)
+        module = self._module(name)
+        if not fromlist:
+            return self._module(top)
+        for item in getattr(module, "__all__", ()) if "*" in fromlist else fromlist:
+            if not hasattr(module, item) and self._find(f"{name}.{item}"):
+                self._module(f"{name}.{item}")
+        return module
+
+    def _is_own(self, name: str) -> bool:
+        """An installed module wins over a file of the same name, because the tests may need it too."""
+        if type(sys.modules.get(name)) is _ModuleProxy:
+            return True
+        own = self._find(name)
+        first = importlib.util.find_spec(name) if own else None
+        return own is not None and first is not None and own.origin == first.origin
+
+    def _find(self, name: str) -> ModuleSpec | None:
+        if name == self._main:
+            return importlib.util.spec_from_file_location(name, self._path)
+        package = name.rpartition(".")[0]
+        folders = getattr(self._module(package), "__path__", []) if package else [str(self._path.parent)]
+        return PathFinder.find_spec(name, folders)
+
+    def _module(self, name: str) -> ModuleType:
+        package, _, last = name.rpartition(".")
+        parent = self._module(package) if package else None  # which may import this module
+        if name in self._modules:
+            return self._modules[name]
+        spec = self._find(name)
+        if spec is None:
+            raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+        module = self._modules[name] = importlib.util.module_from_spec(spec)
+        vars(module)["__builtins__"] = vars(builtins) | {"__import__": self._import}
+        sys.modules[name] = _ModuleProxy(name)
+        assert spec.loader is not None
+        try:
+            spec.loader.exec_module(module)
+        except BaseException:
+            del self._modules[name]
+            raise
+        if parent:
+            setattr(parent, last, module)
+        return module
+
+
+class _ModuleProxy(ModuleType):
+    """The module of this name in the running copy; or an empty one, if that copy has not imported it."""
+
+    def __getattribute__(self, attribute: str) -> Any:
+        module = _RUNNING.get({}).get(super().__getattribute__("__name__"))
+        return getattr(module, attribute) if module else super().__getattribute__(attribute)
 
 
 def loaded(path: Path) -> ModuleType:
     """Return a new copy of the module, with new copies of the files beside it that it imports."""
-    if str(path.parent) not in sys.path:
-        sys.path.append(str(path.parent))
-    spec = importlib.util.spec_from_file_location(f"{path.stem}_{next(_NUMBERS)}", path)
-    assert spec is not None
-    assert spec.loader is not None
-    sys.modules[spec.name] = module = importlib.util.module_from_spec(spec)
-    before = {*sys.modules}
-    spec.loader.exec_module(module)
-    for name in sys.modules.keys() - before:
-        if Path(getattr(sys.modules[name], "__file__", None) or "").is_relative_to(path.parent):
-            del sys.modules[name]
-    return module
+    return StoreCopy(path).enter()
 
 
 def described(error: BaseException, path: Path) -> tuple[str, list[str]]:

@@ -17,7 +17,6 @@ from collections.abc import Iterator, Sequence
 from itertools import cycle
 from pathlib import Path
 from random import Random
-from types import ModuleType
 from typing import Any, Final, Literal
 
 import attrs
@@ -25,7 +24,7 @@ import msgspec
 
 from vsync import Excluded, Node
 from vsync.learn.course.stages import StoreFault, StoreRuns
-from vsync.learn.course.store_module import described, loaded
+from vsync.learn.course.store_module import StoreCopy, described
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
 from vsync.testing.histories.verdict import evidence_optional
 from vsync.testing.hosts import address_of
@@ -164,7 +163,9 @@ class _Run:
         self._history = History()
         self._timeline: list[str] = []
         self._clients: dict[str, tuple[int, Any]] = {}
-        self._servers: dict[int, tuple[Node, ModuleType]] = {}
+        self._servers: dict[int, tuple[Node, StoreCopy]] = {}
+        self._copies: dict[str, StoreCopy] = {}  # of the clients
+        self._progress: dict[object, float] = {}  # by task: when it last came to its next call
         self._texts = 0
         self._unread: list[str] = []  # further keys that are read at the end
         self.faults: list[Fault] = []  # those that have struck
@@ -179,7 +180,7 @@ class _Run:
                     nodes=len(SERVERS + CLIENT_NODES),
                     seed=self._seed,
                     faults=lambda cluster: self._play(cluster, faults),
-                    seconds=10 * PATIENCE_SECONDS * (2 + len(faults)),
+                    seconds=1_000 * PATIENCE_SECONDS,  # a run has fewer calls than that
                     directories=True,
                     daemons=True,
                     on_trace=traces.append,
@@ -201,8 +202,8 @@ class _Run:
     async def _main(self, node: Node) -> None:
         if node.number in SERVERS:
             if self._servers.get(node.number, (None,))[0] is not node:  # or else it is only excluded
-                self._servers[node.number] = node, loaded(self._store)
-            await self._servers[node.number][1].serve(node, [address_of(number) for number in SERVERS])
+                self._servers[node.number] = node, StoreCopy(self._store)
+            await self._servers[node.number][1].enter().serve(node, [address_of(number) for number in SERVERS])
             raise _Broken(f"serve() has returned at node {node.number}, but it must run until it is killed")
         await asyncio.Event().wait()
 
@@ -254,7 +255,8 @@ class _Run:
         for name, number in zip("abcd"[: self._test.clients], cycle(CLIENT_NODES)):
             if number in nodes:
                 unique = f"{name}{len(self.faults) or ''}"
-                self._clients[name] = number, loaded(self._store).Client(cluster.nodes[number], unique)
+                self._copies[name] = StoreCopy(self._store)
+                self._clients[name] = number, self._copies[name].enter().Client(cluster.nodes[number], unique)
 
     async def _replace_clients(self, cluster: Cluster, *nodes: int) -> None:
         cluster.start(*nodes)
@@ -430,6 +432,7 @@ class _Run:
         async def work() -> None:
             for call in calls:
                 await self._call(name, *call)
+                self._note_progress()
 
         return cluster.run_at(self._clients[name][0], work())
 
@@ -437,9 +440,14 @@ class _Run:
         for key in (*KEYS, *self._unread) if name == "a" else KEYS:
             while not await self._call(name, "get", key):
                 await asyncio.sleep(0.5)
+            self._note_progress()
+
+    def _note_progress(self) -> None:
+        self._progress[asyncio.current_task()] = asyncio.get_running_loop().time()
 
     async def _call(self, name: str, action: str, key: str, text: str | None = None) -> bool:
         """Make a call, and return whether it was answered."""
+        self._copies[name].enter()
         self._texts += 1
         arguments = () if action == "get" else (f"{name}{self._texts};" if text is None else text,)
         operation = self._history.invoke(name, action, *arguments, key=key)
@@ -458,9 +466,17 @@ class _Run:
         return True
 
     async def _finish(self, tasks: list[asyncio.Task[None]]) -> None:
-        done, pending = await asyncio.wait(tasks, timeout=PATIENCE_SECONDS, return_when=asyncio.FIRST_EXCEPTION)
-        if errors := [error for task in tasks if task in done and (error := task.exception())]:
-            raise errors[0]
+        """Wait for these clients. The patience is for each call, and counts from now at the earliest."""
+        now = asyncio.get_running_loop().time
+        began, pending = now(), set(tasks)
+        while pending:
+            oldest_call = min(self._progress.get(task, began) for task in pending)
+            left = max(began, oldest_call) + PATIENCE_SECONDS - now()
+            if left <= 0:
+                break
+            done, pending = await asyncio.wait(pending, timeout=left, return_when=asyncio.FIRST_EXCEPTION)
+            if errors := [error for task in tasks if task in done and (error := task.exception())]:
+                raise errors[0]
         if pending:
             latest = {operation.process: operation for operation in self._history}
             waiting = [f"  {each}" for each in latest.values() if each.outcome == "unknown"]

@@ -1,0 +1,47 @@
+"""A store that would work in real processes also works in the simulated ones of the grader."""
+
+import pytest
+
+from support.solutions import write_solution
+
+HELPER = """
+from __future__ import annotations
+from dataclasses import dataclass
+
+Text = str
+users = []
+
+@dataclass
+class Entry:
+    text: Text
+"""
+IMPORT = ("import json", "import json, pickle, typing\nfrom lib import helper")
+COUNT = "helper.users.append(1); assert helper.users == [1]; "
+SERVER, CLIENT = "service = tools", "self.node, self.name, self.number ="
+CHANGES = {
+    "a folder without __init__.py": [IMPORT, (SERVER, COUNT + SERVER), (CLIENT, COUNT + CLIENT)],
+    "an import in a function": [(SERVER, f"import lib.helper as helper; {COUNT}{SERVER}")],
+    "annotations as text": [IMPORT, (SERVER, f"typing.get_type_hints(helper.Entry); {SERVER}")],
+    "pickled objects": [
+        IMPORT,
+        ("key, text)))", "key, pickle.dumps(helper.Entry(text)).hex())))"),
+        ("= change", "= change; e = pickle.loads(bytes.fromhex(text)); assert type(e) is helper.Entry; text = e.text"),
+    ],
+}
+
+
+def assert_passes(changes, vsync, tmp_path):
+    write_solution("store", tmp_path / "ada", changes)
+    (tmp_path / "ada/lib").mkdir()
+    (tmp_path / "ada/lib/helper.py").write_text(HELPER)
+    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report") == 0, vsync.out
+
+
+@pytest.mark.parametrize("case", CHANGES)
+def test_each_process_has_its_own_modules_under_their_real_names(case, vsync, tmp_path):
+    assert_passes(CHANGES[case], vsync, tmp_path)
+
+
+def test_the_time_limit_is_for_each_call(vsync, tmp_path):
+    """The 22 calls of the first stage may take longer together."""
+    assert_passes([("while True:", "while True:\n            await asyncio.sleep(1)")], vsync, tmp_path)
