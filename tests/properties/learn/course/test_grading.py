@@ -481,3 +481,11 @@ def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
     assert vsync("grade", "causal", "--stage", "6") == 1
     assert "costs too much" in vsync.out
     assert "of the program: vsync grade causal --stage 6\n" in vsync.out
+
+
+@pytest.mark.parametrize("suffix", [".js", ".cjs"])
+def test_a_javascript_file_keeps_its_suffix(suffix, tmp_path):
+    """Node.js allows no `import` statement in a `.cjs` file."""
+    write(tmp_path / f"ada{suffix}")
+    folder = unpack(tmp_path / f"ada{suffix}", tmp_path / "copy", is_in_python=False)
+    assert [path.name for path in folder.iterdir()] == [f"node{suffix}"]
