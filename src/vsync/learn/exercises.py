@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from itertools import combinations, product
+from copy import deepcopy
+from itertools import permutations, product
 from pathlib import Path
 from typing import Any, Final
 
@@ -157,12 +158,13 @@ def _clocks(happened_before: Function, run: LessonRun) -> str:
 
 
 def _views(agree: Function, run: LessonRun) -> str:
-    pairs = combinations(views_of(run).values(), 2)
-    return _disagreement(all(agree(a, b) and agree(b, a) for a, b in pairs), run)
+    pairs = permutations(views_of(run).values(), 2)
+    # The function gets copies, since it may change its arguments.
+    return _disagreement(all(agree(deepcopy(a), deepcopy(b)) for a, b in pairs), run)
 
 
 def _guarantees(holds: Function, run: LessonRun) -> str:
-    return _disagreement(bool(holds([*map(dict, run.events)])), run)
+    return _disagreement(bool(holds(deepcopy(run.events))), run)
 
 
 def _disagreement(accepts: bool, run: LessonRun) -> str:

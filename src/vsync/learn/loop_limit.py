@@ -33,7 +33,7 @@ def limited_function(code: str, file: str, name: str) -> Callable[..., Any]:
         return names[name](*arguments)
 
     names: dict[str, Any] = {"__name__": name, _TURN: turn}
-    exec(compile(_counting(ast.parse(code, file)), file, "exec"), names)
+    exec(compile(_counting(ast.parse(code, file)), file, "exec", dont_inherit=True), names)
     if not callable(names.get(name)):
         raise NameError(f"the code has no function called {name}")
     return call

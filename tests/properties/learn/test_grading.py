@@ -10,6 +10,7 @@ from support.lessons import SOLUTIONS
 from vsync.learn import server
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.grading import graded
+from vsync.learn.loop_limit import limited_function
 
 
 @pytest.fixture(autouse=True)
@@ -86,3 +87,16 @@ def test_an_exercise_warns_of_each_option_that_it_ignores(vsync, options):
 def test_a_mode_that_serves_nothing_warns_of_the_options_of_the_server(vsync):
     assert vsync("learn", "--copy", "own", "--port", "7001") == 0
     assert "--port is ignored with --copy" in vsync.err
+
+
+def test_a_solution_may_define_a_dataclass():
+    code = "import dataclasses\n@dataclasses.dataclass\nclass Count:\n    n: int\ndef f(n): return Count(n).n"
+    assert limited_function(code, "code", "f")(7) == 7
+
+
+def test_a_solution_may_use_up_its_arguments(monkeypatch):
+    """The next call gets new ones."""
+    monkeypatch.setitem(EXERCISES, "views", attrs.evolve(EXERCISES["views"], runs=1))
+    code = SOLUTIONS["views"].replace("agree", "check")
+    code += "\ndef agree(a, b):\n    result = check(a, b)\n    a.pop()\n    return result"
+    assert graded("views", code)["verdict"] == "holds"
