@@ -206,3 +206,9 @@ def test_an_option_without_effect_is_refused(vsync: CommandLine, words: tuple[st
 def test_each_offered_shell_gets_a_script(vsync: CommandLine, shell: str) -> None:
     assert vsync("completion", shell) == 0
     assert "assignment" in vsync.out
+
+
+def test_paths_are_completed_whatever_the_usage_calls_them(vsync):
+    assert vsync("completion", "bash") == 0
+    for argument in ("grade_pos_1", "import_pos_1", "restore_pos_0", "restore_pos_1"):
+        assert f"_shtab_vsync_{argument}_COMPGEN=" in vsync.out

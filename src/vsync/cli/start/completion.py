@@ -25,7 +25,7 @@ DESCRIPTION = (
 )
 EXIT_CODES = {0: "the script was printed"}
 
-FILE_METAVARS = {"FILE", "FILE.svg"}
+FILE_METAVARS = {"FILE", "FILE.svg", "FOLDER", "LOG", "PATH", "SOURCE"}  # the FOLDER of grade may be an archive
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -59,7 +59,7 @@ class _CompletingParser(argparse.ArgumentParser):
         action = super().add_argument(*names, **options)
         if action.metavar in FILE_METAVARS:
             action.complete = shtab.FILE  # type: ignore[attr-defined]
-        elif action.metavar == "DIR":
+        elif action.metavar in ("DIR", "DIRECTORY"):
             action.complete = shtab.DIRECTORY  # type: ignore[attr-defined]
         elif action.choices is None:
             action.choices = _known_values(self.prog, action.dest)
