@@ -7,6 +7,7 @@ To make a release:
 
 1. Take `.dev0` off the version, and put the version in the place of the changelog's heading `Unreleased`.
 2. Run `python -m support.releases` in the folder `tests`, and add the count to `test_released_names.py`.
+   If the tools have changed, pack what `released_tools.py` writes on two Pythons into `released/journals`.
 3. Run `bash .ci/renew --release`, `bash .ci/run` and `bash .ci/long`.
 
 Once it is out, and before any change of behavior, since replays are strict with files of the same version:

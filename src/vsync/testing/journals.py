@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import platform
 import tempfile
 from pathlib import Path
 from typing import Any, Generic, TypeVar
@@ -18,6 +17,7 @@ from vsync.node.running import Main, served
 from vsync.node.values import calls
 from vsync.node.values.settings import Settings
 from vsync.testing.players.access import ReplayedAccess
+from vsync.testing.players.aligned import AlignedPlayer
 from vsync.testing.players.exact import ExactPlayer
 from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import REQUIRED_CALL_SECONDS
@@ -108,10 +108,13 @@ class JournalReplay(Generic[T]):
         opened = self.reader.opened
         if opened is None:
             return "The journal was written by vsync 0.3.0 or earlier: try with that release."
-        if (opened.release, opened.python) == (__version__, platform.python_version()):
+        if not self.reader.is_foreign:
             return None
         versions = f"vsync {opened.release} on Python {opened.python}"
-        return f"The journal was written by {versions}: if your code is the same, try with those."
+        advice = f"The journal was written by {versions}: if your code is the same, try with those."
+        if opened.release != __version__:
+            advice += " The release may be the cause, as the run may show a fault that has since been corrected."
+        return advice
 
     def advice_on_no_result(self) -> str | None:
         """Say why ``main`` may not have returned, if the journal is too old to show a call that differs."""
@@ -140,7 +143,8 @@ class JournalReplay(Generic[T]):
             if not player.is_over:
                 self.result, self.has_returned = result, True
 
-        self.player = player = ExactPlayer(self.reader, self.path)
+        kind = AlignedPlayer if self.reader.is_foreign else ExactPlayer
+        self.player = player = kind(self.reader, self.path)
         node = Node(settings, ReplayedAccess(player, uses_disk=self._uses_disk))
         application = asyncio.create_task(served(keep_result, node, lambda: player.was_cancelled))
         self._playing = playing = asyncio.create_task(player.play(application))

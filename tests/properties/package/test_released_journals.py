@@ -11,8 +11,7 @@ from models.node.v0_2_0 import mail
 from support.releases import FOLDER, unpack_files
 from vsync import tools
 from vsync.testing import Diverged, replay, simulate
-from vsync.testing.players.other_release import INTRODUCED
-from vsync.tools.members.upgrades import Upgrade, UpgradedMembers
+from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.entries import Entry
 
 RELEASES = sorted(path.name.removesuffix(".tar.xz") for path in FOLDER.glob("*.tar.xz"))
@@ -106,8 +105,3 @@ def test_within_one_release_the_traffic_of_the_tools_is_compared_too(tmp_path, a
 
 def test_a_journal_from_before_sessions_gives_its_result():
     assert replay(mail.main, Path(mail.__file__).with_name("mail.journal.gz")) == "hello"
-
-
-def test_the_player_knows_each_request_that_confirms_an_upgrade():
-    """Nothing in an older journal would answer a new one."""
-    assert {each.value for each in Upgrade} <= INTRODUCED.keys()

@@ -276,8 +276,8 @@ class JournalRun(Observer):
         if player.disturbance is not None:
             time = self._contents.time_of(player.disturbance)
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
-        if self._replay.reader.renumbering and not has_differed:
-            yield Text(f"The code has changed, or the tools of vsync {opened.release} took other steps.")
+        if self._replay.reader.is_foreign and not has_differed:
+            yield Text(f"The code has changed, or vsync {opened.release} on Python {opened.python} took other steps.")
         elif advice := self._replay.advice_on_versions():
             yield Text(advice)
         elif player.disturbance is None:

@@ -8,13 +8,15 @@ from itertools import count
 from vsync.node.client.inputs import OWNER
 from vsync.node.client.journal_format import ABOUT
 from vsync.node.client.outbox import Outbox, Route
+from vsync.node.client.process import Process
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.testing.players.exact import ExactPlayer
-from vsync.testing.players.made_calls import MadeCall, Place, replying_place
+from vsync.testing.players.made_calls import MadeCall, Source, replying_place
 from vsync.testing.players.tolerant import SPAWNED, Diverged
 from vsync.tools.request_text import envelope_in
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.envelopes import Answer, Answers
 
 
@@ -109,7 +111,7 @@ class _ReplayedLine:
         self.congested, self.unread = listener.congested, listener.unread
         self._access, self._listener = access, listener
         self._player, self._spawn = access._player, access._spawn
-        self._places: list[Place | None] = []  # of the bodies that have not been submitted yet
+        self._sources: list[Source] = []  # of the bodies that have not been submitted yet
 
     def notify(self, notice: calls.Notice) -> None:
         if isinstance(notice, calls.About) and not self._player.reader.opened:  # older journals have no samples
@@ -120,11 +122,14 @@ class _ReplayedLine:
         finally:
             OWNER.reset(token)
 
+    def caller_class(self, process: Process) -> Caller:
+        return self._player.caller_of(process, self._spawn)
+
     def note_body(self, route: Route, data: bytes) -> None:
         player = self._player
-        place = replying_place() if isinstance(envelope_in(data), Answer | Answers) else player.place()
-        self._places.append(place)
-        self._tell(player.reader.made_with(calls.Multicast(*route, data), self._spawn, player.seconds, place))
+        source = Source(replying_place()) if isinstance(envelope_in(data), Answer | Answers) else player.source()
+        self._sources.append(source)
+        self._tell(player.reader.made_with(calls.Multicast(*route, data), self._spawn, player.seconds, source))
 
     def _tell(self, made: list[MadeCall]) -> None:
         for each in made:
@@ -135,13 +140,13 @@ class _ReplayedLine:
         player = self._player
         if isinstance(call, calls.Multicast):
             bodies = count_of(call.bodies)
-            places, self._places = self._places[:bodies], self._places[bodies:]
+            sources, self._sources = self._sources[:bodies], self._sources[bodies:]
         else:
-            places = [player.place()]
-            self._tell(player.reader.made_calls(call, self._spawn, player.seconds, places))
+            sources = [player.source()]
+            self._tell(player.reader.made_calls(call, self._spawn, player.seconds, sources))
         if player.is_over:
             return
-        player.reader.compare(call, self._spawn, player.seconds, places)
+        player.reader.compare(call, self._spawn, player.seconds, sources)
         if player.submit(call, self._spawn):
             return
         if not self._spawn:  # the tolerant player raises Diverged for a spawned one

@@ -27,11 +27,14 @@ from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
 from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, TASK, Entry, Resumed, Sample, entries_of, redacted
+from vsync.node.client.process import Process
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of, encoded
+from vsync.testing.players.call_pairs import CallPairs
 from vsync.testing.players.made_calls import (
     OtherTimer,
     Place,
+    Source,
     application_frames,
     frames_of_task,
     running_place,
@@ -39,6 +42,7 @@ from vsync.testing.players.made_calls import (
 from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import TolerantPlayer
 from vsync.testing.virtual_loop import VirtualLoop
+from vsync.tools.rpc.caller import Caller
 
 LAST_STEPS_MAX: Final = 10_000
 """How many steps run after the last entry of a killed process. A task may never stop yielding and running again."""
@@ -99,7 +103,8 @@ class ExactPlayer:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, VirtualLoop)
         self.reader, self._path = reader, path
-        self.tolerant = TolerantPlayer(reader, self._apply_sample)
+        self._pairs: dict[int, CallPairs] = {}  # for the node's process, and for each spawned one
+        self.tolerant = TolerantPlayer(reader, self._pairs, self._apply_sample)
         self.is_exact = reader.opened is not None
         self.is_over = self.was_cancelled = False
         self.departure: float | None = None
@@ -140,6 +145,15 @@ class ExactPlayer:
         task = asyncio.current_task()
         return self._origins[task].place if task in self._origins else None
 
+    def source(self) -> Source:
+        """Return what is making a call now."""
+        place = running_place()
+        return Source(place, id(asyncio.current_task())) if place else Source(self.place())
+
+    def caller_of(self, process: Process, spawn: int) -> Caller:
+        """Make the caller of a process."""
+        return Caller(process)
+
     def waiting_frames(self) -> list[FrameType]:
         """Return the application's frames in the task that has started the running one, the innermost first."""
         task = asyncio.current_task()
@@ -157,10 +171,7 @@ class ExactPlayer:
     async def play(self, application: asyncio.Task[Any]) -> None:
         """Play the journal to its end. The task of the application has opened its node."""
         while self.is_exact and (entry := self.reader.head):
-            if self._step >= entry.step:
-                await self._apply(entry, application)
-            elif not await self._run_step():
-                self.depart()
+            await self._advance(entry, application)
         if self.is_exact and not self.reader.closed:
             # The process was killed. Its last input is in the journal, but not how far it got with that.
             for _ in range(LAST_STEPS_MAX):
@@ -174,14 +185,14 @@ class ExactPlayer:
     def depart(self) -> None:
         """Give up repeating the recorded run."""
         if self.is_exact:
-            self.departure = self.seconds
+            self.departure = self.seconds if self.departure is None else self.departure
             self.let_go()
 
     def let_go(self) -> None:
         """Let the event loop run the application from now on."""
         if not self.is_exact:
             return
-        self.is_exact = self.reader.is_exact = False
+        self.is_exact = self.reader.comparison.with_encodings = False
         self._set_time(max(self._samples[CLOCK], self._began + self.reader.seconds))
         for handle in self._ready:
             self._hooks.plain_call_soon(_run, handle, context=Context())
@@ -192,13 +203,20 @@ class ExactPlayer:
         while self._generators:
             self._as_application(self.loop.create_task, self._generators.popleft())
 
-    async def _run_step(self) -> bool:
+    async def _advance(self, entry: Entry, application: asyncio.Task[Any]) -> None:
+        """Take a step towards the next entry, or apply it."""
+        if self._step >= entry.step:
+            await self._apply(entry, application)
+        elif not await self._run_step():
+            self.depart()
+
+    async def _run_step(self, *, counts: bool = True) -> bool:
         """Run the application's next callback, or return False if it has none."""
         while self._ready and self._ready[0].cancelled():
             self._ready.popleft()
         if not self._ready:
             return False
-        self._step += 1
+        self._step += counts
         self._site_calls = 0
         self._readings.clear()
         await self._run(self._ready.popleft())
@@ -255,14 +273,11 @@ class ExactPlayer:
         return OtherTimer(f"a timer is due {abs(timer.when() - when):.3f} s {direction} than in the journal", place)
 
     def _deliver(self) -> None:
-        entry: Any = self._take_call_or_notice()
-        self.listeners[entry.spawn].notify(entry.what)
-
-    def _take_call_or_notice(self) -> Entry:
-        entry = self.reader.take()
-        if not entry.spawn:
-            self.tolerant.follow(entry, self.listeners[0])
-        return entry
+        entry: Any = self.reader.take()
+        spawn, listener = entry.spawn, self.listeners[entry.spawn]
+        if isinstance(entry.what, calls.Ready):
+            self._pairs[spawn] = CallPairs(self.reader, spawn, listener, self._pairs.get(spawn))
+        self._pairs.get(spawn, listener).notify(entry.what)
 
     async def _close_generator(self) -> None:
         """The recorded generator may have been another node's, in a simulation. Then an empty task stands for it."""
@@ -374,11 +389,10 @@ class ExactPlayer:
         kind of request is one, since the tolerant player has to keep the recorded reply from it.
         """
         if self.is_exact and (head := self._head_in_step()) and head.spawn == spawn and _fits(call, head.what):
-            self._take_call_or_notice()
+            self.reader.take()
+            self._pairs[spawn].add_both(call)
             if spawn in self.reader.pairs and self.reader.pairs[spawn].mismatched:
                 self.depart()
-                if not spawn:
-                    self.tolerant.answer_if_new(call)
             self.call_site()
             return True
         if self.is_exact and self.reader.head is None:  # the process was killed before it made the call
@@ -413,18 +427,18 @@ class ExactPlayer:
         self._awaited[name] += 1
         key = name, self._awaited[name]
         if self.is_exact and (resumed := await self._resumed(key)):
-            return _result_of(resumed, default)
+            return result_of(resumed, default)
         resumed = None if self.is_over else self._read_ahead(*key)
         if resumed:
             await self.tolerant.reached(resumed)
-        return _result_of(resumed, default) if resumed and resumed.error != "cancelled" else default
+        return result_of(resumed, default) if resumed and resumed.error != "cancelled" else default
 
     async def awaited_exactly(self, name: str) -> Resumed | None:
         """Wait for the recorded end of some work, and raise its error. Return None if the replay departs first."""
         self._awaited[name] += 1
         resumed = await self._resumed((name, self._awaited[name])) if self.is_exact else None
         if resumed and resumed.error:
-            _result_of(resumed, None)
+            result_of(resumed, None)
         return resumed
 
     async def _resumed(self, key: tuple[str, int]) -> Resumed | None:
@@ -453,7 +467,7 @@ def _fits(call: calls.Call, recorded: object) -> bool:
     return redacted(call) == recorded
 
 
-def _result_of(resumed: Resumed, default: T) -> T:
+def result_of(resumed: Resumed, default: T) -> T:
     if resumed.error:
         raise ERRORS.get(resumed.error, Exception)(resumed.result.decode(errors="replace"))
     result: T = decoder_of(type(default))(resumed.result)

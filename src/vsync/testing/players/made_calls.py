@@ -27,8 +27,8 @@ from vsync.tools.request_text import (
     is_internal,
     reply_text,
     value_text,
-    without_session,
 )
+from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, Answer, Ask
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -49,6 +49,13 @@ class Place(NamedTuple):
         return f"{self.file.removeprefix(os.getcwd() + os.sep)}:{self.line}"
 
 
+class Source(NamedTuple):
+    """What has made a call: the ``place`` and the ``task`` of a ``MadeCall``."""
+
+    place: Place | None = None
+    task: int = 0
+
+
 @attrs.frozen
 class MadeCall:
     """One call, without its id. A multicast has a single encoded body in ``bodies``, and not a batch.
@@ -61,6 +68,7 @@ class MadeCall:
         local_reply: For a read that a member answers from its own replica, the encoded reply. Such a read sends
             nothing, so the journal does not have it, and ``call`` is the request that a client would have sent.
         request: For a reply, the request that it answers, if that is known.
+        task: Identifies the task that made it, if the application's own code was running; else 0.
     """
 
     call: calls.Call
@@ -70,6 +78,7 @@ class MadeCall:
     place: Place | None = attrs.field(eq=False, default=None)
     local_reply: bytes | None = None
     request: Ask | None = attrs.field(eq=False, default=None)
+    task: int = attrs.field(eq=False, default=0)
 
     @property
     def answer(self) -> Answer | None:
@@ -103,24 +112,9 @@ class MadeCall:
 
     @property
     def is_barrier(self) -> bool:
-        """Whether it is the request that makes a read linearizable. A journal has no other trace of that argument."""
+        """Whether it is a request that only waits until all members have caught up."""
         ask = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
-        return isinstance(ask, Ask) and (ask.entry, bytes(ask.body)) in _BARRIERS
-
-    def meaning(self, *, with_encoding: bool) -> object:
-        """Return what is compared across releases: the call, without the envelope in which a tool sends it.
-
-        The encoded request of a tool has arguments that its ``text`` lacks, but also tickets and readings of the clock.
-        So that can be compared only while the replay takes the recorded steps.
-        """
-        envelope = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
-        words = self.spawn, self.to, self.text(characters_max=None)
-        if isinstance(envelope, Ask):
-            body = without_session(envelope).body
-            return words, (envelope.kind, envelope.wants_replies, bytes(body)) if with_encoding else None
-        if isinstance(envelope, Answer):
-            return words, envelope if with_encoding else None
-        return self
+        return isinstance(ask, Ask) and is_barrier(ask)
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
         """Return the call as source code, such as ``stock.put("sold", 3)`` or ``join("shop")``."""
@@ -144,6 +138,11 @@ class MadeCall:
         if isinstance(call, calls.Configure) and not with_bodies:
             texts[-1] = "..."
         return f"{type(call).__name__.lower()}({', '.join(texts)})"
+
+
+def is_barrier(ask: Ask) -> bool:
+    """Whether a request only waits until all members have caught up."""
+    return ask.kind == "cbcast" and (ask.entry, bytes(ask.body)) in _BARRIERS
 
 
 def _reply_text(answer: Answer, request: Call, with_bodies: bool, characters_max: int | None) -> str:
@@ -216,6 +215,26 @@ def running_place() -> Place | None:
     return None
 
 
+def is_vsync_running() -> bool:
+    """Whether vsync itself has called the function of asyncio that is running, and not the application."""
+    frame = sys._getframe()
+    while frame.f_back and not frame.f_globals["__name__"].startswith("asyncio."):
+        frame = frame.f_back
+    return frame.f_back is not None and not is_application(frame.f_back.f_code.co_filename)
+
+
+def waiting_for_barrier() -> set[tuple[str, ...]]:
+    """Return who waits for the barrier that the running task sends: for each, the last functions that led there."""
+    found = set()
+    for task in asyncio.all_tasks():
+        names: list[str] = []
+        for frame in _awaiting_frames(task):
+            if frame.f_code is caught_up_everywhere.__code__ and asyncio.current_task() in frame.f_locals.values():
+                found.add(tuple(names[-2:]))
+            names.append(frame.f_code.co_name)
+    return found
+
+
 def replying_place() -> Place | None:
     """Return the line of the application that is calling a method such as ``Request.reply``, if one is.
 
@@ -229,13 +248,14 @@ def replying_place() -> Place | None:
 
 def frames_of_task(task: asyncio.Task[Any]) -> list[FrameType]:
     """Return the frames of the application's own code in a task that waits, the innermost first."""
-    frames: list[FrameType] = []
+    return [frame for frame in _awaiting_frames(task) if is_application(frame.f_code.co_filename)][::-1]
+
+
+def _awaiting_frames(task: asyncio.Task[Any]) -> Iterator[FrameType]:
     coroutine: Any = task.get_coro()
     while frame := getattr(coroutine, "cr_frame", None):
-        if is_application(frame.f_code.co_filename):
-            frames.insert(0, frame)
+        yield frame
         coroutine = coroutine.cr_await
-    return frames
 
 
 @cache

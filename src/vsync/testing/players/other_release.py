@@ -1,19 +1,18 @@
 """Fits the journal of another release to the requests that the tools make today.
 
-A reply names its request by a number, and a process numbers its requests as it makes them. Suppose that today's tools
-make one request of their own before a ``put``, which the recorded release did not. The ``put`` is then request 8, but
-the journal answers it as request 7. And nothing answers the new request.
+A reply names its request by a number, and a process numbers its requests as it makes them. Where it can, the replay
+gives a request its recorded number (``new_requests``). But a journal of version 1 or 2 does not say what was sent, and
+a tool may poll at other times than it did. A request may then be number 8, while the journal answers it as number 7.
 
 A process gets a copy of each request for which it waits. So each recorded copy is paired with the request of the replay
-that is the same call, and it and its replies get the number of that one. A request that the recorded release never made
-is answered as members of that release would answer it. The tools then do as they do during a rolling upgrade.
+that is the same call, and it and its replies get the number of that one.
 """
 
 from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterable, Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -21,27 +20,14 @@ from vsync.errors import InputError
 from vsync.node.client.journal_format import Entry
 from vsync.node.values import calls
 from vsync.node.values.bodies import batch_of, bodies_in, encoded
-from vsync.node.values.events import PRESENCE
+from vsync.node.values.events import OWN, PRESENCE
 from vsync.node.values.sick_members import LAGGING, SICK
+from vsync.testing.players.made_calls import is_barrier
 from vsync.testing.players.requests import kind_of
-from vsync.tools.members.lineage import LINEAGE
-from vsync.tools.members.results import OPEN
-from vsync.tools.members.upgrades import Upgrade
 from vsync.tools.request_text import describe_request, envelope_in
-from vsync.tools.rpc.entries import mismatch
-from vsync.tools.rpc.envelopes import LISTS, NOTHING, Answer, Answers, Ask, raw
+from vsync.tools.rpc.envelopes import Answer, Answers, Ask
 from vsync.traces.joined import release_numbers
 from vsync.types import SITE_MAX, Address
-
-INTRODUCED: Final = {
-    Upgrade.AFTER_0_2.value: [0, 3],
-    LINEAGE: [0, 4],
-    OPEN: [0, 4],
-    Upgrade.AFTER_0_3.value: [0, 4],
-    Upgrade.AFTER_0_4.value: [0, 5],
-    Upgrade.AFTER_0_5.value: [0, 6],
-}
-"""The requests by which the tools find out what the members can do, each with the release since which they do."""
 
 
 class _Waiting(NamedTuple):
@@ -59,7 +45,7 @@ def names_used(journal: Iterable[Entry]) -> set[str]:
         for entry in journal:
             match entry.what:
                 case calls.Multicast(bodies=bodies) | calls.Messages(bodies=bodies):
-                    entries.update(ask.entry for ask in _requests_in(bodies))
+                    entries.update(ask.entry for ask in requests_in(bodies))
                 case calls.Join(name) | calls.Advance(name):
                     others.add(name)
     return entries | others if entries else set()
@@ -70,6 +56,7 @@ class Renumbering:
 
     def __init__(self, process: Address, release: str | None, known: set[str]) -> None:
         self._release = release_numbers(release)  # empty up to 0.3.0, whose journals do not name it
+        self.last_recorded = 0  # the number of the latest request in the journal
         self._process, self._known = process, known
         self._waiting: dict[int, _Waiting] = {}  # by number, oldest first
         self._replayed: dict[int, int] = {}  # by the number of a recorded request: that in the replay, if it is another
@@ -78,9 +65,22 @@ class Renumbering:
 
     def note_call(self, call: calls.Multicast) -> None:
         """Note the requests in a multicast of the replay."""
-        for ask in _requests_in(call.bodies):
+        for ask in requests_in(call.bodies):
             if ask.wants_replies or self._process in self._members.get(call.to[0], ()):  # else no copy comes
-                self._waiting[ask.number] = _Waiting(ask, call.to, _text_of(ask))
+                self._waiting[ask.number] = _Waiting(ask, call.to, text_of(ask))
+
+    def note_recorded(self, call: calls.Multicast) -> None:
+        """Note the requests in a multicast of the journal."""
+        for ask in requests_in(call.bodies):
+            self.last_recorded = ask.number
+
+    def is_unknown(self, ask: Ask) -> bool:
+        """Whether a tool makes this request for itself, and the recorded tools never made one like it."""
+        return ask.entry not in self._known and ask.entry.startswith(OWN) and describe_request(ask).is_internal
+
+    def is_in_flight(self, number: int) -> bool:
+        """Whether the replay has sent this request, and its copy has yet to come."""
+        return number in self._waiting
 
     def may_differ(self, group: str) -> bool:
         """Whether the tools may not join this group as recorded. Sessions and sick members got their rules in 0.5.0."""
@@ -89,8 +89,6 @@ class Renumbering:
     def answers_to_new(self, call: calls.Call) -> Iterator[calls.Notice]:
         """Yield the answers to a call that only the tools of a later release make; nothing for any other call."""
         match call:
-            case calls.Multicast():
-                yield from self._refusals(call)
             case calls.Advance(name, 0) if not self._release and name not in self._known:
                 yield calls.Watermark(call.id, 0, 0)
             case calls.Join(name) if name not in self._known and name.startswith(PRESENCE) and self.may_differ(name):
@@ -129,31 +127,20 @@ class Renumbering:
             return answer
         return replace(answer, number=self._recorded.get(answer.number, answer.number))
 
-    def _refusals(self, call: calls.Multicast) -> Iterator[calls.Messages]:
-        """Yield the copy of each request that the recorded members did not know, and their errors."""
-        me = self._process
-        for ask in _requests_in(call.bodies):
-            is_new = ask.entry not in self._known and self._release < INTRODUCED.get(ask.entry, [])
-            if is_new and ask.number in self._waiting:
-                del self._waiting[ask.number]
-                error = Answer(me, ask.number, "error", raw(mismatch({}, ask.entry, ask.kind)))
-                # A member must not serve it. But its reads wait until it has seen the number of its last request.
-                copy = Ask(ask.number, LISTS, ask.kind, False, NOTHING)
-                yield calls.Messages(call.to, ask.kind, me, batch_of([encoded(copy)]))
-                for member in self._members.get(call.to[0], ()):
-                    yield calls.Messages((me,), "cbcast", member, batch_of([encoded(error)]))
-
     def _copies_in(self, messages: calls.Messages) -> list[Ask]:
-        return _requests_in(messages.bodies) if messages.sender == self._process else []
+        return requests_in(messages.bodies) if messages.sender == self._process else []
 
     def _same_call(self, recorded: Ask, to: tuple[Address, ...]) -> _Waiting | None:
-        text = _text_of(recorded)
+        text = text_of(recorded)
         return next((each for each in self._waiting.values() if (each.to, each.text) == (to, text)), None)
 
     def _counterpart(self, recorded: Ask, to: tuple[Address, ...]) -> _Waiting | None:
         """Return the same call; or else one that can read its reply, as in the replay of any changed code."""
-        similar = (each for each in self._waiting.values() if each.to == to and _kind(each.ask) == _kind(recorded))
-        return self._same_call(recorded, to) or next(similar, None)
+        kind, same_number = kind_across_releases(recorded), self._waiting.get(recorded.number)
+        if self._release and same_number and kind_across_releases(same_number.ask) == kind:
+            return same_number
+        similar = [each for each in self._waiting.values() if each.to == to and kind_across_releases(each.ask) == kind]
+        return self._same_call(recorded, to) or next(iter(similar), None)
 
     def _pair(self, recorded: Ask, to: tuple[Address, ...]) -> None:
         # A member still has to apply a request that the replay has not made. No call waits for a negative number.
@@ -175,14 +162,16 @@ class Renumbering:
         return [encoded(replace(each, number=self._replayed.get(each.number, each.number))) for each in parts]
 
 
-def _requests_in(batch: bytes) -> list[Ask]:
+def requests_in(batch: bytes) -> list[Ask]:
+    """Return the requests among the bodies of a batch."""
     return [each for each in map(envelope_in, bodies_in(batch)) if isinstance(each, Ask)]
 
 
-def _kind(ask: Ask) -> str:
-    """Whether an interrupted job counts as failed has changed between releases."""
-    return kind_of(ask).replace(".job_given_back", ".job_failed")
+def kind_across_releases(ask: Ask) -> str:
+    """Like ``kind_of``. Whether an interrupted job counts as failed has changed between releases."""
+    return "a barrier" if is_barrier(ask) else kind_of(ask).replace(".job_given_back", ".job_failed")
 
 
-def _text_of(ask: Ask) -> str:
+def text_of(ask: Ask) -> str:
+    """Return the call that has made a request, in full."""
     return describe_request(ask).text(characters_max=None)

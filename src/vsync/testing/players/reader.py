@@ -1,12 +1,13 @@
 """Reads a journal for its players, and compares its calls with those that the application makes.
 
-With a journal of the same release, every call has to be the same. Another release has other traffic of its own, such as
-the list of a member's entries, so only the application's calls and the replies to those are compared.
+With a journal of the same release and Python, every call has to be the same. Otherwise the tools may have other traffic
+of their own, such as the list of a member's entries, so only the application's calls and the replies to those count.
 """
 
 from __future__ import annotations
 
-from collections import OrderedDict, deque
+import platform
+from collections import OrderedDict
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
@@ -19,7 +20,9 @@ from vsync.errors import InputError
 from vsync.node.client.journal_format import READ, Closed, Entry, Opened, Sample, entries_of, redacted
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in, encoded
-from vsync.testing.players.made_calls import Difference, MadeCall, Place
+from vsync.testing.players.bursts import Bursts
+from vsync.testing.players.comparison import Comparison
+from vsync.testing.players.made_calls import Difference, MadeCall, Place, Source
 from vsync.testing.players.other_release import Renumbering, names_used
 from vsync.testing.players.requests import RequestPairs
 from vsync.tools.request_text import envelope_in
@@ -35,9 +38,6 @@ REQUESTS_MAX: Final = 20_000
 
 REPLY_SECONDS: Final = 1
 """A killed process may have been about to send a reply that the replay sends this close to the end of the journal."""
-
-_Subject = tuple[int, Address, int] | None
-"""What a call is compared by: for a reply the process, the caller and the number of the request; else None."""
 
 
 class Observer:
@@ -61,12 +61,10 @@ class Reader:
         release: The release that has written it; None up to 0.3.0.
         about: The description of the node when it was opened.
         closed: The last entry, once it has been read. The journal of a killed process has none.
-        error: Why the journal could not be read to its end, once the reader has got there.
+        is_foreign: Whether another release or another Python has written it.
         names: The names of the groups that the process knows so far.
-        difference: The first call that differs, once that is known.
         pairs: The requests of the node's own process and of each spawned one, once it has started.
-        renumbering: For the node's own process, once it has started, if it has used the tools of another release.
-        is_exact: Whether the replay still takes the recorded steps.
+        renumberings: For the same processes, if the journal is foreign and has used the tools.
     """
 
     def __init__(self, journal: Path | Iterable[Entry], *, compares: bool = True) -> None:
@@ -74,8 +72,8 @@ class Reader:
         self.observer = Observer()
         self._is_alone = not compares  # no application runs, so the observer is told of the journal's calls
         # An application that is replayed makes its reads itself.
-        self._entries = (each for each in entries if not (compares and _is_read(each)))
-        first = next(self._entries, None)
+        entries = (each for each in entries if not (compares and _is_read(each)))
+        first = next(entries, None)
         match first and first.what:
             case Opened() as opened:
                 self.opened: Opened | None = opened
@@ -86,23 +84,33 @@ class Reader:
                 raise InputError("the journal is truncated: it does not begin with a description of its node")
         self._compares = compares and self.opened is not None  # older journals lack the bodies
         self.release = self.opened.release if self.opened else None
-        self._other_names: set[str] = set()  # empty unless the tools of another release have run
-        if compares and isinstance(journal, Path) and self.release != __version__:
+        python = self.opened.python if self.opened else None
+        self.is_foreign = (self.release, python) != (__version__, platform.python_version())
+        self._other_names: set[str] = set()  # empty unless the journal is foreign, and has used the tools
+        if compares and isinstance(journal, Path) and self.is_foreign:
             self._other_names = names_used(entries_of(journal))
-        self.renumbering: Renumbering | None = None
-        self.is_exact = True
+        self.renumberings: dict[int, Renumbering] = {}
+        self.comparison = Comparison(self.opened.clock if self.opened else 0, other_tools=bool(self._other_names))
         self._last_call_seconds = 0.0  # when the journal has had its latest call
-        self.error: InputError | None = None
-        self.head = self._next()
+        assert first is not None
+        self.bursts = Bursts(first, entries)
+        self.head = self.bursts.head
         self.seconds, self.step = 0.0, 0  # of the last entry that was taken
         self.closed: Closed | None = None
         self.names: dict[Address, str] = {}
-        self.difference: Difference | None = None
         self.pairs: dict[int, RequestPairs] = {}
         self._lookups: dict[tuple[int, int], str] = {}  # the group of each unanswered one, by process and id
         self._requests: OrderedDict[tuple[Address, int], Ask] = OrderedDict()  # by caller and number
-        self._expected: dict[_Subject, deque[MadeCall]] = {}  # the journal's calls that the application has not made
-        self._actual: dict[_Subject, deque[MadeCall]] = {}  # and the reverse
+
+    @property
+    def difference(self) -> Difference | None:
+        """The first call that differs, once that is known."""
+        return self.comparison.difference
+
+    @property
+    def error(self) -> InputError | None:
+        """Why the journal could not be read to its end, once the reader has got there."""
+        return self.bursts.error
 
     def __iter__(self) -> Iterator[Entry]:
         while self.head:
@@ -112,22 +120,23 @@ class Reader:
 
     def take(self) -> Entry:
         """Return the head, and go on to the next entry."""
-        entry = self.head
-        assert entry is not None
-        self.head, self.seconds, self.step = self._next(), entry.seconds, entry.step
+        entry = self.bursts.take()
+        self.head, self.seconds, self.step = self.bursts.head, entry.seconds, entry.step
         match what := entry.what:
             case Closed():
                 self.closed = what
             case calls.Ready(process):
                 self.pairs[entry.spawn] = RequestPairs(process)
-                if self._other_names and not entry.spawn:
-                    self.renumbering = Renumbering(process, self.release, self._other_names)
+                if self._other_names:
+                    self.renumberings[entry.spawn] = Renumbering(process, self.release, self._other_names)
             case calls.Joined(group=name, address=address):
                 self.names[address] = name
             case calls.Lookup(name) | calls.Monitor(str() as name):
                 self._lookups[entry.spawn, what.id] = name
             case calls.Done(id, Address() as address) if (entry.spawn, id) in self._lookups:
                 self.names[address] = self._lookups.pop((entry.spawn, id))
+            case calls.Multicast() if entry.spawn in self.renumberings:
+                self.renumberings[entry.spawn].note_recorded(what)
             case calls.Messages():
                 self._note_requests(what)
             case Sample(name, _, [str() as read, bytes() as query, bytes() as reply]) if name == READ:
@@ -139,7 +148,7 @@ class Reader:
                 self.observer.call_made(call)
         elif isinstance(what, calls.Call):
             self._last_call_seconds = entry.seconds
-            self._compare(self._expected, what, entry.spawn, entry.seconds, [])
+            self._compare(what, entry.spawn, entry.seconds, None)
         return entry
 
     def note_read(self, entry: str, query: bytes, reply: bytes, seconds: float, place: Place | None) -> None:
@@ -147,16 +156,17 @@ class Reader:
         request = calls.Multicast((), "cbcast", encoded(Ask(0, entry, "cbcast", False, Raw(query))))
         self.observer.call_made(MadeCall(request, 0, seconds, place=place, local_reply=reply))
 
-    def made_calls(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> list[MadeCall]:
-        """Describe a call, or each body and reply of a batch. ``places`` has the line of each body, or is empty."""
+    def made_calls(self, call: calls.Call, spawn: int, seconds: float, sources: list[Source]) -> list[MadeCall]:
+        """Describe a call, or each body and reply of a batch. ``sources`` has that of each body, or is empty."""
         if not isinstance(call, calls.Multicast):
-            return [MadeCall(replace(redacted(call), id=0), spawn, seconds, place=places[0] if places else None)]
+            place, task = sources[0] if sources else Source()
+            return [MadeCall(replace(redacted(call), id=0), spawn, seconds, place=place, task=task)]
         made = []
         for index, body in enumerate(bodies_in(call.bodies)):
-            made += self.made_with(replace(call, bodies=body), spawn, seconds, places[index] if places else None)
+            made += self.made_with(replace(call, bodies=body), spawn, seconds, sources[index] if sources else Source())
         return made
 
-    def made_with(self, call: calls.Multicast, spawn: int, seconds: float, place: Place | None) -> list[MadeCall]:
+    def made_with(self, call: calls.Multicast, spawn: int, seconds: float, source: Source) -> list[MadeCall]:
         """Describe a multicast that has one body in place of a batch. That body may hold several replies."""
         call, to = replace(call, id=0), tuple(self.names.get(each, each) for each in call.to)
         match envelope_in(call.bodies):
@@ -165,50 +175,44 @@ class Reader:
             case Answer() as answer:
                 answers = [answer]
             case _:
-                return [MadeCall(call, spawn, seconds, to, place)]
-        return [self._reply(MadeCall(call, spawn, seconds, to, place), answer) for answer in answers]
+                return [MadeCall(call, spawn, seconds, to, source.place, task=source.task)]
+        return [self._reply(MadeCall(call, spawn, seconds, to, source.place), answer) for answer in answers]
 
-    def compare(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> None:
+    def compare(self, call: calls.Call, spawn: int, seconds: float, sources: list[Source]) -> None:
         """Compare a call of the application with the journal's next one, as soon as that has been read."""
-        if self.renumbering and not spawn and isinstance(call, calls.Multicast):
-            self.renumbering.note_call(call)
-        self._compare(self._actual, call, spawn, seconds, places)
+        if spawn in self.renumberings and isinstance(call, calls.Multicast):
+            self.renumberings[spawn].note_call(call)
+        self._compare(call, spawn, seconds, sources)
 
     def misses_a_call(self) -> bool:
         """Whether the journal has had a call that the application has not made."""
-        return bool(self.difference or self._expected)
+        return bool(self.difference or self.comparison.expected)
+
+    def request_answered_by(self, answer: Answer) -> Ask | None:
+        """Return the request of a reply, if that is known."""
+        return self._requests.get((answer.caller, answer.number))
 
     def compare_the_rest(self) -> None:
         """Note a call that only one of the two has, now that the application has made its last."""
-        self.observer = Observer()
-        while self.head and (self._actual.keys() - {None} or not self.misses_a_call()):
+        self.observer, comparison = Observer(), self.comparison
+        while self.head and (comparison.actual or not self.misses_a_call()):
             self.take()
+        comparison.finish()
         found = [self.difference] if self.difference else []
-        found += [Difference(waiting[0], None) for waiting in self._expected.values()]
+        found += [Difference(waiting[0], None) for waiting in comparison.expected.values()]
         is_complete = self.closed and self.closed.by_application  # a killed process might have made more calls
-        for subject, waiting in self._actual.items():
-            # The recorded process has lived to make a call of the tools, which is not compared, in place of this one.
-            has_gone_on = self._other_names and not self.is_exact and waiting[0].seconds <= self._last_call_seconds
-            if (
-                is_complete
-                or (has_gone_on and not subject)
-                or (subject and waiting[0].seconds < self.seconds - REPLY_SECONDS)
-            ):
-                found.append(Difference(None, waiting[0]))
-        self.difference = min(found, key=lambda each: each.seconds, default=None)
+        for subject, (made, *_) in comparison.actual.items():
+            if subject:
+                has_gone_on = made.seconds < self.seconds - REPLY_SECONDS
+            else:  # the recorded process has lived to make a call of the tools, which is not compared, in its place
+                has_gone_on = bool(comparison.drift_seconds) and made.seconds <= self._last_call_seconds
+            if is_complete or has_gone_on:
+                found.append(Difference(None, made))
+        comparison.difference = min(found, key=lambda each: each.seconds, default=None)
 
     def _reply(self, multicast: MadeCall, answer: Answer) -> MadeCall:
-        request = self._requests.get((answer.caller, answer.number))
+        request = self.request_answered_by(answer)
         return attrs.evolve(multicast, call=replace(multicast.call, bodies=encoded(answer)), request=request)
-
-    def _is_compared(self, made: MadeCall) -> bool:
-        """In 0.4.0, the tools had barriers in other places."""
-        return not self._other_names or made.is_of_application or (made.is_barrier and self.release != "0.4.0")
-
-    def _are_same(self, expected: MadeCall, actual: MadeCall) -> bool:
-        if expected == actual or not self._other_names:
-            return expected == actual
-        return expected.meaning(with_encoding=self.is_exact) == actual.meaning(with_encoding=self.is_exact)
 
     def _note_requests(self, messages: calls.Messages) -> None:
         for body in bodies_in(messages.bodies):
@@ -217,54 +221,19 @@ class Reader:
                 if len(self._requests) > REQUESTS_MAX:
                     self._requests.popitem(last=False)
 
-    def _next(self) -> Entry | None:
-        """Entries are also taken inside the application's calls, which must not fail because the file is damaged."""
-        try:
-            return next(self._entries, None)
-        except InputError as error:
-            self.error = error
-            return None
-
-    def _compare(
-        self,
-        waiting: dict[_Subject, deque[MadeCall]],
-        call: calls.Call,
-        spawn: int,
-        seconds: float,
-        places: list[Place | None],
-    ) -> None:
-        """Compare bodies one by one, and a reply with the reply to the same request.
-
-        How bodies are batched depends on timing. So does the order of replies, because some of them wait for a log.
-        """
+    def _compare(self, call: calls.Call, spawn: int, seconds: float, sources: list[Source] | None) -> None:
+        """Pass a call on to the comparison. One without ``sources`` is the journal's."""
         if not self._compares or isinstance(call, UNANSWERED):
             return
-        for made in self.made_calls(call, spawn, seconds, places):
-            if spawn in self.pairs:
-                self.pairs[spawn].add(made, is_recorded=waiting is self._expected)
-            if self.renumbering and waiting is self._actual and made.answer:
-                made = self._reply(made, self.renumbering.as_recorded(made.answer))
-            if not self._is_compared(made):
-                continue
-            answer = made.answer
-            subject = (spawn, answer.caller, answer.number) if answer else None
-            if self.difference and not answer:
-                continue  # replies are still paired, since an earlier one may turn out to be missing
-            waiting.setdefault(subject, deque()).append(made)
-            if subject in self._expected and subject in self._actual:
-                expected, actual = _take_first(self._expected, subject), _take_first(self._actual, subject)
-                if not self.difference and not self._are_same(expected, actual):
-                    self.difference = Difference(expected, actual)
-                    self._expected.pop(None, None)
-                    self._actual.pop(None, None)
+        is_recorded, renumbering = sources is None, self.renumberings.get(spawn)
+        for made in self.made_calls(call, spawn, seconds, sources or []):
+            if not renumbering and spawn in self.pairs:
+                self.pairs[spawn].add(made, is_recorded=is_recorded)
+            if renumbering and not is_recorded and made.answer:
+                made = self._reply(made, renumbering.as_recorded(made.answer))
+            if not self._other_names or made.is_of_application:
+                self.comparison.add(made, is_recorded=is_recorded)
 
 
 def _is_read(entry: Entry) -> bool:
     return type(entry.what) is Sample and entry.what.name == READ
-
-
-def _take_first(waiting: dict[_Subject, deque[MadeCall]], subject: _Subject) -> MadeCall:
-    first = waiting[subject].popleft()
-    if not waiting[subject]:
-        del waiting[subject]
-    return first

@@ -86,7 +86,8 @@ class Caller:
     def of(cls, process: Process) -> Caller:
         """Return the caller of this process; the first call makes it."""
         if not isinstance(process.tap, Caller):
-            process.tap = cls(process)
+            make: Callable[[Process], Caller] = getattr(process.line, "caller_class", cls)  # a replay has its own
+            process.tap = make(process)
         return process.tap
 
     def share(self, kind: type[P]) -> P:

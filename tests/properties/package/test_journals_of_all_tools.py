@@ -1,0 +1,118 @@
+"""A journal survives a change of vsync's own steps, be it by a release or by the version of Python."""
+
+import asyncio
+import json
+import runpy
+import tarfile
+from functools import partial
+
+import pytest
+
+from support.later_release import STEPS, add_step
+from support.releases import FOLDER
+from vsync import tools
+from vsync.testing import simulate
+from vsync.testing.journals import JournalReplay
+from vsync.tools.members.upgrades import Upgrade, upgraded_view
+
+
+@pytest.fixture(scope="module", params=sorted(FOLDER.glob("journals/*.tar.xz")), ids=lambda path: path.name)
+def stored(request, tmp_path_factory):
+    """A folder for each Python, which `support.released_tools` has written."""
+    folder = tmp_path_factory.mktemp("journals")
+    with tarfile.open(request.param) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(folder)
+    return folder
+
+
+def replayed(journal, program):
+    """Return the first call that differs, and what the program has seen."""
+    seen, names = {}, runpy.run_path(str(program))
+    main, see = names[journal.parent.name.partition("-")[0]], names["into"](seen)
+    replay = JournalReplay(partial(main, see=lambda *values: replay.player.is_over or see(*values)), journal)
+    replay.run()
+    return replay.reader.difference, seen
+
+
+@pytest.mark.parametrize(
+    "step", [None, *(pytest.param(name, marks=[pytest.mark.long] * (name != "together")) for name in STEPS)]
+)
+def test_each_program_sees_what_it_saw(stored, step, monkeypatch):
+    """Also if the queue, the locks and the configuration take further steps."""
+    if step:
+        add_step(monkeypatch, STEPS[step])
+    journals = sorted(stored.glob("*/*/*.journal"))
+    assert len(journals) >= 44
+    for journal in journals:
+        seen = json.loads(journal.with_name("seen.json").read_text()).get(journal.name, {})
+        assert replayed(journal, journal.parents[1] / "program.py") == (None, seen), journal
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("PRICE = 3", "PRICE = 3 + 1"),
+        ("ttl=1)", "ttl=1.0001)"),
+        ("timeout=4", "timeout=5"),
+        ('await notes.post("last", sale)', "pass"),
+        ("await mode.set(sale)", "await mode.set(sale); await mode.set(sale)"),
+    ],
+)
+def test_a_changed_application_is_noticed_among_other_steps(stored, old, new, monkeypatch, tmp_path, vsync):
+    add_step(monkeypatch, STEPS["together"])
+    text = (stored / "3.11/program.py").read_text()
+    assert old in text
+    (tmp_path / "changed.py").write_text(text.replace(old, new))
+    for name in ("n.journal", "n.3.journal"):
+        assert vsync("replay", stored / "3.11/data-power" / name, "--main", f"{tmp_path}/changed.py:data") == 1
+        assert "a fault that has since been corrected" in " ".join(vsync.out.split())
+
+
+@pytest.fixture
+def changed(tmp_path, monkeypatch):
+    """Call this to record a program as another release, and to replay it with other arguments."""
+
+    def run(main, **arguments):
+        monkeypatch.setattr("vsync.node.client.journal.__version__", "0.7.0")
+        simulate(main, nodes=1, journal=tmp_path / "journal")
+        replay = JournalReplay(partial(main, **arguments), tmp_path / "journal")
+        replay.run()
+        return replay
+
+    return run
+
+
+@pytest.mark.parametrize("in_one_task", [False, True])
+def test_only_the_calls_of_different_tasks_may_change_places(changed, in_one_task):
+    async def main(node, order="ab", steps=0):
+        async def send(letters):
+            for letter in letters:
+                await group.cbcast(letter)
+
+        async with node.join("g") as group:
+            for _ in range(steps):
+                await asyncio.sleep(0)
+            await asyncio.gather(*map(send, [order] if in_one_task else order))
+
+    assert bool(changed(main, order="ba", steps=1).reader.difference) == in_one_task
+
+
+def test_a_read_that_has_become_linearizable_is_noticed(changed):
+    async def main(node, linearizable=False):
+        tools.Map(service := tools.Service(node, "shop"), "stock", int)
+        async with service:
+            await tools.Map(tools.Client(node, "shop"), "stock", int).get("apples", linearizable=linearizable)
+
+    assert changed(main, linearizable=True).reader.difference.actual.is_barrier
+
+
+@pytest.mark.parametrize("upgrade", Upgrade)
+def test_a_request_that_the_journal_never_names_is_answered_as_by_older_members(changed, upgrade):
+    async def main(node, asks=False):
+        tools.Map(service := tools.Service(node, "shop"), "stock", int)
+        async with service:
+            return await upgraded_view(service._member.caller, service._member.watch, upgrade=upgrade) if asks else None
+
+    replay = changed(main, asks=True)
+    assert (replay.result, replay.reader.difference) == (0, None)
