@@ -56,11 +56,21 @@ def with_old_arguments(self: Any, *arguments: Any, **named: Any) -> Any:
     return self.multicast_batch((MessageId(old["p"], old["n"]),), old["to"], old["kind"], (old["payload"],))
 
 
+def with_old_bugs(init: Any, self: Any, *arguments: Any, **named: Any) -> None:
+    """Make a ``GroupsMachine``, and apply its ``wire_version`` as a ``Site`` would."""
+    init(self, *arguments, **named)
+    if "wire_version" in named:
+        from vsync.site.old_releases import restore_bugs
+
+        restore_bugs(self, named["wire_version"])
+
+
 NAMES: dict[str, dict[str, object]] = {
     "requests": {"Multicasting.__attrs_attrs__": ATTRS_FIELDS},
     "protocols.cbcast_lists": {"CbcastListsMachine.settle": "take_due_actions"},
     "protocols.gbcast": {"GbcastMachine.go_on": "allow_close"},
     "protocols.groups.changes": {"notice": "report_change"},
+    "protocols.groups.departed": {"RecentlyDeparted": "site.old_releases:RecentlyDeparted"},
     "protocols.groups.directory": {"bereft": "without_failed_sites", "in_vain": "name_already_taken"},
     "protocols.groups.machine": {
         "GroupsMachine.before": "previous_groups",
@@ -83,6 +93,7 @@ NAMES: dict[str, dict[str, object]] = {
 }
 
 SIGNATURES = {
+    "protocols.groups.machine": {"GroupsMachine.__init__": with_old_bugs},
     "site.site": {
         "Site.__init__": renamed_argument("founding", "initial_view"),
         "Site.count_on": renamed_argument("written_off", "evicted"),

@@ -25,7 +25,6 @@ from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.groups.directory import Directory
 from vsync.protocols.groups.request_queue import RequestQueue
 from vsync.types import Address, Group, View
-from vsync.version import WIRE_VERSION
 
 REACHED_MAX: Final = 1 << 8
 """How many lists of destinations are cached."""
@@ -34,15 +33,8 @@ REACHED_MAX: Final = 1 << 8
 class IndexedGroups(GroupsMachine):
     """A ``GroupsMachine`` whose lookups take the same time however many groups there are."""
 
-    def __init__(
-        self,
-        who: Address,
-        *,
-        recording: bool = True,
-        requests: RequestQueue | None = None,
-        wire_version: int = WIRE_VERSION,
-    ) -> None:
-        super().__init__(who, recording=recording, requests=requests, wire_version=wire_version)
+    def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
+        super().__init__(who, recording=recording, requests=requests)
         # For the driver, which empties it (`Site.take_changed_groups`): the local processes whose groups have changed,
         # each with the changed groups that it is still in.
         self.regrouped: dict[Address, dict[Address, Group]] = {}

@@ -13,7 +13,6 @@ Paper: Birman and Joseph 1987, section 2.4.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Collection, Iterable
 from typing import Final
 
@@ -56,18 +55,3 @@ class Departed:
     def learn(self, bitmaps: Iterable[tuple[Address, bytes]]) -> None:
         """Take the bitmaps of the oldest site. It has applied every failure that this one has, so nothing is lost."""
         self._bitmaps.update((site, bytearray(bitmap)) for site, bitmap in bitmaps)
-
-
-class RecentlyDeparted(Departed):
-    """What a site remembered before ``DEPARTED_VERSION``, and told nobody. Only the replay of a recording needs it."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._latest: deque[Address] = deque(maxlen=10_000)
-
-    def __contains__(self, process: Address) -> bool:
-        return process in self._latest
-
-    def add(self, process: Address) -> None:
-        """Note a failure, and forget the oldest if there are too many."""
-        self._latest.append(process)
