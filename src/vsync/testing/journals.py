@@ -155,6 +155,8 @@ class JournalReplay(Generic[T]):
             ended = application if application.done() else playing
             if not self.is_stopped and (ended is application or not ended.exception()):
                 self.reader.compare_the_rest()
+            elif not self.is_stopped:
+                self.reader.comparison.finish()
             if not self.is_stopped and not (ended.cancelled() and player.was_cancelled):
                 ended.result()
         finally:

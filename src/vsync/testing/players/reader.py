@@ -64,7 +64,7 @@ class Reader:
         is_foreign: Whether another release or another Python has written it.
         names: The names of the groups that the process knows so far.
         pairs: The requests of the node's own process and of each spawned one, once it has started.
-        renumberings: For the same processes, if the journal is foreign and has used the tools.
+        renumberings: For the same processes, if the journal is foreign.
     """
 
     def __init__(self, journal: Path | Iterable[Entry], *, compares: bool = True) -> None:
@@ -127,7 +127,7 @@ class Reader:
                 self.closed = what
             case calls.Ready(process):
                 self.pairs[entry.spawn] = RequestPairs(process)
-                if self._other_names:
+                if self._other_names or (self._compares and self.is_foreign):
                     self.renumberings[entry.spawn] = Renumbering(process, self.release, self._other_names)
             case calls.Joined(group=name, address=address):
                 self.names[address] = name
