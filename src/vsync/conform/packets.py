@@ -126,7 +126,8 @@ class _Reader:
     def _is_of_the_harness(self) -> bool:
         """Whether the next event is one that no node has written."""
         event = self._events[0]
-        is_first_view = isinstance(event, Installed) and event.view.id == 1 and event.process not in self._origin
+        # A joiner has asked before it installs. The number of a view says nothing, since a profile may change it.
+        is_first_view = isinstance(event, Installed) and event.process not in self._origin
         return is_first_view or isinstance(event, Crashed | JoinAsked | Stated)
 
     def _events_of_the_harness(self, before: int) -> None:

@@ -14,6 +14,7 @@ from vsync.conform.given_runs import words_of
 from vsync.conform.levels import Settings
 from vsync.conform.repeatability import RUNS_VARY
 from vsync.conform.search import OUT_OF_BUDGET, ProgramTest, Report
+from vsync.errors import InputError
 from vsync.shell import command as shell_command
 
 
@@ -73,13 +74,16 @@ def _message(report: Report, folder: Path, program: Sequence[str]) -> str:
     failed = report.failed
     assert failed is not None
     assert failed.failure is not None
-    files = save(failed, folder)
     lines = [f"{failed.failure.rule}: {failed.failure.sentence}.", *failed.failure.details]
     lines += [f"The run, with {failed.scenario.nodes} nodes:", *told_moves(failed)]
     lines += [each.short for each in explained(failed)[:1]]
     lines += [f"It fails again in {report.recurrences} of {report.repeats} repeats."] if report.repeats else []
     lines += [OUT_OF_BUDGET] if report.is_out_of_budget else []
     lines += [RUNS_VARY] if report.nondeterminism else []
+    try:
+        files = save(failed, folder)
+    except InputError as error:
+        return "\n".join([*lines, f"The run cannot be saved: {error}"])
     lines.append(f"The picture: {files['picture']}")
     if not failed.failure.needs_earlier_runs:
         lines.append(f"To repeat the run: {shell_command('vsync', 'replay', files['trace'], '--', *program)}")

@@ -10,7 +10,7 @@ from support.searches import searched_runs
 from vsync.conform import Scenario, Settings, save
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Commit, Crash, Delay, Drop, Propose, Redeliver, Wait
+from vsync.conform.moves import Commit, Crash, Delay, Drop, Multicast, Propose, Redeliver, Wait
 from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 
@@ -93,3 +93,19 @@ def test_only_a_packet_that_was_sent_arrives_again_and_only_as_the_faults_allow(
     assert [json.loads(step.line)["body"]["entry"] for step in result.steps if step.sent_in >= 0] == expected
     header = json.loads(save(result, tmp_path)["trace"].read_text().partition("\n")[0])
     assert header["configuration"]["conform"]["version"] == 3
+
+
+@pytest.mark.parametrize("link", [("n1", "*"), ("*", "n2")])
+def test_a_redelivery_may_name_any_node(link):
+    nodes, settings = ReferenceNodes(), Settings(level="fifo")
+    named, unnamed = (
+        play(nodes, settings, Scenario(2, (Multicast("n1"), Wait(5), Redeliver(*each, "datagram"))))
+        for each in (("n1", "n2"), link)
+    )
+    assert not unnamed.skipped
+    assert unnamed.steps == named.steps
+
+
+def test_no_fault_outlasts_the_patience():
+    runs = searched_runs(ReferenceNodes(gossip_node()), Settings(level="fifo", faults="delay", patience_ms=40), 30)
+    assert max(run.extent.fault_ms for run in runs) <= 40

@@ -148,3 +148,12 @@ def test_a_missing_program_leads_to_the_command_that_writes_one(vsync, tmp_path,
     assert vsync(*suggested) == 0
     assert "vsync conform --level causal -- python3 node.py" in vsync.out
     assert [path.name for path in tmp_path.iterdir()] == ["node.py"]
+
+
+def test_a_folder_that_cannot_be_written_does_not_hide_the_failure_from_a_test_suite(program):
+    with pytest.raises(AssertionError, match=r"(?s)NoDuplication: .*cannot be saved"):
+        assert_conforms(program(DELIVERS_TWICE), "fifo", output="node.py/out", time_limit=AT_ONCE)
+
+
+def test_one_seed_and_its_aimed_runs_may_be_given_several_cores(program):
+    assert check_program(program(), Settings(level="fifo"), runs=100, cores=2, time_limit=AT_ONCE).passed

@@ -6,7 +6,7 @@ from pathlib import Path
 from support.pictures import having, history_in, playbacks_in
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.evidence import save
-from vsync.conform.moves import Delay, Duplicate, Lose, Multicast, Wait
+from vsync.conform.moves import Crash, Delay, Duplicate, Lose, Multicast, Wait
 from vsync.conform.packets import _label
 from vsync.conform.slicing import sliced
 
@@ -40,3 +40,12 @@ def test_a_run_without_progress_does_not_look_fine(vsync, program):
     save(run_scenario(command, Settings(level="fifo"), Scenario(2, (Multicast("n1"),))), "run")
     assert vsync("show", "run/run.jsonl") == 1
     assert "MulticastLiveness is broken" in vsync.out
+
+
+def test_a_run_is_drawn_even_if_its_profile_renumbers_the_views(program):
+    request = "    def on_request(self, body):\n"
+    keeps_the_number = f'{request}        "view" in body and self.tell("install", view=body["view"] | {{"id": 1}})\n'
+    settings = Settings(level="views", profile="same-view")
+    run = run_scenario(program((request, keeps_the_number)), settings, Scenario(3, (Crash("n3"),)))
+    assert run.failure
+    assert save(sliced(run), "run")["picture"].exists()

@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from vsync.cli.conformance.conform_report import failure_as_json
 from vsync.conform import Scenario, Settings, protocol, run_scenario
 from vsync.conform.moves import Join, Multicast, Restart
 
@@ -53,3 +54,9 @@ def test_the_moves_after_a_join_wait_for_the_joiner(tmp_path):
 def test_a_node_that_never_gets_ready_fails_the_run(tmp_path):
     failure = play(tmp_path, 10**9, Restart("n1"), step_seconds=1).failure
     assert failure.sentence.startswith("n1 did not write init_ok within 3 s")
+
+
+def test_the_step_of_a_failure_counts_inputs_in_json_as_in_the_text(program):
+    command = program(("sender=self.me)", 'sender="n2")'))
+    run = run_scenario(command, Settings(level="fifo", real_time=True), Scenario(2, (Multicast("n1"),)))
+    assert failure_as_json(run)["step"] == 3, "after two inits"

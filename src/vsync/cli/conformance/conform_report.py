@@ -87,8 +87,7 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
     if (failure.kind in ("safety", "accuracy") or failure.rule == ASSERTION_RULE) and failure.step >= 0:
         step = result.steps[failure.step]
-        number = sum(bool(each.line) for each in result.steps[: failure.step + 1])  # in real time, some have no input
-        terminal.show(Text(f"It breaks at step {number}, at {step.at_ms} ms, in {step.node}."))
+        terminal.show(Text(f"It breaks at step {_step_number(result)}, at {step.at_ms} ms, in {step.node}."))
     if found := explained(result):
         terminal.show(render_explanation(found[0]))
         terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
@@ -110,6 +109,12 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
             terminal.show(Text(), *map(_hanging, failure.details))
     if result.settings.level == LOG and failure.kind == "safety":  # the report of a stall has these lines already
         terminal.show(*_last_errors(result))
+
+
+def _step_number(result: RunResult) -> int:
+    """Return how many inputs there were up to the failure. In real time, a node also acts without one."""
+    assert result.failure is not None
+    return sum(bool(each.line) for each in result.steps[: result.failure.step + 1])
 
 
 def _last_errors(result: RunResult) -> Iterator[Text]:
@@ -168,7 +173,7 @@ def failure_as_json(result: RunResult) -> dict[str, Any]:
     return attrs.asdict(
         result.failure, filter=lambda field, _: field.name not in ("is_costly", "needs_earlier_runs", "step")
     ) | {
-        "step": result.failure.step + 1 or None,
+        "step": _step_number(result) or None,
         "nodes": result.scenario.nodes,
         "moves": [msgspec.to_builtins(made.move) for made in result.made],
         "steps": len(result.steps),

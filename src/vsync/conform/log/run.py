@@ -206,9 +206,9 @@ class LogRun(Engine):
                     self._ask(node, "add_node", name)
             case moves.RemoveNode(node=node, member=member):
                 self._ask(node, "remove_node", member)
-            case moves.Redeliver(source=source, dest=dest):
+            case moves.Redeliver():
+                source, dest = self._redeliver(move)
                 self._record(dest, "duplicate", f"is about to get a copy of a packet from {source}")
-                self._redeliver(move)
             case moves.Heal():
                 self._network.heal(self.now_ms)
                 self._connections.heal()

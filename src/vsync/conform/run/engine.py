@@ -23,7 +23,7 @@ from vsync.conform import moves, protocol
 from vsync.conform.application import Breach
 from vsync.conform.extent import RESTART, Extent
 from vsync.conform.levels import LOG, Settings
-from vsync.conform.moves import FAULT_OF, MS_MAX, Move, Scenario, why_impossible
+from vsync.conform.moves import ANY, FAULT_OF, MS_MAX, Move, Scenario, why_impossible
 from vsync.conform.network import Network
 from vsync.conform.processes import Node, Nodes
 from vsync.conform.protocol import HARNESS, Misbehaviour, Output, Packet, encode, input_line
@@ -280,15 +280,22 @@ class Engine(ABC):
         return past
 
     def _original(self, move: moves.Redeliver) -> Sent | None:
-        alike = (sent for sent in self.past_packets(move.source, move.dest) if sent.packet.name == move.kind)
+        links = [
+            (source, dest) for source, dest in self._sent if move.source in (source, ANY) and move.dest in (dest, ANY)
+        ]
+        alike = [sent for link in links for sent in self.past_packets(*link) if sent.packet.name == move.kind]
+        alike.sort(key=lambda sent: (sent.step, sent.place), reverse=True)
         sent = next(islice(alike, move.skip, None), None)
-        return sent if sent and self.is_running(move.dest) else None
+        return sent if sent and self.is_running(sent.packet.dest) else None
 
-    def _redeliver(self, move: moves.Redeliver) -> None:
+    def _redeliver(self, move: moves.Redeliver) -> tuple[str, str]:
+        """Let an old packet arrive next, and return its sender and its receiver."""
         sent = self._original(move)
         assert sent is not None
         self.steps[sent.step].arrivals[sent.place] += (self.now_ms,)
-        self._after_fault(0, partial(self._input, move.source, move.dest, sent.packet.body, 0, sent.step))
+        source, dest = self.steps[sent.step].node, sent.packet.dest
+        self._after_fault(0, partial(self._input, source, dest, sent.packet.body, 0, sent.step))
+        return source, dest
 
     # -- Crashes --------------------------------------------------------------------------------
 

@@ -188,7 +188,7 @@ class Adversary(Sustained):
         What is held back arrives early in the next leader's turn, or in the turn after that.
         """
         run, leader, others = self._run, step.node, [name for name in majority if name != step.node]
-        ms = min(left_ms + self._pick((0, turn_ms, turn_ms)) + self._pick((0, 1, 2, 3, 4)), MS_MAX)
+        ms = self._ms(left_ms + self._pick((0, turn_ms, turn_ms)) + self._pick((0, 1, 2, 3, 4)))
         self._focus = [leader]
         if self._decision in step.moments:
             if self._has_spare() and "crash" in self._faults and self._odds(0.5):
@@ -211,7 +211,7 @@ class Adversary(Sustained):
 
     def _hold_a_packet(self) -> None:
         """A packet is in flight while the group moves on, and arrives when it does something similar again."""
-        run, ms = self._run, min(2 * self._lasting_ms(self._timeouts_ms[-1]), MS_MAX)
+        run, ms = self._run, self._ms(2 * self._lasting_ms(self._timeouts_ms[-1]))
         stir, is_reply = self._pick((self._request, self._change)), False
         if self._settings.reaches("state") and self._odds(0.3):
             sender, dests = f"n{len(run.nodes) + 1}", self._nodes()

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from msgspec import UNSET
 
-from vsync.conform.moves import ANY, MS_MAX, Delay, Drop, Duplicate, Lose, Moment, Redeliver, Reorder, Restart
+from vsync.conform.moves import ANY, Delay, Drop, Duplicate, Lose, Moment, Redeliver, Reorder, Restart
 from vsync.conform.protocol import Packet, Store
 from vsync.conform.strategies.watching import Watching
 
@@ -28,7 +28,7 @@ class Faults(Watching):
     """The part of an adversary that disturbs packets and restarts nodes."""
 
     def _block(self, source: str, dest: str, ms: int | None = None) -> None:
-        ms = min(ms or self._any_ms(), MS_MAX)
+        ms = self._ms(ms or self._any_ms())
         is_long = ms > 10 * self._timeouts_ms[-1]  # all retransmissions would arrive at the end of a delay
         may_delay = not is_long or "loss" not in self._faults
         self._make_one_of(Lose(source, dest, ms), *[Delay(source, dest, ms)] * may_delay)
