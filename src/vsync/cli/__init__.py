@@ -103,7 +103,9 @@ def _listing(commands: Mapping[str, str], width: int = 15) -> str:
 def _print(text: str) -> int:
     try:
         print(text, flush=True)
-    except BrokenPipeError:
+    except OSError as error:
+        if not isinstance(error, BrokenPipeError):
+            print(f"vsync: {error.strerror}", file=sys.stderr)
         sys.stdout = None
         return _NO_RESULT
     return 0

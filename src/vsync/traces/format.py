@@ -412,7 +412,6 @@ class TraceReader(JsonLines):
         self.unknown: Counter[str] = Counter()
         self.lookalikes: dict[str, list[int]] = {}
         """By process: the lines of those unknown events whose names or fields are like those of known ones."""
-        self.end_label = ""
         self._crashed: dict[str, int] = {}
         self._who: dict[str, set[str]] = {kind: set() for kind in KINDS}
         self._mistaken: dict[tuple[str, str], tuple[int, str]] = {}  # by kind and process: the first line and its name
@@ -421,7 +420,11 @@ class TraceReader(JsonLines):
             problem = "the file ends in the middle of its first line" if self.truncated else "the file is empty"
             hint = f"; {IMPORT_IT}" if self.truncated else ""
             raise NoHeader(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}{hint}")
-        self.header = self._header(first)
+        self.begin_log(first)
+
+    def begin_log(self, header: dict[str, Any]) -> None:
+        """Takes the JSON object of the header that applies from here on."""
+        self.header, self.end_label = self._header(header), ""
         self._known = None if self.header.processes is None else frozenset(self.header.processes)
 
     def __iter__(self) -> Iterator[Event]:

@@ -5,7 +5,6 @@ The logs that end early are listed in the header, so the trace gets the same ver
 """
 
 import contextlib
-import io
 import json
 import re
 import shutil
@@ -133,8 +132,7 @@ class _Joiner:
         for line, fields in reader.objects():
             if fields.get("format") == FORMAT:
                 self._finish(name, log, reader, is_last=False)
-                reader.header = TraceReader(io.BytesIO(encoded(fields)), f"{name}: line {line}").header
-                reader.end_label = ""
+                reader.begin_log(fields)
                 log = self._begin(name, reader.header, before + line)
                 continue
             event = reader.event(line, fields)  # which refuses what is wrong, with the name of the file

@@ -112,7 +112,8 @@ class Recorder:
         """Records that the process has failed. No event may follow. `fields` are further fields of the event."""
         self._write("crash", **fields)
         # A process that fails may not get as far as `close`. No line may name it after its crash.
-        self._mark_end(f"log of {self.process}")
+        if fields.get("process") in (None, self.process):  # a supervisor's log goes on
+            self._mark_end(f"log of {self.process}")
 
     def mark(self, label: object, **fields: Any) -> None:
         """Records a note for people or custom guarantees.

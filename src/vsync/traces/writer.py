@@ -16,7 +16,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.traces.ends import end_mark
-from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Moved, Stepped
+from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Installed, Moved, Stepped
 
 
 class TraceWriter:
@@ -147,6 +147,8 @@ def event_fields(event: Event) -> dict[str, Any]:
     if isinstance(event, Stepped):
         return {key: value for key, value in fields.items() if value is not None}
     fields["event"] = event.kind
+    if isinstance(event, Installed) and not event.view.id:
+        del fields["view"]["id"]
     if fields.get("group") == DEFAULT_GROUP:
         del fields["group"]
     if fields.get("primitive") == CBCAST:

@@ -92,3 +92,15 @@ def test_a_closed_pipe_ends_the_command_quietly(words: tuple[str, ...]) -> None:
     assert command.wait(timeout=120) == 2
     assert "Traceback" not in errors
     assert "rror" not in errors
+
+
+def test_help_that_cannot_be_written_is_no_violation(vsync, monkeypatch):
+    """Exit code 1 would mean one."""
+
+    class FullDisk:
+        def write(self, text):
+            raise OSError(28, "No space left on device")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("sys.stdout", FullDisk())
+        assert vsync("--help") == 2

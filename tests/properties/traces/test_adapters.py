@@ -114,3 +114,42 @@ def test_what_spuser_prints(vsync) -> None:
 def test_a_log_that_is_cut_in_a_time_stamp_ends_with_a_gap(tmp_path):
     (log := tmp_path / "a.log").write_text("12:00 vsync: me a\n12:01 vsync: view 0 a\n12:")
     assert [*events_of([str(log)], numbered=True, primitive="cbcast")][-1].get("label") == "gap"
+
+
+NOTES = ["vsync: me a", "vsync: view 0 a", "vsync: send 1", "vsync: deliver a 1"]
+
+
+def write_log(name: str, lines: list[str], form: str = "%s") -> None:
+    Path(name).write_text("".join(form % line + "\n" for line in lines))
+
+
+def test_a_refused_import_writes_nothing_to_a_pipe(vsync):
+    """The next command would pass the beginning of the trace."""
+    write_log("a.log", NOTES)
+    assert vsync("import", "jgroups", "a.log", "-o", "-") == 0
+    assert "end of log" in vsync.out
+    write_log("a.log", [*NOTES, "vsync: snd 2"])
+    assert vsync("import", "jgroups", "a.log", "-o", "-") == 2
+    assert not vsync.out
+
+
+@pytest.mark.parametrize(("between", "code"), [([], 1), (["cron[2]: tick"], 0), (["-- MARK --"], 0)])
+def test_a_duplicate_that_syslogd_has_only_counted_is_found(vsync, between, code):
+    lines = [*(f"app[1]: {note}" for note in NOTES), *between, "last message repeated 2 times"]
+    write_log("a.log", lines, "Jan  1 10:00:00 north %s")
+    assert vsync("import", "jgroups", "a.log", "-o", "t.jsonl") == 0
+    assert vsync("check", "t.jsonl") == code
+
+
+@pytest.mark.parametrize(("system", "view"), [("jgroups", "view 2"), ("corosync", "view")])
+def test_a_restart_in_a_missing_file_is_not_blamed_on_the_old_process(vsync, system, view):
+    write_log("a.log.2", ["vsync: me 1/7"])
+    for member, code in ("1/7", 0), ("1/8", 2):
+        write_log("a.log", [f"{view} {member}", "send 1", f"deliver {member} 1"], "vsync: %s")
+        assert vsync("import", system, "a.log", "a.log.2", "-o", "t.jsonl", "--allow", "gaps") == code
+    assert "may have restarted" in vsync.err
+
+
+def test_a_note_in_json_may_follow_the_time_that_docker_adds(vsync):
+    write_log("a.log", NOTES, '2026-01-01T10:00:00.1Z {"msg": "%s"}')
+    assert vsync("import", "jgroups", "a.log", "-o", "t.jsonl") == vsync("check", "t.jsonl") == 0

@@ -271,3 +271,14 @@ def test_a_gap_before_the_first_event_of_a_process_counts_unless_it_starts_later
     """Its earlier events may be in the gap. That says nothing about the next log."""
     events = imported(HEAD + rules, files | {"b.log": "I am b\nsent 1\n"})
     assert [event["event"] for event in events] == [*expected, "multicast"]
+
+
+def test_a_rotated_file_that_copies_the_beginning_of_the_next_is_refused_however_long():
+    copy = "10:00:00 view 1: a\n" + "idle\n" * 1500
+    with pytest.raises(InputError, match="rotated files overlap"):
+        imported(HEAD + VIEW, {"a.log.1": copy, "a.log": copy + "10:00:01 view 2: a\n"})
+
+
+def test_a_line_that_is_cut_off_in_the_log_of_a_supervisor_is_a_gap():
+    events = imported(HEAD + rule("crash", r"killed (?P<process>\w+)"), {"s.log": "killed a\nkilled b"})
+    assert events[-1].get("label") == "gap"

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import gzip
+from pathlib import Path
+
 import pytest
 
 import vsync as package
 from vsync.errors import InputError
+from vsync.traces.format import open_trace
+from vsync.traces.writer import TraceWriter
 
 
 @pytest.fixture(autouse=True)
@@ -28,3 +33,35 @@ def test_the_recorder_replaces_no_file_and_validates_each_event(vsync) -> None:
         log.deliver("n1-1")
     assert vsync("check", "--merge", "logs") == 1
     assert "n2.jsonl:2, 20" in vsync.out
+
+
+def recorded(process: str) -> bytes:
+    with package.Recorder(f"{process}.jsonl", processes=[process]) as log:
+        log.install(None, ["a", "b"])
+    return Path(f"{process}.jsonl").read_bytes()
+
+
+def test_the_crash_of_another_process_does_not_end_the_log() -> None:
+    with package.Recorder("a.jsonl") as log:
+        log.crash(process="b")
+        assert "end of log" not in Path("a.jsonl").read_text()
+
+
+def test_each_of_several_logs_in_a_file_is_merged_by_its_own_header(vsync) -> None:
+    Path("all.jsonl").write_bytes(recorded("a") + recorded("b"))
+    assert vsync("check", "--merge", "all.jsonl") == 0
+
+
+def test_a_log_is_not_merged_with_its_compressed_copy(vsync) -> None:
+    Path("a.jsonl.gz").write_bytes(gzip.compress(recorded("a")))
+    assert vsync("check", "--merge", "a.jsonl", "a.jsonl.gz") == 2
+    assert "leave it out" in vsync.err
+
+
+def test_a_view_without_a_number_is_written_as_it_was_read() -> None:
+    recorded("a")
+    with open_trace("a.jsonl") as reader, TraceWriter("copy.jsonl", reader.header) as writer:
+        (install,) = reader
+        writer.write(install)
+    with open_trace("copy.jsonl") as reader:
+        assert list(reader) == [install]

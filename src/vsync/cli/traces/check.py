@@ -66,7 +66,7 @@ from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.locate import modules_from
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of
-from vsync.traces.files import has_node_steps
+from vsync.traces.files import has_node_steps, without_copies
 from vsync.traces.jepsen_store import is_of_jepsen
 from vsync.traces.writer import write_whole
 
@@ -171,6 +171,7 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             of_nodes = []
         logs = [(name, path) for name, path in files if path not in of_nodes]
         if arguments.merge:
+            _refuse_copies(logs)
             checked = [check_merged(logs, options, scratch, arguments.output)]
         else:
             found = find_logs(logs, scratch)
@@ -193,6 +194,14 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 terminal.show(Text(), advice)
     fields = {"files": [each.as_json() for each in results], "runs": _logs_by_run(found)}
     return Outcome(exit=Exit.worst(each.exit for each in deciding), fields=fields)
+
+
+def _refuse_copies(logs: Sequence[tuple[str, Path]]) -> None:
+    """Raise InputError for a log beside its compressed copy: merged, each of its events would happen twice."""
+    originals = set(without_copies(path for _, path in logs))
+    for name, path in logs:
+        if path not in originals:
+            raise InputError(f"{name} comes from copying another of these logs: leave it out, or name their directory")
 
 
 def _report(results: Sequence[FileResult], terminal: Terminal, covered: Sequence[Text], *, tables: bool) -> None:

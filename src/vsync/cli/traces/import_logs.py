@@ -5,6 +5,10 @@ and about the views, and `unused`, a phrase for each cause of `--allow` that app
 """
 
 import argparse
+import contextlib
+import shutil
+import sys
+import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -81,7 +85,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     else:
         found = events_of(arguments.system, logs, plain=arguments.plain, skipped=skipped)
     events, gaps = Counter[str](), dict[str, None]()
-    with TraceWriter(output, attrs.evolve(header, marks_end=True)) as writer:
+    with _whole_or_nothing(output) as file, TraceWriter(file, attrs.evolve(header, marks_end=True)) as writer:
         for event in validated(found):
             writer.write(event)
             events[event["process"]] += 1
@@ -106,6 +110,26 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             f"If only some lines matter, say which in {arguments.system}, as with must_match = 'view|deliver'."
         )
     return concluded(Outcome(exit=Exit.HOLDS, fields=fields | {"notes": notes}), unused, allowed, terminal)
+
+
+@contextlib.contextmanager
+def _whole_or_nothing(output: str) -> Iterator[Path | str]:
+    """Yield the file to write. A pipe gets its content only if the block succeeds.
+
+    Otherwise, the next command would take the beginning of a refused import for a log that ends early, and pass it.
+    """
+    if output != STANDARD_STREAM and not Path(output).is_fifo():
+        yield output
+        return
+    with (
+        contextlib.nullcontext(sys.stdout.buffer) if output == STANDARD_STREAM else open(output, "wb") as pipe,
+        tempfile.TemporaryDirectory(prefix="vsync-") as directory,
+    ):
+        trace = Path(directory, "trace.jsonl")
+        yield trace
+        with trace.open("rb") as whole:
+            shutil.copyfileobj(whole, pipe)
+        pipe.flush()
 
 
 def _header(arguments: argparse.Namespace, by_patterns: PatternImport | None) -> Header:

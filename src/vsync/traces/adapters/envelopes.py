@@ -52,6 +52,11 @@ _SUPPRESSED: Final = re.compile(
 )
 _HIDDEN: Final = re.compile(r"\[[\d.]{1,12} ?[BKMG] blob data\]$")
 _REPEATED: Final = re.compile(r" ?message repeated (?P<times>\d{1,9}) times: \[ ?(?P<text>.*)\]")
+_LAST_REPEATED: Final = re.compile(
+    rf"(?P<time>{_SYSLOG_TIME}|{_ISO_TIME}) (?P<host>\w[\w.-]{{0,254}}) (?:syslogd: )?"
+    r"last message repeated (?P<times>\d{1,9}) times?"
+)
+"""As the classic syslogd says the same, without the text."""
 REPEATS_MAX: Final = 2
 """A line that syslog says was repeated is restored at most this often, which is enough to show a duplicate."""
 
@@ -72,14 +77,19 @@ def log_lines(files: Sequence[LogFile], *, plain: bool = False) -> Iterator[LogL
     A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read.
     """
     reader, last = _Reader(), deque[LogLine](maxlen=OVERLAP_LINES_MAX)
+    beginning: list[LogLine] = []
     for file in files:
+        earlier, beginning = beginning, []
         if file.after_gap:
             yield LogLine(f"{file.path}:1", None, None)
         for number, line in enumerate(reader.plain(file.path) if plain else reader.unwrapped(file.path)):
             if not number:
                 _refuse_overlap(line, last)
+            if number < OVERLAP_LINES_MAX:
+                beginning.append(line)
             last.append(line)
             yield line
+        _refuse_same_beginning(beginning, earlier)
     yield from (LogLine(origin, None, stream) for (stream, _), (origin, _) in reader.partial.items())
 
 
@@ -95,6 +105,14 @@ def _refuse_overlap(first: LogLine, last: Iterable[LogLine]) -> None:
                     f"{first.origin} repeats {line.origin}: if the rotated files overlap, remove the repeated lines "
                     "from one; if the line was printed twice, join the files with cat"
                 )
+
+
+def _refuse_same_beginning(beginning: Sequence[LogLine], earlier: Sequence[LogLine]) -> None:
+    """Raises InputError if the previous file, however long, is a copy of the beginning of this one."""
+    pairs = list(zip(beginning, earlier, strict=False))
+    if len(pairs) == len(earlier) and all(line._replace(origin=other.origin) == other for line, other in pairs):
+        for line, other in pairs:
+            _refuse_overlap(line, [other])
 
 
 def _without_colours(text: str) -> str:
@@ -131,6 +149,7 @@ class _Reader:
         self._heading = ""
         self._continued: tuple[str, str, str] | None = None
         """The indentation, stream and time with which journalctl continues a message of several lines."""
+        self._last_of_host: dict[str, LogLine] = {}
 
     def plain(self, path: str) -> Iterator[LogLine]:
         for origin, raw in raw_lines_of(path):
@@ -185,11 +204,17 @@ class _Reader:
         elif cri := _CRI.match(text):
             rest, is_last = text[cri.end() :], cri["part"] == "F"
             yield from self._joined(origin, rest, self._heading, cri["channel"], cri["time"], is_last=is_last)
+        elif (repeated := _LAST_REPEATED.fullmatch(text)) and repeated["host"] in self._last_of_host:
+            again = self._last_of_host[repeated["host"]]._replace(origin=origin, time=repeated["time"])
+            yield from [again] * min(int(repeated["times"]), REPEATS_MAX)
         elif (syslog := _SYSLOG.match(text)) and (syslog["pid"] or (syslog["old"] and syslog["host"])):
-            yield from self._of_syslog(origin, text, syslog)
+            for line in self._of_syslog(origin, text, syslog):
+                self._last_of_host[syslog["host"]] = line
+                yield line
         elif _SUPPRESSED.match(text):
             yield LogLine(origin, None, None)
         else:
+            self._last_of_host.clear()  # a repetition may be of this line, whose host is not known
             yield LogLine(origin, text, self._heading)
 
     def _of_syslog(self, origin: str, line: str, prefix: re.Match[str]) -> Iterator[LogLine]:

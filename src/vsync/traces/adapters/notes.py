@@ -19,7 +19,7 @@ from vsync.errors import InputError
 from vsync.traces.adapters.envelopes import LogLine, log_lines
 from vsync.traces.adapters.lines import OWN_LOGS, Fields
 from vsync.traces.adapters.members import is_name, names_in
-from vsync.traces.adapters.processes import Processes
+from vsync.traces.adapters.processes import Processes, gap_of
 from vsync.traces.adapters.rotation import series_of
 from vsync.traces.format import GAP, PRIMITIVES
 
@@ -28,6 +28,8 @@ REMEDY: Final = "record with a client that `vsync examples DIR` writes into DIR/
 TIME_KEYS: Final = ("time", "timestamp", "@timestamp", "ts")
 _SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s|gap\b))")
 _LOGFMT: Final = re.compile(r'\b(?:msg|message)=("(?:[^"\\]|\\.)*+")')
+_BEFORE_JSON: Final = re.compile(r"(?:\d[\d:.TZ+-]{18,40} )?(?=\{)")
+"""Nothing, or the time that `docker logs --timestamps` adds."""
 _JGROUPS_VIEW: Final = re.compile(r"\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*\])")
 _NUMBER: Final = re.compile(r"[0-9]{1,30}")
 
@@ -39,7 +41,7 @@ def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: boo
         processes.next_log()
         for line in log_lines(files, plain=plain):
             if line.text is None:
-                yield from processes.gaps(line)
+                yield from (gap_of(name, line) for name in processes.note_gap(line))
             elif "vsync:" in line.text and (found := _note_in(line.text)):
                 time, note = found[0] or line.time, found[1]
                 if len(words := note.split()) == 2 and words[0] == "me" and is_name(words[1]):
@@ -53,7 +55,7 @@ def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: boo
                     raise InputError(
                         f"{line.origin}: {note.strip()[:60]!r} is not a valid me, view, send or deliver line: {REMEDY}"
                     )
-                processes.refuse_interleaved(event, line)
+                processes.refuse_misattributed(event, line)
                 yield {**event, "process": me, "origin": line.origin} | ({"time": time} if time else {})
         if not processes.running:
             raise InputError(f'{files[-1].path}: no line contains "{SIGN}": {REMEDY}. {OWN_LOGS}')
@@ -63,8 +65,9 @@ def _note_in(text: str) -> tuple[str, str] | None:
     """Returns the time and the note in a line, if it has one."""
     time = ""
     with contextlib.suppress(ValueError, RecursionError):
-        if text.startswith("{") and isinstance(fields := json.loads(text), dict):
-            time = next((str(fields[key]) for key in TIME_KEYS if key in fields), "")
+        if prefix := _BEFORE_JSON.match(text):
+            fields = json.loads(text[prefix.end() :])
+            time = next((str(fields[key]) for key in TIME_KEYS if key in fields), prefix[0])
             text = next((value for value in fields.values() if isinstance(value, str) and SIGN in value), text)
         elif (quoted := _LOGFMT.search(text)) and SIGN in quoted[1]:
             time, text = text[: quoted.start()], json.loads(quoted[1])

@@ -74,16 +74,19 @@ class PatternImport:
         lines, log = log_lines(files, plain=plain), unrotated(files[-1].path)
         name = log if self.patterns.process_name else Path(log).stem
         gap: LogLine | None = None
+        is_of_supervisor = True  # then it goes on after a crash, and its gaps may hide further ones
         while batch := [*_batch(lines)]:
             for line, found in zip(batch, self._search(batch), strict=True):
                 known = len(self._in_log)
                 if line.text is None:
                     gap = line
-                    yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs)
+                    self._processes.note_gap(line)
+                    yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs or is_of_supervisor)
                 elif found and (event := self._event(line, *found, name)):
                     if gap and len(self._in_log) > known:  # a process whose start and first events may be in it
                         yield gap_of(event["process"], gap)
                     if event["event"] not in ("crash", "mark"):  # a supervisor may log these
+                        is_of_supervisor = False
                         self._order.add(event, log)
                     yield event
         if not self._in_log:
@@ -170,7 +173,7 @@ class PatternImport:
             return None
         self._views.add(event)
         if not named:
-            self._processes.refuse_interleaved(event, line)
+            self._processes.refuse_misattributed(event, line)
         return gap_of(process, line) if rule.event == "gap" else event
 
     def _inferred_process(self, line: LogLine, rule: Rule, log_name: str) -> str:

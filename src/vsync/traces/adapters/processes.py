@@ -3,7 +3,7 @@
 A process announces itself when it starts. The later lines of its stream are its own, until another process announces
 itself there: after a restart, or because logs were concatenated. If the lines of several processes were interleaved in
 one stream instead, they cannot be told apart. That shows when the last process seems to do the same thing twice, and
-such a log is refused.
+such a log is refused. So is one whose next view after a gap shows that the announcement of a restart may be lost.
 """
 
 from collections.abc import Iterable, Iterator
@@ -23,6 +23,9 @@ class Processes:
         """The origin of each start."""
         self._shared: dict[str | None, tuple[str, str, dict[object, object]]] = {}
         """For a stream in which a process follows another in one file: that file, the other, and the events since."""
+        self._unconfirmed: dict[str, str] = {}
+        """The origin of a gap, for each process that no view has listed since."""
+        self._left_after_gap: set[tuple[str, str | None]] = set()  # process and group
 
     def next_log(self) -> None:
         """Forgets the streams."""
@@ -42,7 +45,28 @@ class Processes:
         if before and _file(self._started[before]) == _file(line.origin):
             self._shared[line.stream] = _file(line.origin), before, {}
 
-    def refuse_interleaved(self, event: Fields, line: LogLine) -> None:
+    def refuse_misattributed(self, event: Fields, line: LogLine) -> None:
+        """Raises InputError if this event looks like that of another process than the running one."""
+        self._refuse_interleaved(event, line)
+        self._refuse_lost_restart(event, line)
+
+    def _refuse_lost_restart(self, event: Fields, line: LogLine) -> None:
+        process, kind = self.running.get(line.stream, ""), event["event"]
+        if process not in self._unconfirmed:
+            return
+        member = process, event.get("group")
+        if kind == "install" and process in event["view"]["members"]:
+            del self._unconfirmed[process]
+            self._left_after_gap = {each for each in self._left_after_gap if each[0] != process}
+        elif kind == "leave":  # with Corosync, that is what a view without the process is taken for
+            self._left_after_gap.add(member)
+        elif kind == "install" or (kind == "deliver" and member in self._left_after_gap):
+            raise InputError(
+                f"{line.origin}: {process} is not a member here, and may have restarted in the lines that are missing "
+                f"at {self._unconfirmed[process]}: add the line with its new name there, or end the log there"
+            )
+
+    def _refuse_interleaved(self, event: Fields, line: LogLine) -> None:
         """Raises InputError if this event of the running process looks like that of an earlier one in its stream."""
         if line.stream not in self._shared or event["event"] not in ("install", "multicast", "deliver"):
             return
@@ -56,11 +80,11 @@ class Processes:
             )
         seen[key] = what
 
-    def gaps(self, line: LogLine) -> Iterator[Fields]:
-        """Yields a mark for each running process that a gap concerns."""
-        for stream, name in self.running.items():
-            if line.stream in (None, stream):
-                yield gap_of(name, line)
+    def note_gap(self, line: LogLine) -> list[str]:
+        """Notes that lines are missing, and returns the running processes that this concerns."""
+        names = [name for stream, name in self.running.items() if line.stream in (None, stream)]
+        self._unconfirmed |= dict.fromkeys(names, line.origin)
+        return names
 
 
 def gap_of(process: str, line: LogLine) -> Fields:
