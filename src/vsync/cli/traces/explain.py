@@ -166,7 +166,7 @@ def _explain_failure(failure: Failure, check_result: CheckResult, file: str, ter
         commands |= divergence_commands(failure.divergence, failure.journals, failure.main)
     if commands:
         terminal.show(Text(), suggested(commands, terminal.columns))
-    fields = {"file": file, "explanations": [], "minimised": None, "unused": dict(check_result.unused)}
+    fields: dict[str, Any] = {"file": file, "explanations": [], "minimised": None, "unused": dict(check_result.unused)}
     told = {"failure": failure.error, "divergence": msgspec.to_builtins(failure.divergence)}
     return Outcome(exit=Exit.VIOLATED, fields={**fields, **told})
 

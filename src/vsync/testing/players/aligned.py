@@ -60,6 +60,7 @@ class _Burst:
 
     seconds: float
     is_as_recorded: bool  # whether all earlier steps have been
+    has_shifted: bool = False
     has_read: bool = False  # whether a read has got its result, so that a barrier would make it linearizable
     has_timed_out: bool = False  # whether a cancellation of the main task is the application's own
     sleeps: list[int] = attrs.Factory(list)  # the numbers of the timers of brief sleeps in the tools
@@ -100,6 +101,7 @@ class AlignedPlayer(ExactPlayer):
                 await self._apply(entry, application)
 
     def _note_shift(self) -> None:
+        self._burst.has_shifted = True
         if self.departure is None and self.is_exact:
             self.departure = self.seconds
             self.reader.comparison.drift_seconds = self._drift_seconds
@@ -194,8 +196,10 @@ class AlignedPlayer(ExactPlayer):
 
     async def _idle_until(self, entry: Entry) -> None:
         """Finish the burst, and fire the timers before this entry that the journal does not have."""
-        if self._bursts.is_simulated:  # on a real host, the recorded steps may just have been slow
-            await self._run_until(lambda: False)
+        is_long = self.departure is not None and entry.seconds - self.reader.seconds > BRIEF_SECONDS
+        if self._ready and not (self._bursts.is_simulated or self._burst.has_shifted or is_long):
+            return  # a real host may just have been busy with something else
+        await self._run_until(lambda: False)
         for _ in range(LAST_STEPS_MAX if self.departure is not None else 0):
             await self._run_until(lambda: False)
             if not self._is_next(entry):

@@ -58,11 +58,11 @@ class Bursts:
             yield entry
 
     def rest_of_burst(self) -> Iterator[Entry]:
-        """Yield the entries up to the next idleness. A busy application has none, so this also ends after a while."""
+        """Yield the entries up to the next idleness that is certain, and at most those of ``drift_seconds``."""
         before = self.last
         for entry in self._upcoming():
             is_far = entry.seconds > self.last.seconds + self.drift_seconds and not arises_in_a_step(entry)
-            if is_far or self._is_idle_between(before, entry):
+            if is_far or (self.is_simulated and self._is_idle_between(before, entry)):
                 return
             yield entry
             before = entry
