@@ -205,9 +205,13 @@ HasRead ==
         /\ PrintT(<<"conflicts", trace, Cardinality(found)>>)
     /\ UNCHANGED <<log, trace, sent, scopes, scope, length, astray, first>>
 
+(* Delivery Integrity is evaluated at the end too, since an edit may make   *)
+(* it ask for more. With a multicast in a gap, it would be false there.     *)
+Integrity == IF Traces[trace].unsent = {} THEN {"DeliveryIntegrity"} ELSE {}
+
 (* The formulas of this scope. Even without messages, those about messages  *)
 (* would take long in a large group.                                        *)
-Checked == (IF scope = NoGroup THEN AcrossGroups ELSE InOneGroup) \ Traces[trace].unchecked
+Checked == (IF scope = NoGroup THEN AcrossGroups \cup Integrity ELSE InOneGroup) \ Traces[trace].unchecked
 
 Evaluate ==
     /\ phase = "evaluate"

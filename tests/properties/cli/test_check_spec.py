@@ -13,6 +13,7 @@ import vsync
 from vsync import tools
 from vsync.check.many_files import open_files
 from vsync.cli import main
+from vsync.locate import traces_directory
 from vsync.modelcheck.validation import pieces
 from vsync.modelcheck.validation.node_steps import as_one_run, may_depend_on
 from vsync.modelcheck.validation.recorded.writing import site_of_line
@@ -164,3 +165,14 @@ def test_a_node_that_has_recorded_no_steps_is_named() -> None:
     lines = [{"action": "SiteViews!Crash", "site": "1.1", "clock": 1}, {"event": "crash", "process": "3.1.1"}]
     with pytest.raises(vsync.InputError, match=r"the log of 3\.1\.1 has no clocks: record steps at all nodes"):
         as_one_run(list(enumerate(lines)))
+
+
+@pytest.mark.java
+def test_an_invalid_step_is_named_by_its_line_in_the_file(vsync, tmp_path):
+    """Its place in the run differs if the file has blank lines, or is sorted by the clocks of nodes."""
+    header, *lines = (traces_directory() / "good/cbcast/join_leave_crash.jsonl").read_text().splitlines()
+    place = next(place for place, line in enumerate(lines) if "Cbcast!Multicast" in line)
+    lines[place] = lines[place].replace('"current":', '"current":"x","was":')
+    (tmp_path / "run.jsonl").write_text("\n".join([header, "", *lines, ""]))
+    assert vsync("check", "--spec", "--json", tmp_path / "run.jsonl") == 2
+    assert f"line {place + 3} is not a valid step" in vsync.json["files"][0]["error"]

@@ -9,11 +9,16 @@ from typing import Any
 import pytest
 
 from properties.modelcheck.test_boundary import accepted_among, two_members
+from properties.modelcheck.test_store_histories import sequential
+from support.command_line import unwrapped
 from vsync.locate import docs_directory, module_folders, modules_from, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import read_module
+from vsync.modelcheck.validation.histories import NARROWED, REPLACED
 from vsync.modelcheck.validation.protocol import WRITERS
+from vsync.modelcheck.validation.recorded.lease import TRACE_LEASE
 from vsync.modelcheck.validation.recorded.system import IF_NEEDED, TRACE_SYSTEM
-from vsync.modelcheck.validation.replacements import RECORD, replaced_definitions
+from vsync.modelcheck.validation.replacements import RECORD, replaced_definitions, unread_edits
+from vsync.modelcheck.validation.service import check_files_with_tlc
 
 
 def edit(folder: Path, module: str, name: str, body: str) -> None:
@@ -47,14 +52,61 @@ def test_the_report_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -
     assert "Few" not in vsync.out
 
 
+def test_an_edit_is_named_if_only_a_replaced_definition_uses_it(tmp_path: Path) -> None:
+    """TraceLease replaces PromiseTo, and so never reads PromiseTime."""
+    assert [phrase for each in WRITERS for phrase in unread_edits(each.module, each.replaced)] == []
+    edit(tmp_path, "Lease", "PromiseTime", "0")
+    with modules_from([tmp_path, *module_folders()]):
+        phrases = [*unread_edits("TraceLease", TRACE_LEASE.replaced)]
+    assert phrases == ["Lease!PromiseTime, which TraceLease replaces by RecordedPromise"]
+
+
+@pytest.mark.java
+def test_the_report_on_a_history_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -> None:
+    """In this Store no write has an effect, so it does not have the accepted history."""
+    edit(tmp_path, "Store", "Data", "Initial")
+    sequential("write a -; read - a", tmp_path / "history")
+    assert vsync("check", "--model", "register", "--spec", tmp_path / "history", "--spec-directory", tmp_path) == 0
+    assert "your edit of Store!Data, which TraceStore replaces by DataOf" in unwrapped(vsync.out)
+
+
+@pytest.mark.java
+def test_a_rejection_names_an_edit_that_the_search_does_not_follow(vsync: Any, tmp_path: Path) -> None:
+    """This Store allows a stale read, but TraceStore tries no version from before a call."""
+    call = read_module(spec_file("Store.tla")).definitions["Call"].body
+    edit(tmp_path, "Store", "Call", call.replace("Len(history)", "1"))
+    sequential("write a -; write b -; read - a", tmp_path / "history")
+    assert vsync("check", "--model", "register", "--spec", tmp_path / "history", "--spec-directory", tmp_path) == 1
+    assert "may miss behaviors that your edit of Store!Call allows" in unwrapped(vsync.out)
+
+
+@pytest.mark.java
+def test_an_edit_of_delivery_integrity_is_read(tmp_path: Path) -> None:
+    """Even in a trace in which each delivery has its multicast."""
+    edit(tmp_path, "VSProperties", "DeliveryIntegrity", 'Messages("deliver") = {}')
+    with modules_from([tmp_path, *module_folders()]):
+        (result,) = check_files_with_tlc([traces_directory() / "good/service/join.jsonl"])
+    assert [name for _, name in result.first_events] == ["DeliveryIntegrity"]
+
+
 def test_each_replacement_was_written_for_the_present_definition() -> None:
     """If this fails, give the replacement the same edit, and then put the new digest into replacements.toml."""
     replaced = {writer.module: dict(writer.replaced) for writer in WRITERS}
     replaced["TraceSystem"] |= IF_NEEDED
-    digests = {name: digest for each in replaced.items() for name, digest, _ in replaced_definitions(*each)}
+    every = [*replaced.items(), ("TraceStore", REPLACED), ("TraceStore", NARROWED)]
+    digests = {name: digest for each in every for name, digest, _ in replaced_definitions(*each)}
     assert tomllib.loads(RECORD.read_text(encoding="utf-8")) == digests
 
 
 def test_the_manual_names_all_that_is_replaced_for_whole_sites() -> None:
     page = (docs_directory() / "concepts/verification.md").read_text(encoding="utf-8")
     assert [name for name in (*TRACE_SYSTEM.replaced, *IF_NEEDED) if f"`{name}`" not in page] == []
+
+
+@pytest.mark.java
+def test_the_report_on_a_scenario_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -> None:
+    """In a clone, the specification is edited in place."""
+    edit(tmp_path, "Groups", "Named", "0")
+    with modules_from([tmp_path, *module_folders()]):
+        assert vsync("scenario", "flush_keeps_a_number", "--spec") == 0
+    assert "your edit of Groups!Named" in unwrapped(vsync.out)

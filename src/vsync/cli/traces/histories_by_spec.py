@@ -9,7 +9,14 @@ import attrs
 
 from vsync.cli.outcome import Exit
 from vsync.errors import EngineError, InputError
-from vsync.modelcheck.validation.histories import WATCH, KeyTrace, StoreVerdict, check_with_store, traces_of
+from vsync.modelcheck.validation.histories import (
+    WATCH,
+    KeyTrace,
+    StoreVerdict,
+    check_with_store,
+    traces_of,
+    warnings_of_edits,
+)
 from vsync.testing.histories import Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.files import without_watches
 from vsync.testing.histories.history import Substep
@@ -115,6 +122,7 @@ def _result(asked: _Question, whole: StoreVerdict, calls: StoreVerdict) -> SpecR
         )
     else:
         sentence = f"TLC accepts {asked.scope} as a behavior of Store"
+    sentence = "; ".join([sentence, *warnings_of_edits(whole)])
     return SpecResult(
         exit=Exit.VIOLATED if unexplained or disagreement else Exit.HOLDS,
         sentence=f"{sentence}; {disagreement}" if disagreement else sentence,

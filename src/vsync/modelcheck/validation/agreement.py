@@ -12,6 +12,7 @@ Spec: TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 
 from __future__ import annotations
 
+import re
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -268,7 +269,7 @@ def _check_protocol(
                 before = attrs.evolve(before, unchecked=rest.total(), not_checked=rest)
             return [(before, reason or problem)]
         if len(paths) == 1:
-            return [(None, f"{paths[0]}: {_missing_argument(paths[0]) or problem}")]
+            return [(None, f"{paths[0]}: {_missing_argument(paths[0]) or _with_line_of_file(problem, numbers)}")]
         half = len(paths) // 2  # bisect, so that one unusable trace does not keep the others from being checked
         parts = (paths[:half], paths[half:])
         return [each for part in parts for each in _check_protocol(part, stop, on_evaluated, cores, prefix, on_steps)]
@@ -295,6 +296,13 @@ def _missing_argument(path: Path | str) -> str:
                 if not is_optional and (not isinstance(given, dict) or name not in given):
                     return f'line {line}: the step {action} lacks its argument "{name}": add it'
     return ""
+
+
+def _with_line_of_file(problem: InputError, numbers: Sequence[Sequence[int]]) -> str:
+    """Returns the error of a writer, which counts the lines of the run, with the line number in its only file."""
+    if not numbers:  # no writer has got the run
+        return str(problem)
+    return re.sub(r"^line (\d+)", lambda found: f"line {numbers[0][int(found[1]) - 2]}", str(problem))
 
 
 def _at_line_of_file(check_result: ProtocolResult, numbers: Sequence[int]) -> ProtocolResult:

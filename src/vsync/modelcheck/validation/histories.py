@@ -22,6 +22,7 @@ import attrs
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync.modelcheck.validation.replacements import edited, unread_edits
 
 MODULE: Final = "TraceStore"
 WATCH: Final = "watch"
@@ -41,10 +42,19 @@ INTEGER_MAX: Final = 2**31 - 1
 """TLC's integers have 32 bits."""
 ADVICE: Final = "check its beginning with --prefix, spread the operations over more keys, or leave out --spec"
 
+REPLACED: Final = {"Data": "DataOf", "Effective": "InLatest"}
+NARROWED: Final = {
+    "Call": "RecordedCall",
+    "Reply": "RecordedReply",
+    "Watch": "RecordedWatch",
+    "TakeEffect": "Update",
+}
+"""The actions of `Store` that the search tries only where they can succeed, unless an edit lets them allow more."""
+
 _CONFIGURATION: Final = """\
 CONSTANTS
     Client <- RecordedProcesses  CallId = {}  Operation = {}  Disk = {1}
-    Initial <- None  After <- DataAfter  Result <- ResultOf  Data <- DataOf  Effective <- InLatest
+    Initial <- None  After <- DataAfter  Result <- ResultOf
 SPECIFICATION TraceSpec
 VIEW TraceView
 """
@@ -144,6 +154,15 @@ def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int
         first = min(unexplained, key=lambda each: each.completed, default=None)
         verdicts.append(StoreVerdict(unexplained=first, gave_up="" if first else reason))
     return verdicts
+
+
+def warnings_of_edits(verdict: StoreVerdict) -> list[str]:
+    """Returns a clause for each edit of `Store` that may make this verdict wrong."""
+    warnings = [f"the history was not compared with your edit of {each}" for each in unread_edits(MODULE, REPLACED)]
+    if verdict.unexplained:
+        for name, by in edited(MODULE, NARROWED).items():
+            warnings.append(f"the search in {MODULE}!{by} may miss behaviors that your edit of {name} allows")
+    return warnings
 
 
 # ------------------------------------------------------------------------------------------ what TLC can check
@@ -278,7 +297,8 @@ def _search(traces: Sequence[KeyTrace], states_max: int) -> str:
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         Path(scratch, "RecordedTraces.tla").write_text(recorded, encoding="utf-8")
         config = Path(scratch, f"{MODULE}.cfg")
-        config.write_text(f"{_CONFIGURATION}CONSTANT StatesMax = {states_max}\n", encoding="utf-8")
+        replaced = "  ".join(f"{name} <- {by}" for name, by in REPLACED.items())
+        config.write_text(f"{_CONFIGURATION}CONSTANTS {replaced}  StatesMax = {states_max}\n", encoding="utf-8")
         module = Path(shutil.copy(spec_file(f"{MODULE}.tla"), scratch))  # so TLC finds the traces beside it
         is_brief = sum(len(trace.operations) for trace in traces) <= BRIEF_EVENTS_MAX
         result = run_tlc(module, config, library=module_folders(), brief=is_brief)

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from functools import lru_cache
 from typing import Final
 
@@ -25,17 +25,23 @@ _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 @lru_cache(maxsize=16)
 def pruned(modules: tuple[Module, ...], user: str) -> tuple[Module, ...]:
     """Returns the modules with only the definitions that the text `user` may depend on."""
+    needed = reached(modules, " ".join([user, *(_with_only(module, ()) for module in modules)]))
+    return tuple(outline(module.path, _with_only(module, needed)) for module in modules)
+
+
+def reached(modules: Iterable[Module], text: str, *, skipping: Collection[str] = ()) -> set[str]:
+    """Returns the words of a text, of the definitions that these name, and so on. It reads none of `skipping`."""
     bodies = defaultdict(list)
     for module in modules:
-        for name, definition in module.definitions.items():
-            bodies[name].append(definition.body)
-    unread = [user, *(_with_only(module, ()) for module in modules)]
-    needed: set[str] = set()
+        for name in module.definitions.keys() - skipping:
+            bodies[name].append(module.definitions[name].body)
+    unread = [text]
+    words: set[str] = set()
     while unread:
-        for word in set(_WORD.findall(_STRING.sub("", unread.pop()))) - needed:
-            needed.add(word)
+        for word in set(_WORD.findall(_STRING.sub("", unread.pop()))) - words:
+            words.add(word)
             unread += bodies[word]
-    return tuple(outline(module.path, _with_only(module, needed)) for module in modules)
+    return words
 
 
 def _with_only(module: Module, names: Collection[str]) -> str:
