@@ -187,10 +187,19 @@ def _having_observed(events: Iterable[Event], guarantees: Iterable[str] | None) 
 
 
 def checker_for(
-    events: Sequence[ServiceEvent], guarantees: Iterable[str] | None = None, promised: Iterable[str] | None = None
+    events: Sequence[ServiceEvent],
+    guarantees: Iterable[str] | None = None,
+    promised: Iterable[str] | None = None,
+    *,
+    claimed: Iterable[str] | None = None,
+    recorded: Iterable[str] = (),
 ) -> "TraceChecker":
-    """Returns a checker that has observed nothing, but knows which names in these events are groups and processes."""
-    checker = TraceChecker(guarantees=guarantees, promised=promised)
+    """Returns a checker that has observed nothing, but knows which names in these events are groups and processes.
+
+    `recorded` are the kinds of events that the logs would have, if any had happened.
+    """
+    checker = TraceChecker(guarantees=guarantees, claimed=claimed, promised=promised)
+    checker._recorded = frozenset(recorded)
     checker._places = Groups.of_trace(events)
     return checker
 
@@ -224,6 +233,7 @@ class TraceChecker:
         promised = tuple(promised or ())
         self._excluded = selected(guarantees, claimed, promised)
         self._unpromised = frozenset(() if claimed is None else GUARANTEES.keys() - {*claimed, *promised})
+        self._recorded = frozenset[str]()
         self._raising = raising
         self._places = Groups(groups)
         self._whole = _ScopeChecker(DEFAULT_GROUP, self._excluded)
@@ -268,7 +278,7 @@ class TraceChecker:
         Raises:
             InputError: If the function of a custom guarantee fails.
         """
-        return self._result(Ending(complete=complete, unpromised=self._unpromised))
+        return self._result(Ending(complete=complete, unpromised=self._unpromised, recorded=self._recorded))
 
     def _result(self, ending: Ending) -> CheckResult:
         groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]

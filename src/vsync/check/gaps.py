@@ -16,9 +16,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from math import inf
 
-from vsync.traces.compact import NOBODY, CompactTrace
+from vsync.traces.compact import NOBODY, CompactTrace, Log
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import DEFAULT_GROUP, Header, Left, Multicasted
+from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Left, Multicasted
 from vsync.traces.rotated import logs_with_gaps
 from vsync.traces.spans import Span, by_view
 
@@ -67,7 +67,7 @@ def records_multicasts(compact: CompactTrace, header: Header) -> bool:
     return all(senders[m] not in (None, log.name) for log in compact.logs.values() for m in log.delivered.messages)
 
 
-def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[EarlyEnd]) -> None:
+def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[EarlyEnd], *, numbered: bool) -> None:
     """Adds a gap at the beginning of each log that begins late, going by the spans of one group."""
     views = by_view(spans)
     outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
@@ -82,7 +82,11 @@ def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[
         its_views = member_of[span.log.name]
         # The view at which its log seems to begin: the first that it installs, or else the last that names it.
         shown = span.next.view.id if span.next else max(its_views, default=0)
-        if shown and (min(its_views, default=shown) < shown or shown == numbers[0] > 1):
+        if numbered:
+            has_earlier_view = min(its_views, default=shown) < shown
+        else:  # inferred numbers also order views that no log orders
+            has_earlier_view = not _from_view_on(views, shown).issuperset(its_views)
+        if shown and (has_earlier_view or shown == numbers[0] > 1):
             late.append(span)
     if numbers and numbers[0] > 1:
         first = views[numbers[0]]
@@ -93,6 +97,15 @@ def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[
     for span in late:
         if 0 not in span.log.gaps:
             span.log.gaps.insert(0, 0)
+
+
+def _from_view_on(views: dict[int, list[Span]], first: int) -> set[int]:
+    """Returns the numbers of a view and of those to which processes have moved from there."""
+    reached = {first}
+    for number, spans in views.items():
+        if number in reached:
+            reached.update(span.next.view.id for span in spans if span.next)
+    return reached
 
 
 def ending_early(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
@@ -106,9 +119,17 @@ def ending_early(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
 
 
 class Hidden:
-    """What gaps may hide: whether or in which view a process delivered these `messages`, and possibly `installs`."""
+    """What gaps may hide: whether or in which view a process delivered these `messages`, and possibly `installs`.
 
-    def __init__(self, compact: CompactTrace, *, numbered: bool, records_installs: bool) -> None:
+    A gap may hide whatever the system is allowed to do. So the more guarantees are `unpromised`, the more it hides.
+    """
+
+    def __init__(
+        self, compact: CompactTrace, *, numbered: bool, records_installs: bool, unpromised: frozenset[str]
+    ) -> None:
+        self.keeps_order = "FIFO" not in unpromised
+        self.keeps_view = not {"SameViewDelivery", "SendingViewDelivery"} <= unpromised
+        self.is_partitionable = "AgreementOnSuccessors" in unpromised
         self.records_installs = records_installs  # then a group without views may have lost them all in gaps
         self.compact = compact
         self.numbered = numbered  # only the system's own numbers prove that no view lies between two others
@@ -144,24 +165,44 @@ class Hidden:
                 self.installs |= span.end is not None
                 after = {m for of in (log.delivered, log.sent, log.safe) for m in of.between(within[0], span.last)}
                 self.messages |= after.intersection((*span.delivered, *span.sent, *span.safe))
+                if self.is_partitionable and span.view.id and isinstance(span.end, Installed):
+                    # Others may only seem to move on together with it, and then need not have its messages.
+                    for other in views[span.view.id]:
+                        if other.next and other.next.view.id == following:
+                            self.messages |= {*span.delivered}.difference(other.delivered)
             if span.view.id and (span.end or log.delivered.between(gaps[0], inf)):
-                self._lacking(span, views[span.view.id], gaps)
+                self._lacking([span], views[span.view.id], gaps)
+        if not self.keeps_view:
+            self._lacking_across_views(spans)
 
-    def _lacking(self, span: Span, view: list[Span], gaps: Sequence[float]) -> None:
-        """Adds the messages that a span lacks and that may be in a gap, given the order of their senders."""
-        compact, log = self.compact, span.log
-        lacking = {m for other in view for own in (other.delivered, other.sent) for m in own}.difference(span.delivered)
+    def _lacking_across_views(self, spans: list[Span]) -> None:
+        """Adds the messages of one view that a process may have delivered in a gap of another."""
+        by_log: dict[Log, list[Span]] = defaultdict(list)
+        for span in spans:
+            if span.log.gaps:
+                by_log[span.log].append(span)
+        for log, own in by_log.items():
+            if own[-1].first > log.gaps[0]:
+                installed = {span.view.id for span in own}
+                self._lacking(own, [span for span in spans if span.view.id in installed], log.gaps)
+
+    def _lacking(self, own: list[Span], others: list[Span], gaps: Sequence[float]) -> None:
+        """Adds the messages of `others` that a process lacks in its `own` spans, and that may be in these gaps."""
+        compact, log = self.compact, own[0].log
+        lacking = {m for other in others for messages in (other.delivered, other.sent) for m in messages}
+        lacking.difference_update(*(span.delivered for span in own))
         lacking.difference_update(log.sent.between(gaps[-1], inf))  # it cannot have delivered these in a gap
-        if not lacking:
+        if not lacking or not self.keeps_order:
+            self.messages |= lacking
             return
-        place = {m: place for other in view for place, m in enumerate(other.sent)}
+        place = {m: place for place, m in enumerate(m for other in others for m in other.sent)}
 
         def reached(messages: Sequence[int]) -> dict[tuple[int, int], int]:
             """Returns, by sender and route, the place of the last of these messages among the sender's multicasts."""
             return {(compact.sender[m], compact.route[m]): place[m] for m in messages if m in place}
 
-        before = reached(log.delivered.between(span.first, gaps[0]))
-        after = reached(log.delivered.between(gaps[-1], span.last)[::-1])
+        before = reached(log.delivered.between(own[0].first, gaps[0]))
+        after = reached(log.delivered.between(gaps[-1], own[-1].last)[::-1])
         for m in lacking:
             stream = compact.sender[m], compact.route[m]
             if m not in place or before.get(stream, -1) < place[m] < after.get(stream, inf):

@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from vsync.check.checker import TraceChecker
+from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import Violation
 from vsync.check.results import CheckResult
 from vsync.check.unused import unknown_events
@@ -38,7 +38,9 @@ class LiveChecker:
                 f"{name}: only logs of the profile primary without gaps can be checked live: "
                 "write a file and call check_file"
             )
-        self._checker = TraceChecker(claimed=header.guarantees, promised=header.promises)
+        self._checker = checker_for(
+            (), claimed=header.guarantees, promised=header.promises, recorded=header.records or ()
+        )
         self._complete = bool(header.complete)
         self._line = 1
 

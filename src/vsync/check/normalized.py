@@ -83,7 +83,12 @@ class NormalizedTrace:
         self.groups = spans_of(compact, self.route)
         self.recorded = self.groups
         """The spans with all recorded messages, including those that a gap affects."""
-        hidden = gaps.Hidden(compact, numbered=numbered, records_installs=Installed.kind in (header.records or ()))
+        hidden = gaps.Hidden(
+            compact,
+            numbered=numbered,
+            records_installs=Installed.kind in (header.records or ()),
+            unpromised=plan.unpromised,
+        )
         self.incomplete = {*header.incomplete} if isinstance(header.incomplete, tuple) else set()
         """The processes whose logs are incomplete."""
         logs = compact.logs.values()
@@ -96,7 +101,7 @@ class NormalizedTrace:
             self.incomplete.update(members_without_log(compact))
         if not is_minimised and not complete:
             for spans in self.groups.values():
-                gaps.note_late_starts(compact, spans, ends)
+                gaps.note_late_starts(compact, spans, ends, numbered=numbered)
                 self.incomplete.update(gaps.ending_early(compact, spans))
         crashed = frozenset(log.name for log in logs if log.gaps and log.has_crashed)
         self.ending = Ending(

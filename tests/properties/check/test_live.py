@@ -43,3 +43,13 @@ def test_the_result_names_skipped_events() -> None:
     checker = LiveChecker(Header())
     checker.observe({"event": "handed-over", "process": "p", "message": "a"})
     assert (checker.result().unknown, [*checker.result().unused]) == ({"handed-over": 1}, ["unknown-events"])
+
+
+@pytest.mark.parametrize("records", [None, ("deliver",)])
+def test_the_header_says_whether_deliveries_are_recorded(records) -> None:
+    """If they are, a system that delivers nothing has lost its messages."""
+    checker = LiveChecker(Header(records=records))
+    checker.observe({"event": "install", "process": "p", "view": VIEW})
+    checker.observe({"event": "multicast", "process": "p", "message": "a"})
+    checker.observe({"event": "leave", "process": "p"})
+    assert checker.result().accepted == (records is None)

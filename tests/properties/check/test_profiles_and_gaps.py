@@ -135,3 +135,43 @@ def test_a_listed_process_need_not_have_a_line(vsync) -> None:
     """Its gap still leaves the trace undecided, and keeps the logs from counting as complete."""
     assert vsync("check", trace("p 1:p gap>q !m m", incomplete=["p"])) == 2
     assert "lines of q are missing" in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("logs", "lost", "header"),
+    [
+        ("p 1:pq !a !b a b 2:pq | q 1:pq b {} 2:pq", "a", {"without": ["FIFO", "Causal"]}),
+        ("p 1:pq 2:pq !a a !b b 3:pq | q 1:pq {} 2:pq b 3:pq", "a", {"profile": "fifo"}),
+        ("p 1:pq !a a !b b 2:pq 3:pq | q 1:pq 2:pq {} b 3:pq", "a", {"profile": "fifo"}),
+        ("p 1:pq !b b {} 3:pq | q 1:pq 3:pq", "2:p", {"profile": "partitionable"}),
+    ],
+)
+def test_a_gap_may_hide_whatever_the_system_allows(logs: str, lost: str, header: dict) -> None:
+    """That is a delivery out of order or in another view, or a view on one side of a partition."""
+    assert check_file(trace(logs.format(lost), **header)).holds
+    assert not check_file(trace(logs.format(""), **header)).accepted
+    assert check_file(trace(logs.format("gap"), **header), allow="gaps").holds
+
+
+def test_a_gap_in_another_view_hides_no_delivery_that_would_be_out_of_order() -> None:
+    logs = "p 1:pq !z z 2:pq !a a !b b 3:pq | q 1:pq gap z 2:pq b 3:pq"
+    assert check_file(trace(logs, profile="fifo")).verdict == "violated: ReliableFIFO"
+
+
+@pytest.mark.parametrize("logs", ["r :pr a x | p !a a :p", "p !a a :p | r :pr a x"])
+def test_a_late_start_is_found_in_any_order_of_logs_without_view_numbers(logs: str) -> None:
+    assert check_file(trace(logs), allow="gaps").holds
+
+
+@pytest.mark.parametrize(
+    ("logs", "header"),
+    [
+        ("p 1:p !a 2:p 3:p 4:p 5:p 6:p", {"records": ["deliver"]}),
+        ("p 1:p ^a !b b a !c c !d d", {"promises": ["CausalAcrossPrimitives"]}),
+    ],
+)
+def test_a_violation_that_depends_on_the_header_is_minimised(vsync, logs: str, header: dict) -> None:
+    assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1
+    small = check_file("small.jsonl")
+    assert small.verdict == check_file("t.jsonl").verdict
+    assert small.counts.events <= 5

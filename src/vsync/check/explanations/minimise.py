@@ -24,9 +24,10 @@ from typing import Final
 
 import attrs
 
-from vsync.check.checker import check_events, checker_for
+from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.normalized import HIDDEN
+from vsync.check.results import CheckResult
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.groups import AboutMessage, key_of
@@ -72,8 +73,10 @@ class ViolationTest:
         self._with_multicasts = "multicast" in needs
         # By the line of an event: the install or leave before it in the whole trace. That is the same for every call.
         self._last_changes: dict[int, ServiceEvent | None] = {}
+        # If the whole trace lacks a kind of event that the guarantee needs, its header says that none has happened.
+        self._recorded = needs.difference(event.kind for event in record.events)
         # With `alone`: the guarantees that the whole trace breaks.
-        self._broken = {name for _, name in check_events(record.events).first_events} if alone else None
+        self._broken = {name for _, name in self._check(record.events).first_events} if alone else None
 
     def __call__(self, lines: Collection[int]) -> bool:
         """Says whether the events on these lines break the guarantee, faithfully."""
@@ -111,8 +114,16 @@ class ViolationTest:
         # An install that the violation needs in another role, such as the start of the move, cannot stand for its end.
         return in_context.line in lines or (same_move and found.line not in in_context.others)
 
+    def _check(self, events: Iterable[ServiceEvent]) -> CheckResult:
+        """Checks these events as a trace of their own, whose header promises the guarantee."""
+        merged = list(merge(events))
+        checker = checker_for(merged, promised=(self._guarantee,), recorded=self._recorded)
+        for event in merged:
+            checker.observe(event)
+        return checker.result()
+
     def _valid_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
-        check_result = check_events(events)
+        check_result = self._check(events)
         found = {(violation.group, violation.guarantee) for violation in check_result.violations}
         return (self._group, self._guarantee) in found and all(name in broken for _, name in check_result.first_events)
 
@@ -240,7 +251,7 @@ def minimised(
     breaks = ViolationTest(record, violation.guarantee, violation.group, alone=True)
     start = set(record.around(explained))
     for kind in GUARANTEES[violation.guarantee].needs:
-        start |= {next(event.line for event in record.events if event.kind == kind)}
+        start.update(islice((event.line for event in record.events if event.kind == kind), 1))
     start = set(record.around(start))
     if not breaks(start):
         start = set(smallest_start(record, violation, breaks))
