@@ -642,3 +642,10 @@ def test_an_unknown_action_is_an_error_even_if_the_search_needs_no_such_operatio
     history.record(1, "read")
     with pytest.raises(ValueError, match="no action 'wrte'"):
         check_linearizable(history, REGISTER)
+
+
+@pytest.mark.parametrize("initial", [frozenset({1}), enum.Enum("Door", "OPEN").OPEN, datetime.date(2000, 1, 1)])
+def test_a_read_may_return_the_initial_value_of_a_built_in_model_whatever_its_type(initial) -> None:
+    history = History()
+    history.record("a", "read", result=initial)
+    assert check_linearizable(history, Model(initial, REGISTER.step))

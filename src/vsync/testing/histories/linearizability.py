@@ -11,6 +11,7 @@ only some of its unknown operations.
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import heapq
 import itertools
@@ -22,7 +23,7 @@ import attrs
 from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.models import MODELS, Model
 from vsync.testing.histories.projections import projected
-from vsync.testing.histories.values import describes, hashable, hashable_in_order, same, shorten
+from vsync.testing.histories.values import describes, hashable, hashable_in_order, recorded, same, shorten
 from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "linearizability"
@@ -48,7 +49,15 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
     operations = list(history)
-    return unless_vacuous(_search_each_key(operations, model, budget), operations)
+    return unless_vacuous(_search_each_key(operations, with_recorded_initial(model), budget), operations)
+
+
+def with_recorded_initial(model: Model) -> Model:
+    """Give the initial value of a built-in model the form that it has in a history, in which a read returns it."""
+    if _is_built_in(model):
+        with contextlib.suppress(TypeError):  # then no read can have returned it
+            return Model(recorded(model.initial), model.step)
+    return model
 
 
 def _search_each_key(history: Iterable[Operation], model: Model, budget: int) -> Verdict:

@@ -12,7 +12,7 @@ import msgspec
 from vsync.errors import InputError
 from vsync.testing.histories.contradiction import smallest_contradiction
 from vsync.testing.histories.history import Operation
-from vsync.testing.histories.linearizability import check_linearizable
+from vsync.testing.histories.linearizability import check_linearizable, with_recorded_initial
 from vsync.testing.histories.models import MODELS, Model
 from vsync.testing.histories.verdict import Verdict, evidence_optional
 
@@ -55,7 +55,7 @@ def report_linearizability(
     calls: Sequence[Operation], lines: Mapping[Operation, int], name: str, initial: Any, budget: int
 ) -> Report:
     """Check operations against a built-in model, and reduce a violation. Raises InputError if they do not fit it."""
-    model = model_named(name, initial)
+    model = with_recorded_initial(model_named(name, initial))
     try:
         with evidence_optional():  # the callers look for it in the whole file, where a watch counts too
             verdict = check_linearizable(calls, model, budget=budget)
