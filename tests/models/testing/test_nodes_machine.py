@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, consumes, initialize, invariant, multiple, precondition, rule
 
 from vsync import InputError, tools
+from vsync.testing import Verdict
 from vsync.testing.nodes_machine import Draws, NodesMachine
 
 RUNS = settings(max_examples=50, stateful_step_count=6, derandomize=True)
@@ -384,3 +385,20 @@ def test_a_run_with_a_restore_does_not_depend_on_the_wall_clock() -> None:
             return state.cluster.nodes[1].status()["watermarks"]
 
     assert watermarks() == watermarks()
+
+
+VIOLATED = Verdict(property="order", status="violated")
+
+
+@pytest.mark.parametrize("result", [False, VIOLATED, [VIOLATED]])
+def test_the_printed_program_repeats_a_failure_that_an_invariant_has_returned(result: object) -> None:
+    class Unsound(Idle):
+        @invariant()
+        def is_sound(self) -> object:
+            return result
+
+    with pytest.raises(AssertionError) as caught:
+        Unsound.search(RUNS)
+    program = textwrap.dedent(caught.value.__notes__[-1].partition("\n")[2])
+    with pytest.raises(AssertionError):
+        exec(program, {"Unsound": Unsound})
