@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Literal
@@ -29,6 +30,8 @@ class Hosts:
             reject: A firewall refuses and resets connections instead of dropping packets. The others may then take
                 these nodes for dead, unless all have the setting ``trust_refusals=False``.
         """
+        if direction not in ("both", "in", "out"):
+            warnings.warn(f"unknown direction {direction!r}, so both are cut: pass 'in' or 'out'", stacklevel=2)
         out = [(one, other) for one in numbers for other in self.numbers if other not in numbers]
         self._cut(out * (direction != "in") + [(other, one) for one, other in out] * (direction != "out"), reject)
 
@@ -102,6 +105,7 @@ class Hosts:
             *numbers: The nodes. Without any, it is the file of all hosts, also of new ones and of the operator.
             keys: A name for each key. A node presents the first, and accepts all. In the beginning there are none.
         """
+        self._require(numbers)
         self._timeline.fault(numbers or self.numbers, "gets", "a new key file")
         if not numbers:
             self._wires.keys.clear()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial, wraps
@@ -465,7 +466,8 @@ class NodesMachine(RuleBasedStateMachine):
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
         __tracebackhide__ = True
-        self._step(lambda cluster: node_faults.inject(cluster, *steps, node_faults.Wait(then)), then)
+        # Each fault has a time limit of its own, and a step may have any number of them.
+        self._step(lambda cluster: node_faults.inject(cluster, *steps, node_faults.Wait(then)), math.inf)
 
     def _step(self, action: Callable[[Cluster], Awaitable[T]], seconds: float) -> T:
         """Make a step that takes about so long. The cluster starts first, when the subclass is fully initialized."""

@@ -231,6 +231,7 @@ class _Application:
         self._waiting_places: Counter[str] = Counter()  # of each ``main`` at the end of each run
         self._longest_seconds = 0.0
         self._settings = dict(settings)
+        self._on_trace = self._settings.pop("on_trace", None)
         of_simulate = inspect.signature(simulate).parameters
         self._cluster_options = {
             name: self._settings.pop(name, of_simulate[name].default)
@@ -284,7 +285,11 @@ class _Application:
                 simulation.write_journals()
             comparison = Comparison(on_difference=simulation.cluster._fail)
             try:
-                simulation.run(lambda: simulation.cluster.run(play, most))
+                try:
+                    simulation.run(lambda: simulation.cluster.run(play, most))
+                finally:
+                    for trace in simulation.traces() if self._on_trace else ():
+                        self._on_trace(trace.read_bytes())
                 result = simulation.checked()
                 if self._at_end:
                     asserted("at_end", self._at_end(result))

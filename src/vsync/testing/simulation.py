@@ -124,7 +124,8 @@ class Simulation:
     ) -> None:
         self._scratch = tempfile.TemporaryDirectory(prefix="vsync-cluster-")
         self._folder = Path(self._scratch.name)
-        self._runner = asyncio.Runner(loop_factory=VirtualLoop)
+        self._runner = asyncio.Runner(loop_factory=self._new_loop)
+        self._loop: VirtualLoop | None = None
         self._traces: list[Path] | None = None
         self.cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, self._folder, settings, daemons=daemons)
         self.cluster.has_directories = directories
@@ -147,7 +148,7 @@ class Simulation:
         """End the loop, so that the nodes close their files, and return the trace of each run of the cluster."""
         if self._traces is None:
             try:
-                self._runner.close()
+                self._close_loop()
             finally:
                 self._traces = joined_by_run(sorted(self._folder.glob("*.jsonl")))
         return self._traces
@@ -202,14 +203,27 @@ class Simulation:
 
     def close(self) -> None:
         """Kill the nodes that still run, end the loop, and remove the folder."""
-        with self._scratch, contextlib.closing(self._runner):
-            self._kill_all()
+        with self._scratch:
+            try:
+                self._kill_all()
+            finally:
+                self._close_loop()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def _new_loop(self) -> VirtualLoop:
+        self._loop = VirtualLoop()
+        return self._loop
+
+    def _close_loop(self) -> None:
+        loop, self._loop = self._loop, None
+        if loop:
+            loop.limit_cleanups(asyncio.all_tasks(loop))  # the runner cancels them only once
+        self._runner.close()
 
     def _call_async(self, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
         """Note the call of an ``async`` fault. If it is never awaited, the test would pass without its fault."""

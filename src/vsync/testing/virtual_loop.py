@@ -21,12 +21,14 @@ import math
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from functools import partial
 from heapq import heappop, heappush
 from itertools import count
 from typing import Any, Final, cast
 
 from vsync.errors import InputError
+from vsync.node.client.journal import Recorder
 from vsync.node.values.events import Excluded
 
 ITERATION_SECONDS: Final = 1e-5
@@ -34,6 +36,9 @@ ITERATION_SECONDS: Final = 1e-5
 RESOLUTION_SECONDS: Final = 1e-9
 UNWINDING_ITERATIONS_MAX: Final = 100
 """How long an exception may take to leave its blocks after a kill. Calls of a dead node fail at once."""
+CLEANUP_SECONDS: Final = 30
+"""How long a cleanup may wait after the end of a run, before it is cancelled too."""
+CLEANUPS_MAX: Final = 100
 
 PROCESS: Final[contextvars.ContextVar[VirtualProcess | None]] = contextvars.ContextVar("process", default=None)
 """The simulated process that the running code belongs to."""
@@ -74,8 +79,12 @@ class VirtualProcess:
         self._update()
 
     def kill(self) -> None:
-        """Cancel all tasks of this process."""
+        """Cancel all tasks of this process, and the timers of its application."""
         self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
+        handles: list[Any] = [*self.backlog, *self._loop._ready, *(timer for _, _, timer in self._loop._timers)]
+        for handle in handles:
+            if handle._context.get(PROCESS) is self and _is_application_timer(handle):
+                handle.cancel()
         for task in self.tasks:
             if errors := _errors_leaving_blocks(task):
                 self.errors_in_flight += errors
@@ -143,6 +152,17 @@ class VirtualProcess:
         if not self.is_suspended:
             self._loop.run_first(self.backlog)
             self.backlog = []
+
+
+def _is_application_timer(handle: Any) -> bool:
+    """The timers of asyncio and vsync outlast a kill, because the cancelled tasks may need them to end."""
+    callback = handle._callback
+    if getattr(callback, "__func__", None) is Recorder._fire:  # a journal wraps each timer
+        _, _, callback, _ = handle._args
+    if isinstance(callback, partial):
+        callback = callback.func
+    package = str(getattr(callback, "__module__", "")).partition(".")[0]
+    return isinstance(handle, asyncio.TimerHandle) and package not in ("asyncio", "vsync")
 
 
 def _errors_leaving_blocks(task: asyncio.Task[Any]) -> list[BaseException]:
@@ -257,6 +277,17 @@ class VirtualLoop(asyncio.BaseEventLoop):
         if process and "exception" in context and process._settles(context["exception"]):
             return
         super().call_exception_handler(context)
+
+    def limit_cleanups(self, tasks: Collection[asyncio.Task[Any]], times: int = CLEANUPS_MAX) -> None:
+        """Cancel these tasks again and again. A ``finally`` block may wait for a task that was killed with it."""
+
+        def cancel() -> None:
+            for task in sorted(tasks, key=hash):
+                task.cancel()
+            self.limit_cleanups(tasks, times - 1)
+
+        if times:
+            self.call_later(CLEANUP_SECONDS, cancel, context=self.kernel)
 
     def report_unretrieved(self) -> None:
         """Log the exceptions that nobody has retrieved. asyncio would do so at their collection, in any later test."""

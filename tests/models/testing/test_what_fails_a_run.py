@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from vsync import tools
-from vsync.testing import COUNTER, History, check_linearizable, simulate
+from vsync import InputError, tools
+from vsync.testing import COUNTER, History, SteppedCluster, check_linearizable, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
 
@@ -160,3 +160,76 @@ def test_a_main_that_has_returned_is_not_restarted_for_its_lost_keys() -> None:
 
     simulate(main, faults=faults, seconds=22)
     assert sorted(returned) == [2, 3]
+
+
+def test_a_cleanup_that_waits_for_a_killed_task_does_not_fail_the_end_of_the_run() -> None:
+    """A real process would not run it at all."""
+
+    async def main(node) -> None:
+        try:
+            async with tools.Service(node, "s") as service:
+                await service.serve()
+        finally:
+            await asyncio.Event().wait()
+
+    simulate(main, seconds=1)
+
+
+@pytest.mark.parametrize("is_overdue", [False, True])
+@pytest.mark.parametrize("settings", [{}, {"record": "run"}])
+def test_the_timers_of_an_application_die_with_it(is_overdue: bool, settings) -> None:
+    """Even one that has become due during a pause does."""
+    fired = []
+
+    async def main(node) -> None:
+        asyncio.get_running_loop().call_at(1, fired.append, node.number)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.pause(3)
+        await asyncio.sleep(1 if is_overdue else 0)
+        cluster.crash(3)
+        await asyncio.sleep(1)
+
+    simulate(main, faults=faults, **settings)
+    assert sorted(fired) == [1, 2]
+
+
+def test_slow_shutdowns_do_not_time_out_the_step_of_a_machine() -> None:
+    """Each node has its 30 seconds, however many stop in one step."""
+
+    class Draining(NodesMachine):
+        nodes = 5
+
+        async def main(self, node) -> None:
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.sleep(25)
+
+    with Draining() as state:
+        state.stop([1, 2, 3, 4, 5], then=0)
+
+
+@pytest.mark.parametrize("fault", [lambda c: c.install_keys(9, keys=["a"]), lambda c: c.backup(9)])
+def test_the_keys_and_files_of_an_unknown_node_are_refused(fault) -> None:
+    """The test would pass without its fault."""
+    with pytest.raises(InputError, match="no node 9"), SteppedCluster(idle, directories=True) as stepped:
+        stepped.step(fault)
+
+
+def test_an_unknown_direction_gets_a_warning() -> None:
+    """Its author wants a one-way partition, and gets none."""
+    with pytest.warns(UserWarning, match="unknown direction"), SteppedCluster(idle) as stepped:
+        stepped.step(lambda cluster: cluster.cut(1, direction="inbound"))
+
+
+def test_search_takes_on_trace_as_simulate_does() -> None:
+    """It gets the trace of each run."""
+    traces = []
+    search(idle, runs=2, faults=0, seconds=0, at_end=id, on_trace=traces.append)
+    assert len(traces) == 2
+
+
+async def idle(node) -> None:
+    pass
