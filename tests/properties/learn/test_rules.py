@@ -1,7 +1,10 @@
 """The steps on the specification: what is recorded is what TLC says, and a student's own changes are checked."""
 
 import json
+import shutil
+import subprocess
 import threading
+from importlib.resources import files
 from pathlib import Path
 from urllib.request import urlopen
 
@@ -124,3 +127,25 @@ def test_no_model_keeps_its_planted_bug():
     assert refused == []
     with pytest.raises(InputError, match="no twin"):
         _without_its_bug(models["MCAbcastRefines_IgnoresPending"], [])
+
+
+SLOW_CHECK_THEN_SUGGESTION = """
+const DATA = { course: { backend: {} } }, buttons = {}, editor = { read: () => text, write: new_ => (text = new_) };
+let text = "own", answer, shown;
+const element = () => ({ firstChild: { scrollIntoView() {} } }), row = element, codeEditor = () => editor;
+const button = (name, click) => (buttons[name] = click), box = (_, title) => title, fill = (_, each) => (shown = each);
+const ask = () => new Promise(done => (answer = done));
+const recorded = [{ text: "broken", result: { verdict: "violated" } }];
+experiment({ changes: [["", "", "broken"]], whys: [], recorded });
+const prose = String, slow = buttons["Check with TLC"]();
+buttons.Try();
+answer({ verdict: "holds" });
+slow.then(() => console.log(shown[0]));
+"""
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not on the PATH")
+def test_the_page_shows_the_verdict_of_the_latest_check() -> None:
+    """A student tries a suggested change while TLC still checks their own."""
+    script = (files("vsync.learn") / "page" / "rule.js").read_text(encoding="utf-8") + SLOW_CHECK_THEN_SUGGESTION
+    assert subprocess.check_output(["node"], input=script, encoding="utf-8", timeout=60).strip() == "Violated."

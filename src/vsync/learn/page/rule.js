@@ -12,10 +12,13 @@ function ruleShown(rule) {
 
 function experiment(rule) {
   const editor = codeEditor(rule.text, { label: "Your version of the rule" }), result = element("div", { role: "status" });
+  let latest = 0;
   const check = async () => {
+    const number = ++latest;
     const text = editor.read(), recorded = rule.recorded.find(each => withoutSpaces(each.text) === withoutSpaces(text));
     fill(result, box("plain", "TLC tries all runs. That can take a minute…"));
     const live = !recorded && await checkedLive(rule, text);
+    if (number !== latest) return;  // its verdict would be taken for that of the later text
     const found = recorded?.result ?? live, why = rule.whys[rule.changes.findIndex(change => change[2] === recorded?.text)];
     fill(result, verdictOfTlc(found, !!recorded, why ?? (found.verdict === "holds" && recorded?.text !== rule.text && STILL_HOLDS)));
     result.firstChild.scrollIntoView({ block: "nearest" });
