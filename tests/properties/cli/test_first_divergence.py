@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import as_process
+from vsync import Trace
 from vsync.testing import ReplicasDiffer, search, simulate
 
 PROGRAM = """
@@ -132,6 +133,7 @@ def test_explain_and_the_pages_go_to_the_divergence(vsync):
         page = Path("run.html").read_text(encoding="utf-8")
         assert f'"opens_at":{max(map(int, blamed_in(report))) - 1},' in page
         assert page.count('<a href="#line-') == 6
+    assert "event marked" in Trace(trace)._repr_html_()
 
 
 def test_words_of_the_report_select_and_stop_and_others_say_that_they_do_not(vsync):

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine, unwrapped
+from vsync import Trace
 from vsync.locate import traces_directory
 
 TRACES = traces_directory()
@@ -39,3 +40,16 @@ def test_a_picture_leaves_out_the_step_that_would_exceed_its_limit(screen, tmp_p
     (trace := tmp_path / "run.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     assert screen("show", trace, "-o", tmp_path / "run.svg") == 0
     assert "11 of 21 events" in unwrapped(screen.out)
+
+
+@pytest.mark.parametrize("name", ["strong_total_order/two_clients_of_no_group", "weak_total_order/across_two_groups"])
+def test_a_notebook_marks_the_same_events(screen, tmp_path, name) -> None:
+    """These violations rest on events outside one group."""
+    trace, picture = TRACES / "bad" / f"{name}.jsonl", tmp_path / "run.svg"
+    assert screen("show", trace, "-o", picture) == 1
+    assert Trace(trace)._repr_html_().count("event marked") == picture.read_text().count("event marked") > 0
+
+
+def test_the_current_folder_is_refused_like_any_other(screen) -> None:
+    assert screen("show", ".") == 2
+    assert "internal error" not in screen.err

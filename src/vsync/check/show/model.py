@@ -55,18 +55,28 @@ Status = Literal["", "joining", "member", "has left", "has stopped", "crashed", 
 class ProcessState(Struct, frozen=True):
     """What is known of a process at one step.
 
-    `install` is its last one, `deliveries` the number of its deliveries, and `given` the state with which it began.
+    `installs` has its last one in each drawn group that it has not left, in the order in which they happened.
+    `deliveries` is the number of its deliveries, and `given` the state with which it began.
     """
 
     name: str
     status: Status = ""
-    install: Installed | None = None
+    installs: tuple[Installed, ...] = ()
     delivered: tuple[str, ...] = ()
     deliveries: int = 0
     given: str = ""
     is_flushing: bool = False
     inside: Inside = _NOTHING_INSIDE
     facts: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def install(self) -> Installed | None:
+        """The install of the view that its card shows."""
+        return self.installs[-1] if self.installs else None
+
+    def installs_outside(self, group: str) -> tuple[Installed, ...]:
+        """Returns its installs in the other groups."""
+        return tuple(each for each in self.installs if each.group != group)
 
     @property
     def has_ended(self) -> bool:
@@ -218,11 +228,14 @@ class Model:
             case Stopped():
                 state = replace(state, status="has stopped", is_flushing=False)
             case Installed() if self.is_drawn_group(item):
-                state = replace(state, status="member", install=item, is_flushing=state.inside.flushes_for > 0)
+                installs = (*state.installs_outside(item.group), item)
+                state = replace(state, status="member", installs=installs, is_flushing=state.inside.flushes_for > 0)
             case JoinAsked() if self.is_drawn_group(item) and state.status != "member":
                 state = replace(state, status="joining")
+            case Left() if state.installs_outside(item.group):
+                state = replace(state, installs=state.installs_outside(item.group))
             case Left() if item.group == (state.install.group if state.install else self.group):
-                state = replace(state, status="has left", install=None)
+                state = replace(state, status="has left", installs=())
             case Stated() if self.is_drawn_group(item) and not (state.deliveries or state.given):
                 state = replace(state, given=item.state)
             case Marked(label=[_, *lines]):

@@ -8,9 +8,18 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.model import Model
 from vsync.check.show.naming import named, names_in
-from vsync.check.show.selection import as_it_ends, groups_of, is_in_line_order, of_group, still_part_of, stops_in
+from vsync.check.show.selection import (
+    as_it_ends,
+    first_group,
+    groups_of,
+    is_in_line_order,
+    of_group,
+    still_part_of,
+    stops_in,
+    with_violation,
+)
 from vsync.check.show.svg import as_file
-from vsync.traces.format import DEFAULT_GROUP, open_trace
+from vsync.traces.format import DEFAULT_GROUP, failure_of, open_trace
 
 
 class Trace:
@@ -35,7 +44,10 @@ class Trace:
         self.events, self._header = self.record.events, checked.header
         self._found = next(iter(explanations(checked.record(), self.check_result)), None)
         groups = groups_of(self.record) or [DEFAULT_GROUP]
-        self._group = group or (self._found.group or None if self._found and groups[1:] else groups[0])
+        if group and group not in groups:  # it may be the name that the picture has for a group
+            names = names_in(self._header, self.record)
+            group = next((each for each in groups if names.of(each) == group), group)
+        self._group = group or first_group(groups, self._found)
         self._is_whole = not (group or self._found)
         with open_trace(path) as reader:
             self._stops = {*stops_in(reader.objects())}
@@ -47,9 +59,10 @@ class Trace:
         marked = [event.line for event in self._found.events] if self._found else []
         record = as_it_ends(self.record, self._header, marked, self._stops)
         events, in_line_order = of_group(record, self._group), is_in_line_order(self._header)
-        names = names_in(self._header, record)
+        events = with_violation(events, record, self._group, self._found)
+        names, failure = names_in(self._header, record), failure_of(self._header)
         if self._is_whole and (timeline := stored_steps(self._header)):
-            model = model_of_steps(timeline)
+            model = model_of_steps(timeline, divergence=failure.divergence if failure else None)
         else:
             model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order, names=names)
         shown, note = still_part_of(model)

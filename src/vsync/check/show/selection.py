@@ -13,6 +13,8 @@ from typing import Any, Final
 
 import attrs
 
+from vsync.check.explanations.explain import Explanation
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
 from vsync.check.show.mechanism import Entry, Mechanism, Note, Packet
 from vsync.check.show.model import Model
@@ -47,6 +49,12 @@ class Part:
     def whole(self) -> bool:
         """Whether no part was chosen."""
         return self.first is None and self.last is None and self.around is None
+
+    def has(self, line: int) -> bool:
+        """Says whether a line is one of those by which the part was chosen."""
+        if self.around is not None:
+            return line == self.around
+        return (self.first or 0) <= line and (self.last is None or line <= self.last)
 
 
 def is_in_line_order(header: Header) -> bool:
@@ -153,13 +161,30 @@ def of_group(record: Record, group: str | None) -> list[ServiceEvent]:
     if group is None or _only_group(record) is not None:
         return list(record.events)
     placed = _placed(record)
-    if len({each for groups in placed.values() for each in groups}) == 1:
+    if len({each for groups in placed.values() for each in groups}) <= 1:
         return list(record.events)
     lines = {line for line, groups in placed.items() if group in groups}
     keys = {key_of(e) for e in record.only(lines) if isinstance(e, AboutMessage)}
     sent = {multicast.line for key in keys for multicast in record.multicasts.get(key, ())}
     marks = {e.line for e in record.events if isinstance(e, Marked) and e.group == group}
     return record.only(lines | sent | marks)
+
+
+def first_group(groups: Sequence[str], found: Explanation | None) -> str | None:
+    """Returns the group to show first: that of the violation, or else the first of these. None is all of them."""
+    if not found or len(groups) == 1:
+        return groups[0]
+    return None if found.group not in groups or GUARANTEES[found.guarantee].across_groups else found.group
+
+
+def with_violation(
+    events: list[ServiceEvent], record: Record, group: str | None, found: Explanation | None
+) -> list[ServiceEvent]:
+    """Returns the events of a group, and the further ones on which a violation in that group rests."""
+    if not found or group != found.group:
+        return events
+    missing = {event.line for event in found.events} - {event.line for event in events}
+    return sorted([*events, *record.only(missing)], key=lambda event: event.line)
 
 
 def _only_group(record: Record) -> str | None:
@@ -176,6 +201,16 @@ def _placed(record: Record) -> dict[int, tuple[str, ...]]:
     return {event.line: places.place(event).groups for event in causally_sorted(events)}
 
 
+def groups_for(part: Part, groups: list[str | None], record: Record) -> list[str | None]:
+    """Returns those of the groups of which a part can be drawn, beginning with the ones that have its lines."""
+    if part.whole or len(groups) == 1:
+        return groups
+    having = [group for group in groups if any(part.has(event.line) for event in of_group(record, group))]
+    if part.around is None:
+        return having or [None]  # the error then names the lines of the whole trace
+    return [*having, *(group for group in groups if group not in having)]
+
+
 def part_of(model: Model, part: Part) -> tuple[range, str]:
     """Returns the steps of a part, and a note about the choice. Raises InputError if the part has no events."""
     lines, count = sorted(model.step_of), len(model.steps)
@@ -187,7 +222,7 @@ def part_of(model: Model, part: Part) -> tuple[range, str]:
         middle = drawn.index(model.step_of[min(lines, key=lambda line: abs(line - around))])
         near = drawn[max(0, middle - STEPS_AROUND) : middle + STEPS_AROUND + 1]
         return range(near[0], near[-1] + 1), f"around line {around}"
-    chosen = [line for line in lines if (part.first or 0) <= line and (part.last is None or line <= part.last)]
+    chosen = [line for line in lines if part.has(line)]
     if not chosen:
         raise InputError(
             f"there are no events from line {part.first or 1} to {part.last or 'the end'}: "

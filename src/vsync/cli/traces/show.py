@@ -25,7 +25,6 @@ from rich.text import Text
 
 from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck, without_garbage_collection
-from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.results import CheckResult, Status
@@ -39,6 +38,8 @@ from vsync.check.show.selection import (
     EVENTS_MAX,
     Part,
     as_it_ends,
+    first_group,
+    groups_for,
     groups_of,
     is_in_line_order,
     of_group,
@@ -47,6 +48,7 @@ from vsync.check.show.selection import (
     still_part_of,
     stops_in,
     with_crashes,
+    with_violation,
     without_setup,
 )
 from vsync.check.show.svg import as_file
@@ -140,6 +142,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     record = shown_run.record = as_it_ends(shown_run.record, loaded.header, marked, shown_run.stops)
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
+    groups = groups_for(part, groups, record)
     is_still = str(output).endswith(".svg")
     if is_still and len(record.events) > EVENTS_MAX and not arguments.packets:  # its part is chosen by events
         shown_run.told = ()
@@ -164,7 +167,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     steps: Collection[int] = first.steps or ()
     if is_still:
         steps, which = still_part_of(first.model) if part.whole else (steps, "")
-        title = f"{name}: {(_note(first.model, steps, which) if part.whole else first.note) or verdict}"
+        note = _note(first.model, steps, which) if part.whole else first.note
+        title = f"{name}: {note}. {verdict}" if note else f"{name}: {verdict}"
         text = as_file(first.model, title, next(iter(explained), None), shown=steps)
     else:
         text = as_page(sheets, name, verdict, explained, failure)
@@ -228,7 +232,7 @@ def _output(arguments: argparse.Namespace) -> Path | str:
         raise InputError("--around cannot be combined with --from or --to")
     if arguments.file == STANDARD_STREAM:
         raise InputError("this command cannot read standard input. Save the trace to a file first.")
-    output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).with_suffix(".html").name
+    output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).stem + ".html"
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"{output}: the name of the output must end in .html or .svg")
     return output
@@ -246,8 +250,7 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation],
     if len(groups) == 1:
         return list(groups)
     ordered: list[str | None] = [*groups[:SHEETS_MAX], None]
-    first = found[0].group if found else groups[0]
-    first_of_all = None if first not in groups or (found and GUARANTEES[found[0].guarantee].across_groups) else first
+    first_of_all = first_group(groups, next(iter(found), None))
     return [first_of_all, *(group for group in ordered if group != first_of_all)]
 
 
@@ -308,9 +311,7 @@ def _sheet(run: _Run, group: str | None, part: Part, found: Sequence[Explanation
     if mechanism and run.told:
         mechanism = on_lines_of(mechanism, dict.fromkeys(event.process for event in events), run.names)
     marked = [event.line for event in found[0].events] if found else []
-    missing = [line for line in marked if line not in {event.line for event in events}]
-    if found and group == found[0].group:
-        events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
+    events = with_violation(events, record, group, next(iter(found), None))
     if mechanism:
         mechanism, setup = without_setup(mechanism, events) if part.whole else (mechanism, "")
         events = with_crashes(events, record, mechanism, run.names)

@@ -119,3 +119,48 @@ def test_nothing_of_a_process_outlasts_its_crash() -> None:
     (crash,) = (each for each in having(history, "event") if each.get("data-line") == "4")
     assert int(band.get("x")) + int(band.get("width")) == place_of(crash)[0]
     assert any(each.get("d").endswith(f"H{place_of(crash)[0]}") for each in having(history, "life"))
+
+
+def written(folder: Path, *events: dict) -> Path:
+    lines = [{"format": "vsync-trace", "version": 1}, *events]
+    (trace := folder / "run.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return trace
+
+
+def install(process: str, group: str) -> dict:
+    return {"event": "install", "process": process, "group": group, "view": {"id": 1, "members": [process]}}
+
+
+@pytest.mark.parametrize(("left", "kept"), [("g", "h"), ("h", "g")])
+def test_a_process_has_left_only_when_it_is_in_no_drawn_group(vsync, tmp_path: Path, left: str, kept: str) -> None:
+    leaves = ({"event": "leave", "process": "p", "group": group} for group in (left, kept))
+    trace = written(tmp_path, install("p", "g"), install("p", "h"), *leaves)
+    vsync("show", trace, "-o", page := tmp_path / "run.html")
+    all_groups = playbacks_in(page)[-1]
+    assert steps_that_say(all_groups, "p", "has left") == [3]
+    assert f"{kept} view 1" in cards_at(all_groups, 2)["p"]
+
+
+@pytest.mark.parametrize("option", ["--from", "--around"])
+def test_a_part_opens_with_a_group_that_has_its_lines(vsync, tmp_path: Path, option: str) -> None:
+    trace = written(tmp_path, install("p", "g"), install("q", "h"))
+    playback, _ = page_of(vsync, trace, option, "3")
+    assert [*cards_at(playback)] == ["q"]
+
+
+def test_a_still_picture_of_a_part_has_the_verdict(vsync, tmp_path: Path) -> None:
+    trace = written(tmp_path, install("p", "g"))
+    vsync("show", trace, "--around", "2", "-o", picture := tmp_path / "run.svg")
+    assert "No guarantee is violated" in picture.read_text()
+
+
+def test_a_notebook_knows_groups_by_the_names_that_it_draws(tmp_path: Path) -> None:
+    trace = written(tmp_path, install("p", "g"), install("q", "h"))
+    trace.write_text(trace.read_text().replace('"version": 1', '"version": 1, "source": "vsync node"'))
+    assert Trace(trace, group="g2")._repr_html_() == Trace(trace, group="h")._repr_html_()
+
+
+def test_a_run_without_groups_is_drawn_whole(vsync, tmp_path: Path) -> None:
+    multicast = {"event": "multicast", "process": "p", "message": "m", "to": ["q"]}
+    playback, _ = page_of(vsync, written(tmp_path, multicast, {"event": "deliver", "process": "q", "message": "m"}))
+    assert [*cards_at(playback)] == ["p", "q"]
