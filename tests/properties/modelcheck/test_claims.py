@@ -3,13 +3,20 @@
 import contextlib
 import json
 from pathlib import Path
+from typing import Any
 
+import attrs
 import pytest
+from rich.console import Console
 
 from support.command_line import CommandLine
+from vsync.cli.modelcheck import edit_verdict, model_report
+from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.reports import results_table
 from vsync.modelcheck.catalog.resuming import OwnResults
-from vsync.modelcheck.catalog.running import run_models
+from vsync.modelcheck.catalog.running import ModelResult, run_models
+from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.tla_source import outline
 from vsync.modelcheck.tlc.caveats import is_temporal
 from vsync.modelcheck.tlc.distributed import run_distributed
@@ -150,12 +157,122 @@ def test_a_result_of_version_1_is_resumed_unless_it_may_be_wrong(
 
 
 @pytest.mark.java
-def test_a_folder_does_not_pass_with_files_that_no_model_reads(vsync: CommandLine, tmp_path: Path) -> None:
-    """Subfolders count, but not the files of other programs."""
+def test_files_that_no_model_uses_get_a_warning(vsync: CommandLine, tmp_path: Path) -> None:
+    """They may be proofs or libraries, so the folder passes. The files of other programs are not named."""
     light(tmp_path)
     files = {"a/Large.cfg": "SPECIFICATION Spec", "b/Lamp.tla": "", "c/setup.cfg": "[flake8]", "L.toolbox/MC.tla": ""}
     for name, text in files.items():
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(text)
-    assert vsync("models", "--spec-directory", tmp_path, "--json") == 2
+    assert vsync("models", "--spec-directory", tmp_path, "--json") == 0
     assert [Path(each.partition(" was not")[0]).name for each in vsync.json["unread"]] == ["Large.cfg", "Lamp.tla"]
+
+
+def checked(folder: Path, config: str, more: str = "", **keys: Any) -> ModelResult:
+    light(folder, config, more)
+    return run_models([attrs.evolve(load_models(folder)[0], **keys)], cores=1)[0]
+
+
+def shown(*parts: object) -> str:
+    console = Console(width=200)
+    with console.capture() as capture:
+        console.print(*parts)
+    return capture.get()
+
+
+@pytest.mark.java
+def test_the_line_of_a_module_does_not_count_a_violated_model_as_holding(tmp_path: Path) -> None:
+    """A known limit is stated as a safety model that must be violated."""
+    result = checked(tmp_path, "Spec INVARIANT NotRedInv", verdict="violated", by="NotRedInv")
+    assert "1 model is violated, as expected" in shown(*model_report.of_modules([result]))
+
+
+@pytest.mark.java
+def test_the_line_of_a_module_does_not_count_a_model_without_formulas_as_holding(tmp_path: Path) -> None:
+    """Nor does the model's own line."""
+    assert "nothing to check" in shown(*model_report.of_modules([checked(tmp_path, "Spec")]))
+
+
+@pytest.mark.java
+def test_a_violation_on_the_way_to_a_case_refutes_the_guarantees(tmp_path: Path) -> None:
+    """The model has no planted bug that would explain it."""
+    holding = checked(tmp_path, "Spec")
+    case = checked(tmp_path, "Spec INVARIANT NotAmberInv NotRedInv", kind="reached", verdict="violated", by="NotRedInv")
+    assert "do not hold: Light violates NotAmberInv" in shown(*model_report.summary([holding, case]))
+
+
+@pytest.mark.java
+def test_an_edit_that_hides_a_planted_bug_has_changed_more_than_counts(tmp_path: Path) -> None:
+    """Here it has weakened the invariant."""
+    bug = checked(tmp_path, "Spec INVARIANT Inv", "Inv == i = i", kind="planted bug", verdict="violated", by="Inv")
+    assert "Inv no longer finds" in edit_verdict.sentence([bug], problems=1, rejected=0, not_compared=())
+
+
+@pytest.mark.java
+def test_steps_that_a_constraint_excludes_are_not_denied(tmp_path: Path) -> None:
+    """The light does change."""
+    assert "no step" not in verdict_of(checked(tmp_path, "Spec INVARIANT NotRedInv CONSTRAINT NotAmberInv"))
+
+
+@pytest.mark.java
+def test_a_theorem_that_is_not_counted_gets_a_warning(tmp_path: Path) -> None:
+    """The author may have meant the named one, which is false."""
+    more = 'Inv == i # "blue"\nTHEOREM Safety == Spec => []NotRedInv\nTHEOREM Spec => []Inv'
+    (warning,) = checked(tmp_path, "Spec INVARIANT Inv", more, theorem=1).warnings
+    assert "THEOREM Spec => []Inv" in warning
+
+
+@pytest.mark.java
+def test_a_resumed_result_of_version_1_claims_no_more_than_a_new_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It also says that TLC's warnings were not saved."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    result = checked(tmp_path, "Spec PROPERTY NotRedInv")
+    own = OwnResults([result.model], ())
+    own.save(result)
+    (path,) = own.directory.iterdir()
+    saved = json.loads(path.read_text()) | {"version": 1}
+    del saved["tlc"]["warnings"], saved["tlc"]["initial_only"]
+    path.write_text(json.dumps(saved))
+    resumed = own.earlier(result.model)
+    assert resumed is not None
+    assert verdict_of(resumed) == verdict_of(result)
+    assert "without TLC's warnings" in resumed.warnings[0]
+
+
+@pytest.mark.java
+def test_a_broken_file_does_not_cost_the_verdicts_on_the_others(vsync: CommandLine, tmp_path: Path) -> None:
+    """The exit code still says that something was not checked."""
+    _, violated = light(tmp_path, "Spec INVARIANT NotRedInv")
+    broken = tmp_path / "Light_Broken.cfg"
+    broken.write_text("SPECIFICATION Misspelt")
+    assert vsync("models", violated, broken, "--cores", "1") == 2
+    assert "Light violates NotRedInv" in vsync.out
+    assert "Misspelt" in vsync.out
+
+
+@pytest.mark.java
+def test_models_of_one_name_each_keep_their_counterexample(vsync: CommandLine, tmp_path: Path) -> None:
+    """Many projects call each of their models MC."""
+    configs = []
+    for invariant in ("NotRedInv", "NotAmberInv"):
+        (tmp_path / invariant).mkdir()
+        configs.append(light(tmp_path / invariant, f"Spec INVARIANT {invariant}")[1])
+    assert vsync("models", *configs, "--cores", "1", "--counterexamples", tmp_path / "out") == 1
+    assert len(list(tmp_path.glob("out/**/*.txt"))) == 2
+
+
+def test_a_note_is_shown_as_it_is_written(tmp_path: Path) -> None:
+    """Square brackets are not markup."""
+    light(tmp_path)
+    model = attrs.evolve(load_models(tmp_path)[0], note="log[n] grows")
+    assert "log[n] grows" in shown(results_table([ModelResult(model=model, tlc=None, reasons=())]))
+
+
+def test_the_steps_that_each_folder_claims_are_read(tmp_path: Path) -> None:
+    """Like its premises."""
+    for name in "AB":
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "steps.toml").write_text(f'[[steps]]\nmodels = {{ {name} = "Light" }}\nactions = ["Next"]')
+    assert claimed_steps([tmp_path / "A", tmp_path / "B"]).keys() == {"A", "B"}

@@ -1,6 +1,7 @@
 """Counterexamples of models: prints the story of one, and writes all into a directory, as text and as traces."""
 
 import argparse
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -51,7 +52,14 @@ def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> 
 
 def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal) -> dict[str, Any]:
     library = module_folders()
-    paths = [path for each in violated for path in findings.write_counterexample(each, directory, library=library)]
+    paths: list[Path] = []
+    seen: Counter[str] = Counter()
+    for result in violated:
+        # The models a/MC.cfg and b/MC.cfg have one name, so the second gets a folder of its own.
+        name = result.model.name
+        seen[name] += 1
+        folder = directory if seen[name] == 1 else directory / str(seen[name])
+        paths += findings.write_counterexample(result, folder, library=library)
     terminal.show(Text(f"Wrote {', '.join(map(str, paths)) or 'nothing: there is no counterexample'}"))
     if page := next((path for path in paths if path.suffix == ".html"), None):
         terminal.show(Text(f"Open {page} in a browser to watch the run."))

@@ -34,6 +34,11 @@ def sentence(results: Sequence[ModelResult], *, problems: int, rejected: int, no
         return ""
     if rejected:
         return "No model has refuted the edit, but the code no longer matches the specification."
-    if problems > len([result for result in results if not result.as_expected]):
+    unexpected = [result for result in results if not result.as_expected]
+    # A planted bug that is no longer found is more than a count: the edit may have weakened a property.
+    if bugs := [result for result in unexpected if result.model.kind == "planted bug"]:
+        lost = f"{bugs[0].model.by} no longer finds the planted bug of {bugs[0].model.name}"
+        return f"No model has refuted the edit, but {lost}. {unknown}".rstrip()
+    if problems > len(unexpected):
         return f"No model has refuted the edit. {unknown}".rstrip()
     return f"No model has refuted the edit: only counts or coverage have changed. {unknown}".rstrip()

@@ -29,6 +29,8 @@ _FOUND = {
     "reached": ("{} case is reached", "{} cases are reached"),
 }
 _HOLDS = ("{} model holds", "{} models hold")
+_VIOLATED = ("{} model is violated, as expected", "{} models are violated, as expected")
+_NO_FORMULA = ("{} model lists nothing to check", "{} models list nothing to check")
 
 
 def in_columns(rows: Iterable[tuple[str, Text | str]]) -> Iterator[Hanging]:
@@ -140,12 +142,13 @@ def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
     wrong = [result.model.name for result in results if not result.as_expected]
     expectation = models_as_expected(wrong, len(results))
     meant_to_hold = [result for result in results if result.model.verdict == "holds"]
-    violated = [result for result in meant_to_hold if result.tlc and result.tlc.verdict.violated]
+    violated = [result for result in results if result.refutes]
+    without_bug = [result for result in results if result.model.kind not in _FOUND]
     has_bugs = any(result.model.kind == "planted bug" for result in results)
     if violated:
         violations = "; ".join(f"{result.model.name} {verdict_of(result)}" for result in violated)
         yield Text(f"The guarantees do not hold: {violations}.", style="bold red")
-    elif (wrong or has_bugs) and meant_to_hold and all(map(_holds, meant_to_hold)):
+    elif (wrong or has_bugs) and meant_to_hold and all(map(_holds, without_bug)):
         yield Text("The guarantees hold in every checked model without a planted bug.", style="green")
     yield Text(expectation, style="bold red" if wrong else "green")
 
@@ -196,9 +199,16 @@ def _of_model(result: ModelResult) -> Text:
     return Text.assemble(_verdict(result), (f" ({visible(result.model.note)})", "dim"))
 
 
+def _phrases(model: Model) -> tuple[str, str]:
+    """Return the words for one model, and for several, that have given the result that this one expects."""
+    if model.verdict == "violated":
+        return _FOUND.get(model.kind, _VIOLATED)
+    return _HOLDS if formulas_of(model) or model.reaches else _NO_FORMULA
+
+
 def _of_module(results: Sequence[ModelResult]) -> Text:
     counts = Counter({_HOLDS: 0})
-    counts.update(_FOUND.get(result.model.kind, _HOLDS) for result in results if result.as_expected)
+    counts.update(_phrases(result.model) for result in results if result.as_expected)
     expected = ", ".join(phrases[count > 1].format(count) for phrases, count in counts.items() if count)
     wrong = [f"{result.model.name} {verdict_of(result)}" for result in results if not result.as_expected]
     if not wrong:

@@ -277,13 +277,15 @@ def _with_unread(
     arguments: argparse.Namespace,
     terminal: Terminal,
 ) -> Outcome:
-    """Name the author's files that were not read. A check of the whole directory then does not count as holding."""
+    """Name the author's files that were not read. A whole directory does not hold if one was meant for TLC."""
     directory = arguments.spec_directory
     sentences = [] if arguments.name else [*unread_files.unlisted(directory, known)]
     if not arguments.changed and all(each.tlc for each in results):
         sentences += unread_files.unread(directory, known, {path for each in results for path in each.files})
+    is_incomplete = bool(sentences) and not arguments.name and outcome.exit is Exit.HOLDS
+    if not arguments.name:
+        sentences += unread_files.unused(directory, known)
     terminal.show(*(Text(each, style="yellow") for each in sentences))
-    is_incomplete = sentences and not arguments.name and outcome.exit is Exit.HOLDS
     return Outcome(
         exit=Exit.NOT_CHECKED if is_incomplete else outcome.exit, fields={**outcome.fields, "unread": sentences}
     )

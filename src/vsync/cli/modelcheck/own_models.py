@@ -21,7 +21,7 @@ from rich.text import Text
 from vsync.cli.modelcheck import counterexamples, exported_models, model_report
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.errors import InputError
+from vsync.errors import EngineError, InputError
 from vsync.jobs.cores import usable_cores
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
@@ -59,14 +59,23 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     models = [_model(*files, arguments.spec_directory) for files in _paired([*map(Path, arguments.name)])]
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
-    results = [_check(model, arguments.cores, terminal) for model in models]
+    results = []
+    for model in models:
+        try:
+            results.append(_check(model, arguments.cores, terminal))
+        except (EngineError, InputError) as error:
+            if len(models) == 1:
+                raise
+            # One broken file must not cost the verdicts on the others.
+            results.append(ModelResult(model=model, tlc=None, reasons=(str(error),)))
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
     terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
-    return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
+    failure = next((reason for result in results for reason in result.reasons), None)
+    return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=failure)
 
 
 def _paired(paths: Sequence[Path]) -> list[tuple[Path, Path]]:
@@ -200,8 +209,11 @@ def _parse_error(tlc: TlcResult) -> str:
 
 
 def _describe(result: ModelResult) -> Text:
-    return Text(f"{result.model.name} {verdict_of(result)}.", style=model_report.style_of(result))
+    sentences = [f"{result.model.name} {verdict_of(result)}.", *result.reasons]
+    return Text(" ".join(sentences), style=model_report.style_of(result))
 
 
 def _exit(result: ModelResult) -> Exit:
-    return Exit.HOLDS if result.tlc is not None and result.tlc.verdict is TlcVerdict.HOLDS else Exit.VIOLATED
+    if result.tlc is None:
+        return Exit.NOT_CHECKED
+    return Exit.HOLDS if result.tlc.verdict is TlcVerdict.HOLDS else Exit.VIOLATED

@@ -25,15 +25,23 @@ def ignored_checkout(directory: Path | None) -> str:
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
-    """Yield a sentence for each configuration that no table names, and for each new module that nothing uses."""
+    """Yield a sentence for each configuration beside a list of models that no table names."""
+    for path in unlisted_configurations(known) if directory else ():
+        yield f"{path} was not checked, because it has no table in models.toml: add one, or move the file away"
+
+
+def unused(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
+    """Yield a sentence for each other configuration, and each new module, that no model uses.
+
+    These are only warnings, because such a file may be a proof, a library, or a model for another tool.
+    """
     if directory is None:
         return
     configurations = unlisted_configurations(known, directory)
-    for path in configurations:
-        yield f"{path} was not checked, because it has no table in models.toml: add one, or move the file away"
-    for path in unused_modules(known, directory):
-        if path.with_suffix(".cfg") not in configurations:
-            yield f"{path} was not checked, because no model uses it: add one to models.toml, or move the file away"
+    elsewhere = sorted(set(configurations) - set(unlisted_configurations(known)))
+    modules = [path for path in unused_modules(known, directory) if path.with_suffix(".cfg") not in configurations]
+    for path in (*elsewhere, *modules):
+        yield f"{path} was not checked, because no model uses it. If TLC should check it, add a table to models.toml."
 
 
 def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path]) -> Iterator[str]:

@@ -59,7 +59,7 @@ class _File(msgspec.Struct, forbid_unknown_fields=True):
 def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
     """Returns the steps that each model claims, named `Module_Action`. Raises InputError for a wrong file."""
     claimed: dict[str, list[Premise]] = defaultdict(list)
-    for path in [folder / FILE for folder in folders if (folder / FILE).is_file()][:1]:
+    for path in [folder / FILE for folder in folders if (folder / FILE).is_file()]:
         try:
             claims = msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), _File).steps
         except (OSError, ValueError, msgspec.ValidationError) as error:
@@ -68,4 +68,4 @@ def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
             for name, formula in claim.formulas():
                 for model, module in claim.models.items():
                     claimed[model].append(Premise(name=f"{module}_{name}", formula=formula, guarantees=()))
-    return dict(claimed)
+    return {model: list(dict.fromkeys(steps)) for model, steps in claimed.items()}

@@ -23,7 +23,7 @@ def results_table(results: Sequence[ModelResult]) -> Table:
             model.checks,
             model.kind,
             _summary(result),
-            model.note,
+            escape(model.note),
             "" if tlc is None or tlc.distinct is None else f"{tlc.distinct}",
             "" if tlc is None or tlc.depth is None else f"{tlc.depth}",
             "" if tlc is None else f"{tlc.seconds:.1f}",

@@ -20,10 +20,12 @@ from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult, modules_of
 from vsync.modelcheck.catalog.toml_files import replace_file
+from vsync.modelcheck.tlc.caveats import with_caveats
 from vsync.modelcheck.tlc.reached import Premise
 from vsync.modelcheck.tlc.tlc import TlcResult
 
 _FORMAT: Final = "vsync-own-result"
+_WITHOUT_WARNINGS: Final = "An earlier release saved this result without TLC's warnings. To see any, omit --resume."
 
 
 class _Saved(msgspec.Struct, kw_only=True):
@@ -55,10 +57,15 @@ class OwnResults:
         is_constrained = model.configuration.constraints or model.configuration.action_constraints
         if saved.version == 1 and (model.random or saved.distributed or is_constrained):
             return None  # its check may have skipped the assumptions, or counted a case that a constraint excludes
+        tlc = saved.tlc
+        if saved.version == 1:
+            folders = model.sources.search_path(self._library)
+            tlc = attrs.evolve(tlc, warnings=(_WITHOUT_WARNINGS,))
+            tlc = with_caveats(tlc, model.module, model.configuration, folders, is_random=False)
         files = tuple(module.path.resolve() for module in modules_of(model, self._library))
         return ModelResult(
             model=model,
-            tlc=attrs.evolve(saved.tlc, files=files),
+            tlc=attrs.evolve(tlc, files=files),
             reasons=saved.reasons,
             distributed=saved.distributed,
             missed=saved.missed,

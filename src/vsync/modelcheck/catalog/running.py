@@ -21,7 +21,7 @@ from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, TWIN, Model, refuse_unknown_constants
-from vsync.modelcheck.catalog.theorems import refuse_other_theorem
+from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_theorem
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.newer_features import advice_on
@@ -60,8 +60,15 @@ class ModelResult:
 
     @property
     def refutes(self) -> bool:
-        """Whether a model that should hold is violated. Another number of states refutes nothing."""
-        return self.model.verdict == "holds" and self.tlc is not None and self.tlc.verdict.violated
+        """Whether a formula that should hold is violated. Another number of states refutes nothing.
+
+        A model of the kind "reached" has no bug, so all its formulas should hold, except the one that denies its case.
+        """
+        if self.tlc is None or not self.tlc.verdict.violated:
+            return False
+        if self.model.kind == "reached":
+            return self.tlc.violated not in (None, self.model.by)
+        return self.model.verdict == "holds"
 
     @property
     def as_expected(self) -> bool:
@@ -329,6 +336,7 @@ class _Runner:
         )
         refuse_other_text(tlc, modules)
         refuse_empty(model, tlc)
+        tlc = attrs.evolve(tlc, warnings=(*tlc.warnings, *numbering_warnings(model, modules)))
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
         if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:

@@ -1,4 +1,4 @@
-"""Ties a model with `theorem = N` to the Nth THEOREM of the module that it checks.
+"""Ties a model with `theorem = N` to the Nth unnamed THEOREM of the module that it checks.
 
 TLC ignores a THEOREM. Most models also replace the module's next-state relation by a bounded one of their own, so they
 would not notice a wrong step in the original. The model of a theorem explores the specification that the theorem
@@ -8,7 +8,7 @@ Spec: `spec/checks/theorems/`.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.models import Model
@@ -24,7 +24,9 @@ def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:
     """Raises InputError unless the model checks all that its theorem claims."""
     theorems = theorems_in(modules[model.checks]) if model.checks in modules else []
     if not model.theorem or len(theorems) < model.theorem:
-        raise InputError(f"{model.checks} has no THEOREM number {model.theorem}: correct `theorem` in [{model.name}]")
+        raise InputError(
+            f"{model.checks} has no THEOREM number {model.theorem} without a name: correct `theorem` in [{model.name}]"
+        )
     theorem = theorems[model.theorem - 1]
     configuration = model.configuration
     specification = "".join(configuration.sections.get("SPECIFICATION", ()))
@@ -44,6 +46,20 @@ def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:
                 f"the THEOREM of {model.checks} claims {claim}, which {model.name} does not check: "
                 f"add it to its INVARIANTS or PROPERTIES in {model.configured_in}"
             )
+
+
+def numbering_warnings(model: Model, modules: Sequence[Module]) -> Iterator[str]:
+    """Yields a warning if an author who counts all theorems, also the named ones, would mean another one."""
+    if not model.theorem:
+        return
+    module = next(each for each in modules if each.path.stem == model.checks)
+    theorem = list(UNNAMED_THEOREM.finditer(module.plain))[model.theorem - 1]
+    earlier = re.findall(r"\bTHEOREM\b", module.plain[: theorem.start()])
+    if len(earlier) >= model.theorem:
+        yield (
+            f"`theorem = {model.theorem}` stands for `{' '.join(theorem[0].split())}`, "
+            "because named or indented theorems are not counted."
+        )
 
 
 def _conjuncts(formula: str) -> list[str]:

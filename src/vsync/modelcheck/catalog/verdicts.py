@@ -25,7 +25,8 @@ def verdict_of(result: ModelResult) -> str:
     if model.random:
         extent = f"{model.random.runs} random runs, with {tlc.generated} states"
     elif tlc.distinct == 1:
-        extent = "its only state, which no step changes"
+        hides_steps = model.configuration.sections.keys() & {"CONSTRAINTS", "ACTION_CONSTRAINTS", "VIEW", "SYMMETRY"}
+        extent = "the only state that TLC has explored" if hides_steps else "its only state, which no step changes"
     else:
         extent = f"all {tlc.distinct} states"
     if tlc.initial_only and set(tlc.initial_only) == set(formulas_of(model)):
