@@ -23,6 +23,8 @@ FILES_MAX: Final = 5_000
 STORE_FILE: Final = "store.py"
 REPORT_FOLDER: Final = "grade-report"
 _IGNORED: Final = {"__MACOSX", "__pycache__", "venv", "target", "Thumbs.db", "desktop.ini", REPORT_FOLDER}
+_LIBRARIES: Final = {"node_modules", "site-packages"}
+_ARCHIVE: Final = re.compile(r"\.(zip|tar|tgz|tar(-\d+)?\.(gz|bz2|xz))$")  # Canvas numbers a second upload: a.tar-1.gz
 _SINGLE_FILES: Final = {".py": "node.py", ".go": "node.go", ".js": "node.js", ".cjs": "node.cjs"}
 _PROGRAMS: Final = ("run.sh", "node.py", "node.go", "node.cjs", "node.js")
 _ZIP_UTF8_FLAG: Final = 1 << 11
@@ -30,7 +32,7 @@ _NODE_WORD: Final = b"init_ok"  # every node answers its first input with this
 _STORE_WORD: Final = b"class Client"  # every solution of the store defines this
 _MOODLE: Final = re.compile(r"(?P<student>.+_\d+)_assignsubmission_[a-z]+_?(?P<file>.*)")
 _BLACKBOARD: Final = re.compile(r"(?P<student>.+)_attempt_(?P<time>\d{4}(-\d\d){5})_?(?P<file>.*)")
-_CANVAS: Final = r"(?P<student>[^_]+)(_LATE)?(?P<id>_\d+)_\d+_(?P<file>.+?)(-\d+)?"
+_CANVAS: Final = r"(?P<student>[^_]+)(_LATE|_late)?(?P<id>_\d+)_\d+_(?P<file>.+?)(-\d+)?"
 _DOWNLOADED: Final = (_MOODLE, _BLACKBOARD, re.compile(rf"{_CANVAS}(?P<suffix>\.\w+)"))
 """How learning platforms name the files and folders of a class: the student, and then the name that the file had."""
 
@@ -169,7 +171,8 @@ def unpack_class(archive: Path, target: Path) -> Path:
     try:
         members = [parts for parts, _, _ in _members(archive)]
         top = {parts[0] for parts in members}
-        is_wrapped = len(top) == 1 and all(len(parts) > 1 and parts[1] not in _PROGRAMS for parts in members)
+        programs = (*_PROGRAMS, STORE_FILE)
+        is_wrapped = len(top) == 1 and all(len(parts) > 1 and parts[1] not in programs for parts in members)
         is_wrapped = is_wrapped and _student_and_file(Path(*top))[1] is None
         target.mkdir()
         for parts, file, mode in _members(archive):
@@ -212,7 +215,7 @@ def unpack(
         case [folder]:
             return folder
         case []:
-            found = sorted(path.name for path in target.rglob("*") if path.is_file() and path.suffix != ".md")
+            found = sorted(path.name for path in _own_files(target) if path.suffix != ".md")
             among = f" among {', '.join(found[:5])}{', ...' * (len(found) > 5)}" if found else ""
             raise BadSubmission(f"there is no program{among}: add a file named {' or '.join(wanted)}")
         case several:
@@ -237,12 +240,24 @@ def _copy(source: Submission, target: Path, wanted: tuple[str, ...], renamed: di
     else:
         raise BadSubmission(f"{source.name} is neither a source file nor a ZIP or tar file: hand in one of those")
     # Beside a program, an archive is a backup. Otherwise it is what the student has uploaded.
-    archives = [*filter(is_archive, copier.origins)]
-    if len(archives) == 1:
-        own = {path for path in copier.origins if not _is_starter(path)}
-        if not any(path.name.lower() in wanted or _reads_like_a_program(path, wanted) for path in own):
+    own = {path for path in _own_files(target) if not _is_starter(path)}
+    if not any(path.name.lower() in wanted or _reads_like_a_program(path, wanted) for path in own):
+        archives = [*filter(is_archive, own)]
+        if len(archives) > 1:  # such as the code and a report
+            archives = [*filter(_has_code, archives)]
+        if len(archives) == 1:
             copier.extract(archives[0], target, copier.origins[archives[0]], keep=own)
     return copier.origins
+
+
+def _has_code(archive: Path) -> bool:
+    files = (Path(parts[-1].lower()) for parts, _, _ in _members(archive))
+    return any(file.suffix in _SINGLE_FILES or file.name in _PROGRAMS for file in files)
+
+
+def _own_files(top: Path) -> list[Path]:
+    """Return the files of a copy, except those of installed libraries, among which there often is a `node.js`."""
+    return [path for path in top.rglob("*") if path.is_file() and _LIBRARIES.isdisjoint(path.relative_to(top).parts)]
 
 
 def _reads_like_a_program(path: Path, wanted: tuple[str, ...]) -> bool:
@@ -259,7 +274,7 @@ def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str
             if len(path.parent.parts) < len(scripts[0].parts) and _is_starter(path):
                 path.unlink()
         return
-    sources = [path for path in top.rglob("*") if _is_source(path) and (path.suffix == ".py" or "node.py" in wanted)]
+    sources = [path for path in _own_files(top) if _is_source(path) and (path.suffix == ".py" or "node.py" in wanted)]
     starters = [*filter(_is_starter, sources)]
     own = [path for path in sources if path not in starters]
     named = [path for path in own if path.name in wanted]
@@ -321,12 +336,12 @@ def _counts(name: str) -> bool:
 
 
 def is_archive(path: Path) -> bool:
-    return path.name.lower().endswith((".zip", ".tar", ".tgz", ".tar.gz", ".tar.bz2", ".tar.xz")) and path.is_file()
+    return bool(_ARCHIVE.search(path.name.lower())) and path.is_file()
 
 
 def _folders_with(names: tuple[str, ...], top: Path) -> list[Path]:
     """Return the folders nearest to the top that have a file with one of these names."""
-    found = {path.parent for name in names for path in top.rglob(name) if path.is_file()}
+    found = {path.parent for path in _own_files(top) if path.name in names}
     return sorted(folder for folder in found if len(folder.parts) == min(len(each.parts) for each in found))
 
 
