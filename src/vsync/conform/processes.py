@@ -95,6 +95,9 @@ class NodeProcess:
         self._unsent = b""
         self._lines_read = self._bytes_read = 0  # in this step, with blank lines
         self._has_written_done = False
+        self._deadline = 0.0  # of this step
+        self._last_line = b""  # that is complete, and not blank
+        self._has_written_too_much = False
 
     def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
         """Give the node an input, and return its outputs up to the end of the step. Raises Misbehaviour."""
@@ -102,8 +105,9 @@ class NodeProcess:
         self.send(line)
         end, other = (InitOk, Done) if is_init else (Done, InitOk)
         outputs: list[Output] = []
-        deadline, self._lines_read, self._bytes_read = time.monotonic() + seconds, 0, 0
-        while (left := deadline - time.monotonic()) > 0:
+        self._deadline, self._lines_read, self._bytes_read = time.monotonic() + seconds, 0, 0
+        self._last_line = b""
+        while (left := self._deadline - time.monotonic()) > 0:
             for text in self.lines(left):
                 if outputs and type(outputs[-1]) is end:
                     self.last_lines.append(text)
@@ -164,8 +168,10 @@ class NodeProcess:
                 *lines, self._unread = (self._unread + data).split(b"\n")
                 self._lines_read += len(lines)
                 self._bytes_read += len(data)
+                self._last_line = next(filter(bytes.strip, reversed(lines)), self._last_line)
                 if max(len(self._unread), len(lines[0]) if lines else 0) > LINE_BYTES_MAX:
                     self.last_lines.append(lines[0] if lines else self._unread)
+                    self._has_written_too_much = True
                     raise Misbehaviour(f"wrote a line of more than {LINE_BYTES_MAX >> 20} MiB", is_costly=True)
             else:
                 raise self._ended("closed its standard output")
@@ -179,8 +185,25 @@ class NodeProcess:
     def check_step_size(self) -> None:
         """Raise Misbehaviour if the node has written more in this step than it may."""
         if self._lines_read > STEP_LINES_MAX or self._bytes_read > STEP_BYTES_MAX:
+            self._has_written_too_much = True
             limits = f"{STEP_LINES_MAX:,} lines or {STEP_BYTES_MAX >> 20} MiB"
             raise Misbehaviour(f"floods its output: it wrote more than {limits} in one step", is_costly=True)
+
+    def finishes_oversized_step(self) -> bool:
+        """Return whether the node has written too much, but still ends its step in time, unlike an endless loop.
+
+        The rest of the step's output is discarded.
+        """
+        while self._has_written_too_much and (left := self._deadline - time.monotonic()) > 0:
+            with contextlib.suppress(Misbehaviour):  # it may be only the end of a long line
+                if type(read_output(self._last_line, self.name)) is Done:
+                    return True
+            self._unread = self._unread[-_CHUNK:]
+            try:
+                self.lines(left)
+            except Misbehaviour:
+                return False
+        return False
 
     def kill(self) -> None:
         """End the process and all that it has started."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import re
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
@@ -14,7 +13,7 @@ from vsync.conform.given_runs import first_run
 from vsync.conform.moves import Scenario, Wait
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import HARNESS
-from vsync.conform.results import Failure, RunResult, TooLong, play
+from vsync.conform.results import RunResult, TooLong, play
 from vsync.conform.slicing import sliced
 from vsync.learn.course.stages import Search
 
@@ -22,7 +21,16 @@ EXTREME_STEPS_MAX: Final = 20_000
 SHRINK_STEPS_MAX: Final = 10_000
 FEW_MOVES: Final = 10
 TIMERS_MAX: Final = 4
-_TOO_MUCH_TRAFFIC: Final = re.compile("flood the network|floods its output|wrote a line of more than")
+
+
+class _PatientProcesses(Processes):
+    """Lets a node that writes too much finish its step, to tell a wasteful step from an endless one."""
+
+    was_only_wasteful = False  # in the last run
+
+    def end_run(self, *, keep: bool, broken: str = "") -> None:
+        self.was_only_wasteful = broken in self.running and self.running[broken].finishes_oversized_step()
+        super().end_run(keep=keep, broken=broken)
 
 
 def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult, str] | None:
@@ -31,7 +39,9 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
     An extreme run is abandoned if it has more traffic than the harness allows: a wasteful program is not a wrong one.
     But one that hangs, runs out of memory or violates a guarantee fails, as in any run.
     """
-    with Processes(command, test.settings.memory_mib) as nodes:
+    from vsync.conform.strategies.floods import is_too_busy  # the store is graded without Hypothesis
+
+    with _PatientProcesses(command, test.settings.memory_mib) as nodes:
         for run in _ordinary_runs(nodes, test):
             if run.failure:
                 shrinks = test.runs and len(run.made) > FEW_MOVES
@@ -39,13 +49,10 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
         for extreme in test.extreme:
             with contextlib.suppress(TooLong):
                 run = play(nodes, test.settings, extreme.scenario, steps_max=EXTREME_STEPS_MAX)
-                if run.failure and not _is_only_wasteful(run.failure):
+                is_wasteful = nodes.was_only_wasteful or is_too_busy(run)
+                if run.failure and not (run.failure.kind == "protocol" and is_wasteful):
                     return sliced(run), extreme.hint
     return None
-
-
-def _is_only_wasteful(failure: Failure) -> bool:
-    return failure.kind == "protocol" and failure.is_costly and bool(_TOO_MUCH_TRAFFIC.search(failure.sentence))
 
 
 def _ordinary_runs(nodes: Processes, test: Search) -> Iterator[RunResult]:

@@ -13,6 +13,7 @@ import sys
 import traceback
 from collections.abc import Sequence
 from contextvars import ContextVar
+from functools import partial
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from types import ModuleType
@@ -29,6 +30,9 @@ class StoreCopy:
         # A package of the same name is what an import would find.
         self._main = f"{path.stem}_main" if (path.with_suffix("") / "__init__.py").is_file() else path.stem
         self._modules: dict[str, ModuleType] = {}
+        # `importlib.import_module` does not call `__import__`, so the copy gets an `importlib` of its own.
+        self._importlib = ModuleType("importlib")
+        vars(self._importlib).update(import_module=self._import_module, __getattr__=partial(getattr, importlib))
         if str(path.parent) not in sys.path:
             sys.path.append(str(path.parent))
 
@@ -45,7 +49,8 @@ class StoreCopy:
             name = importlib.util.resolve_name("." * level + name, globals["__package__"])
         top = name.partition(".")[0]
         if not self._is_own(top):
-            return __import__(name, globals, locals, fromlist)
+            installed = __import__(name, globals, locals, fromlist)
+            return self._importlib if installed is importlib else installed
         module = self._module(name)
         if not fromlist:
             return self._module(top)
@@ -53,6 +58,10 @@ class StoreCopy:
             if not hasattr(module, item) and self._find(f"{name}.{item}"):
                 self._module(f"{name}.{item}")
         return module
+
+    def _import_module(self, name: str, package: str | None = None) -> ModuleType:
+        name = importlib.util.resolve_name(name, package)
+        return self._module(name) if self._is_own(name.partition(".")[0]) else importlib.import_module(name)
 
     def _is_own(self, name: str) -> bool:
         """An installed module wins over a file of the same name, because the tests may need it too."""

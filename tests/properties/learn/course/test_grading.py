@@ -450,6 +450,7 @@ def test_grading_again_removes_only_the_files_of_the_grader(vsync):
     ("statement", "passes"),
     [
         ("sys.stdin.read()", False),
+        ("while True: say('n2', type='data')", False),
         ("print('\\n' * 20_000)", True),
         ("say(me, type='data', padding=' ' * 2_000_000)", True),
         ("say('n2', type='data', padding=' ' * 20_000)", True),
@@ -461,6 +462,8 @@ def test_an_extreme_run_excuses_traffic_but_no_hang(statement, passes, tmp_path,
     write(tmp_path / "node.py", BEST_EFFORT.replace("for member in", f"{statement}\n        for member in"))
     extreme = Extreme(Scenario(2, (Multicast("n1"),)), "")
     test = attrs.evolve(ASSIGNMENTS["causal"].stages[0].test, fixed=(), aimed=(), timed=(), extreme=(extreme,))
+    if not passes:
+        test = attrs.evolve(test, settings=attrs.evolve(test.settings, step_seconds=2))
     assert (first_fixed_failure([sys.executable, str(tmp_path / "node.py")], test) is None) == passes
 
 

@@ -21,6 +21,10 @@ SERVER, CLIENT = "service = tools", "self.node, self.name, self.number ="
 CHANGES = {
     "a folder without __init__.py": [IMPORT, (SERVER, COUNT + SERVER), (CLIENT, COUNT + CLIENT)],
     "an import in a function": [(SERVER, f"import lib.helper as helper; {COUNT}{SERVER}")],
+    "importlib": [
+        ("import json", "import json, importlib\nhelper = importlib.import_module('lib.helper')"),
+        (SERVER, COUNT + SERVER),
+    ],
     "annotations as text": [IMPORT, (SERVER, f"typing.get_type_hints(helper.Entry); {SERVER}")],
     "pickled objects": [
         IMPORT,
