@@ -50,6 +50,7 @@ class Exercise:
     setting: Setting
     labs: tuple[int, ...]
     schedules: tuple[str, ...] = ()
+    five_site_schedules: tuple[str, ...] = ()
     runs: int = 200
     plant: Callable[[Function, Planting], None] | None = None
     exempt: tuple[str, ...] = ()
@@ -183,13 +184,15 @@ _HALVES: Final = ", ".join(
     + ["A suspects C", "A suspects D", "C suspects A", "C suspects B", "settle"]
 )
 """An even split, which random runs seldom produce."""
+_THREE_OF_FIVE: Final = "crash D, crash E"
+"""Among fewer sites, a majority cannot be told from all but one."""
 EXERCISES: Final = {each.name: each for each in (
     Exercise(name="clocks", function="happened_before", setting=_TALK, labs=(), find_error=_clocks),
     Exercise(name="fifo", function="deliverable", setting=_TALK, labs=(3,), plant=_fifo, exempt=("Causal",)),
     Exercise(name="causal", function="deliverable", setting=_TALK, labs=(2, 3, 4), plant=_causal, runs=1000),
     Exercise(name="total", function="next_to_deliver", setting=_ORDER, labs=(5,), plant=_total),
     Exercise(name="majority", function="enough", setting=_SUSPICIONS,
-             labs=(6,), plant=_majority, schedules=(_HALVES,)),
+             labs=(6,), plant=_majority, schedules=(_HALVES,), five_site_schedules=(_THREE_OF_FIVE,)),
     Exercise(name="views", function="agree", setting=_CHANGES, labs=(6, 7), find_error=_views),
     Exercise(name="forward", function="passes_on", setting=_CRASHES, labs=(1, 9, 11), plant=_forward,
              find_waste=("B multicasts m1, crash A", _needless_copy)),

@@ -108,6 +108,8 @@ def _schedules(exercise: Exercise) -> Iterator[tuple[Setting, Patch, list[str]]]
             yield lab.setting, protocol(lab.mutant), schedule
     for written in exercise.schedules:
         yield exercise.setting, right, written.split(", ")
+    for written in exercise.five_site_schedules:
+        yield attrs.evolve(exercise.setting, sites=5), right, written.split(", ")
     for seed in range(exercise.runs):
         yield exercise.setting, right, random_run(exercise.setting, right, seed).made
 

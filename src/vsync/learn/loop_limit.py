@@ -32,7 +32,8 @@ def limited_function(code: str, file: str, name: str) -> Callable[..., Any]:
         turns = 0
         return names[name](*arguments)
 
-    names: dict[str, Any] = {"__name__": name, _TURN: turn}
+    # A dataclass looks up its module, so the name must be that of one which exists.
+    names: dict[str, Any] = {"__name__": __name__, _TURN: turn}
     exec(compile(_counting(ast.parse(code, file)), file, "exec", dont_inherit=True), names)
     if not callable(names.get(name)):
         raise NameError(f"the code has no function called {name}")

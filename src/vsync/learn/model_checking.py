@@ -33,10 +33,10 @@ SECONDS_MAX: Final = 60
 def model_checked(rule: str, model_name: str, text: str, seconds: float | None = SECONDS_MAX) -> dict[str, Any]:
     """Check a model with this text in place of a definition.
 
-    The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`. For a violation it also has the
-    `violated` property, the `steps` of the counterexample, and, if that has service events, the `run` and the
-    checker's `violations`. Raises ``EngineError`` if TLC cannot run, and ``InputError`` if the model is unknown, or
-    has a planted bug that cannot be taken out.
+    The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`, which ends with any warnings.
+    For a violation it also has the `violated` property, the `steps` of the counterexample, and, if that has service
+    events, the `run` and the checker's `violations`. Raises ``EngineError`` if TLC cannot run, and ``InputError`` if
+    the model is unknown, or has a planted bug that cannot be taken out.
     """
     models = load_models(spec_directory())
     (model,), module = select(models, [model_name])[:1], module_of(rule)
@@ -51,15 +51,16 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
             tlc = run_tlc(model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
         except EngineTimeout:
             return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
+        warnings = "".join(f" Warning: {_in_the_editor(each, changed, text.rstrip())}" for each in tlc.warnings)
         if tlc.verdict is TlcVerdict.HOLDS:
             sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
-            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config_text)}"}
+            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config_text)}{warnings}"}
         if not (tlc.violated and tlc.counterexample):
             problem = _in_the_editor(tlc.message.replace(directory, ""), changed, text.rstrip())
-            return {"verdict": "not judged", "sentence": f"TLC cannot use this: {problem}"}
+            return {"verdict": "not judged", "sentence": f"TLC cannot use this: {problem}{warnings}"}
         result = ModelResult(model=model, tlc=tlc, reasons=())
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
-        sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}."
+        sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}.{warnings}"
         found = {"verdict": "violated", "sentence": sentence, "violated": tlc.violated, "steps": steps}
         return found | run_of([read_state(state.text) for state in tlc.counterexample], tlc.violated, folder)
 

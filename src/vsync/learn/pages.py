@@ -41,6 +41,7 @@ PAGE: Final = Path(__file__).parent / "page"
 VIEWER: Final = ASSETS / "viewer.js"
 EDITOR: Final = ("ace.js", "mode-python.js")
 _CODE: Final = re.compile(r"^```\w*(.*)\n((?:.*\n)*?)```.*$", re.MULTILINE)
+_CODE_OR_BOLD: Final = re.compile(r"`[^`]+`|\*\*((?:[^*`]|`[^`]+`)+)\*\*")
 Located = list[tuple[str, str]]
 
 
@@ -197,6 +198,7 @@ def _script(name: str, data: Callable[[], object]) -> bytes:
 
 def _html(prose: str) -> str:
     """Paragraphs, lists, **terms** and `code`."""
-    text = re.sub(r"`([^`]+)`", r"<code>\1</code>", re.sub(r"\*\*([^*]+)\*\*", r"<b>\1</b>", escape(prose)))
+    text = _CODE_OR_BOLD.sub(lambda found: f"<b>{found[1]}</b>" if found[1] else found[0], escape(prose))
+    text = re.sub(r"`([^`]+)`", r"<code>\1</code>", text)
     blocks = [block.strip() for block in text.split("\n\n") if block.strip()]
     return "".join(f"<ul>{re.sub(r'(?m)^- ', '<li>', b)}</ul>" if b.startswith("- ") else f"<p>{b}</p>" for b in blocks)

@@ -36,6 +36,7 @@ def test_an_exercise_refuses_its_task_and_takes_its_solution(name, monkeypatch):
     ("total", "min(waiting)", "min(waiting, key=lambda each: each[0])", "TotalOrder"),
     ("majority", ">", ">=", "PrimaryComponentMembership"),
     ("majority", "2 * votes >", "votes ==", "never installs"),
+    ("majority", "2 * votes > members", "votes >= members - 1 and votes > 1", "never installs"),
     ("views", "[v for", "[v[0] for", "accepts"),
     ("forward", "sender not in staying", "True", "too much"),
     ("install", "<=", "<", "never"),
@@ -100,3 +101,8 @@ def test_a_solution_may_use_up_its_arguments(monkeypatch):
     code = SOLUTIONS["views"].replace("agree", "check")
     code += "\ndef agree(a, b):\n    result = check(a, b)\n    a.pop()\n    return result"
     assert graded("views", code)["verdict"] == "holds"
+
+
+def test_a_dataclass_may_have_annotations_as_text():
+    code = "import dataclasses\n@dataclasses.dataclass\nclass Count:\n    n: 'int'\ndef f(n): return Count(n).n"
+    assert limited_function(code, "code", "f")(7) == 7

@@ -5,7 +5,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from vsync.learn.lesson import LESSONS
+from vsync.learn.lesson import LESSONS, Lesson
+from vsync.learn.pages import steps_of
 
 
 @pytest.fixture(autouse=True)
@@ -37,3 +38,8 @@ def test_a_teacher_copies_and_changes_the_lessons(vsync):
     assert len([*map(ElementTree.parse, Path("slides").iterdir())]) > 3
     assert vsync("learn", "--export", "other", "--pyodide", "course") == 2
     assert not Path("other").exists()
+
+
+def test_stars_in_code_make_nothing_bold():
+    Path("lesson.md").write_text("# Title\n## Step\n`2**n` is **below `3**n`**\n")
+    assert steps_of(Lesson.of(Path()))[0]["prose"] == "<p><code>2**n</code> is <b>below <code>3**n</code></b></p>"

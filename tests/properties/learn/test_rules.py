@@ -149,3 +149,11 @@ def test_the_page_shows_the_verdict_of_the_latest_check() -> None:
     """A student tries a suggested change while TLC still checks their own."""
     script = (files("vsync.learn") / "page" / "rule.js").read_text(encoding="utf-8") + SLOW_CHECK_THEN_SUGGESTION
     assert subprocess.check_output(["node"], input=script, encoding="utf-8", timeout=60).strip() == "Violated."
+
+
+@pytest.mark.java
+def test_a_warning_of_tlc_is_shown():
+    """Here an EXCEPT is outside the domain of its function."""
+    rule, _ = rule_and_results("04-causal")
+    text = rule.texts[1].replace("==", "== [<<1>> EXCEPT ![2] = 0] = <<1>> /\\", 1)
+    assert "Warning: " in model_checked(rule.name, rule.model, text, None)["sentence"]

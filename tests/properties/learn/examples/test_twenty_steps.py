@@ -67,3 +67,7 @@ def test_a_member_replies_to_a_query_with_one_answer(step):
         return await tools.Client(node, NAME).call("query", PINK, returns=tuple[int, int, str])
 
     assert Problem("", client).play(STEPS[step])[1:] == (1, "no")
+
+
+def test_a_doubled_equals_sign_is_no_part_of_the_value():
+    assert Query("color ==red").parts() == Query("color =red").parts()
