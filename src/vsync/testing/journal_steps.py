@@ -159,7 +159,9 @@ class JournalTeller(Observer):
                 moment = moment._replace(request=(self._latest.get(spawn), ask.number), needs_reply=not answers_itself)
         step = self._step(moment, spawn, f"{call.verb} {words}", f"{call.verb} {text}", drawn, call.place)
         if self._detail.are_searched:
-            texts = (each.text(with_bodies=b, characters_max=None) for each in (call, named) for b in (True, False))
+            texts = [each.text(with_bodies=b, characters_max=None) for each in (call, named) for b in (True, False)]
+            if call.local_reply is not None and isinstance(ask, Ask):
+                texts.append(f"{texts[0]}, which returns {describe_request(ask).result_text(call.local_reply, None)}")
             step = _also_worded(step, (f"{call.verb} {each}" for each in texts))
         self._show(step)
 
@@ -221,7 +223,11 @@ class JournalTeller(Observer):
         elif with_bodies:
             words = f"gets {' to '.join(reply_text(call, answer, characters_max=CHARACTERS_MAX))}"
         moment = self._moment(entry.seconds, "reply")._replace(request=(answer.caller, answer.number))
-        self._show(self._step(moment, entry.spawn, words, f"gets {reply} to {request}", _mark(reply.partition(" ")[2])))
+        step = self._step(moment, entry.spawn, words, f"gets {reply} to {request}", _mark(reply.partition(" ")[2]))
+        if self._detail.are_searched:
+            texts = (reply_text(call, answer, with_bodies=b, characters_max=None, is_named=True) for b in (True, False))
+            step = _also_worded(step, (f"gets {' to '.join(each)}" for each in texts))
+        self._show(step)
 
     def _moment(self, seconds: float, kind: Kind = "other") -> Moment:
         return Moment(seconds, (round(began_of(self._reader.opened) + seconds, 9), self._node), kind)

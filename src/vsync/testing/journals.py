@@ -75,6 +75,7 @@ class JournalReplay(Generic[T]):
         reader: The journal. After ``run``, it has the first call that differs.
         player: After ``run``, it says whether and when the replay departed from the recorded run.
         result: What ``main`` has returned, if it ``has_returned``.
+        last_error: What ``main`` has raised last, even if that was only when the replay shut it down.
     """
 
     player: ExactPlayer
@@ -82,6 +83,7 @@ class JournalReplay(Generic[T]):
     def __init__(self, main: Main[T], path: Path, *, may_use_disk: bool = False) -> None:
         self.path, self.reader = path, Reader(path)
         self.result: T | None = None
+        self.last_error: BaseException | None = None
         self.has_returned = self.is_stopped = False
         self._main = main
         self._uses_disk = may_use_disk and self.reader.opened is None
@@ -139,7 +141,11 @@ class JournalReplay(Generic[T]):
 
     async def _run(self, settings: Settings) -> None:
         async def keep_result(node: Node) -> None:
-            result = await self._main(node)
+            try:
+                result = await self._main(node)
+            except BaseException as error:
+                self.last_error = error
+                raise
             if not player.is_over:
                 self.result, self.has_returned = result, True
 

@@ -197,3 +197,90 @@ def test_the_debugger_opens_in_the_handler_of_each_matching_message():
         words = as_process(*lines, "--until", 'delivers stand.update({"claim"')
         done = subprocess.run(words, stdin=stdin, capture_output=True, text=True, timeout=120, check=True)
     assert re.findall(r"\(Pdb\) \{'claim': (\d)", done.stdout) == ["1", "2"]
+
+
+def test_the_replicas_are_compared_however_the_journals_of_a_run_are_named(vsync):
+    (_, folder, *options), *_ = commands_in(report_of("plain"))
+    names = [*map(str, Path(folder).glob("*.journal"))]
+    assert vsync("replay", *names, *options) == 1
+    assert "still differ" in vsync.out
+    vsync("replay", names[0], *options)
+    assert "not compared" in vsync.err
+
+
+def test_whole_lines_of_the_report_select_and_stop(vsync):
+    report = report_of("service", schedule=[("crash", 3, 0.9, 0.5)])
+    lines, _, steps = commands_in(report)
+    for pattern in (r"step \d+: .*", r"\d+  [\d.]+ s  n. calls .* in step \d+\)"):
+        words = re.search(pattern, report)[0]
+        vsync(*steps, "--only", words)
+        assert "No event has" not in vsync.err
+        assert vsync(*lines, "--until", words) == 0
+    assert vsync(*lines, "--until", "n3 crashes") == 0
+    assert re.findall(r"(n\d) is at the end of its journal", vsync.out) == ["n3"]
+
+
+@pytest.mark.parametrize("module", [".stands", "market.stands"])
+def test_the_program_may_be_a_file_of_a_package(vsync, module):
+    (*words, _), *_ = commands_in(report_of("plain"))
+    Path("market").mkdir()
+    Path("market/__init__.py").touch()
+    Path("market/stands.py").write_text(PROGRAM)
+    Path("market/app.py").write_text(f"from {module} import plain")
+    assert vsync(*words, "market/app.py:plain") == 1
+    assert "still differ" in vsync.out
+
+
+FAILING = """
+import asyncio, pytest, vsync
+
+async def main(node):
+    async with node.join("fair") as group:
+        cancelled = asyncio.Future()
+        cancelled.cancel()
+        try:
+            {}
+        finally:
+            await asyncio.sleep({})
+"""
+
+
+@pytest.mark.parametrize(("line", "cleanup"), [("assert 0", 30), ("pytest.fail('no')", 0), ("await cancelled", 0)])
+def test_what_fails_a_search_in_main_fails_its_replay(vsync, line, cleanup):
+    """Also if the run ends during a cleanup, or the error is no `Exception`."""
+    Path("fair.py").write_text(FAILING.format(line, cleanup))
+    with pytest.raises((AssertionError, RuntimeError, pytest.fail.Exception)) as caught:
+        search(runpy.run_path("fair.py")["main"], seconds=1, schedule=[])
+    (words,) = commands_in("\n".join(caught.value.__notes__))
+    assert vsync(*words, "--main", "fair.py") == 1
+    assert "The application raises an exception" in vsync.out
+    Path("fair.py").write_text(FAILING.format("pass", cleanup))
+    vsync(*words, "--main", "fair.py")
+    assert "The application raises an exception" not in vsync.out
+
+
+LISTENER = """
+import asyncio
+
+async def main(node):
+    async with node.join("fair") as group:
+        for turn in range(5 * (node.number == 2)):
+            await asyncio.sleep(1)
+            await group.abcast(turn)
+        async for event in group:
+            if getattr(event, "body", None) == {}:
+                await group.abcast("new")
+"""
+
+
+@pytest.mark.parametrize("python", [None, "3.99.0"])
+@pytest.mark.parametrize("turn", [1, 4])
+def test_a_further_call_differs_although_the_recorded_node_was_never_closed(vsync, monkeypatch, turn, python):
+    Path("fair.py").write_text(LISTENER.format(-1))
+    simulate(runpy.run_path("fair.py")["main"], nodes=2, seconds=8, journal="fair.journal")
+    if python:
+        monkeypatch.setattr("platform.python_version", lambda: python)
+    assert vsync("replay", "fair.journal", "--main", "fair.py") == 0
+    Path("fair.py").write_text(LISTENER.format(turn))
+    assert vsync("replay", "fair.journal", "--main", "fair.py") == 1
+    assert 'abcast("new")' in vsync.out

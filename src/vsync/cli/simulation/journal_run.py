@@ -29,6 +29,7 @@ from vsync.testing.journal_steps import Detail, JournalTeller, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
 from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
 from vsync.testing.players.reader import Observer, Reader
+from vsync.testing.processes import task_errors
 
 
 def step_as_json(step: ToldStep) -> dict[str, Any]:
@@ -66,7 +67,7 @@ class JournalRun(Observer):
         self._line = until if isinstance(until, LineWatch) else None
         self._target = until if isinstance(until, JournalTarget) else None
         self._reads = ReadWatch(self._stop_at_event, main.__module__)
-        self._show_step = show
+        self._show_step, self._replicas = show, replicas
         self._is_told = bool(arguments.step or arguments.page or self._target or replicas)
         if replicas:
             main = replicas.watched(main, contents, lambda: self._replay.player.is_over)
@@ -93,8 +94,12 @@ class JournalRun(Observer):
                 self._replay.run()
         except SystemExit as end:  # that of the application must not end this command
             failure = end if end.code else None
-        except Exception as error:
+        except task_errors() as error:
             failure = error
+        if self._replicas and not (failure or self._replay.is_stopped or self._replay.has_returned):
+            failure = self._replicas.recorded_error_behind(self._replay.last_error)
+            if failure:
+                self._print(Text("The journal ends during a cleanup. If you now catch this error, you need a new run."))
         if not self._stop and (unread := self._reads.unread_target()):
             self._stop = unread
             self._print(text_of(unread), Text("The application never reads this event."))
@@ -123,7 +128,7 @@ class JournalRun(Observer):
             self._teller.notice_read(entry)
 
     def journal_ended(self) -> None:
-        if not self._target or self._target.words != "crash" or self._contents.end == "closed":
+        if not self._target or not self._target.is_end_of(self._contents):
             return
         self._stop = self._teller.step(self._contents.seconds, "is at the end of its journal")
         self._print(text_of(self._stop))

@@ -5,22 +5,26 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Final
 
+from vsync.check.narration.names import node_name
 from vsync.check.narration.steps import ToldStep
+from vsync.cli.simulation.journal_contents import Contents
+from vsync.cli.simulation.journal_replicas import ROUNDING_SECONDS
 from vsync.cli.simulation.replay_navigation import Target
 
-_STEP: Final = re.compile(r"step (\d+)")
+_STEP: Final = re.compile(r"step (\d+)(:.*)?")
 
 
 class JournalTarget(Target):
-    """The words of `--until`. `recorded` yields the numbered steps of all journals, in case the words are `step 12`."""
+    """The words of `--until`. `recorded` yields the numbered steps of all journals, and the faults of their run."""
 
     def __init__(self, words: str, recorded: Callable[[], Iterable[ToldStep]]) -> None:
         super().__init__(words)
+        self._recorded = recorded
         self._is_call = False
         self._is_numbered = False
         self._step: ToldStep | None = None
         self._twins = 0  # how many steps that look the same are to be passed before it
-        if named := _STEP.fullmatch(self.words):
+        if named := _STEP.fullmatch(words.strip()):
             self._is_numbered = True
             self._find(int(named[1]), recorded())
 
@@ -41,6 +45,17 @@ class JournalTarget(Target):
         if self.at_ms is not None:
             return bool(step.source.is_call) and seconds >= self.at_ms / 1000
         return (step.source.is_call or not self._is_call) and self.matches(step.sentences[0])
+
+    def is_end_of(self, journal: Contents) -> bool:
+        """Return whether the target is any crash, or the one that has ended this journal, as in `n2 crashes`."""
+        if self.words == "crash":
+            return journal.end != "closed"
+        if not journal.is_simulated or not re.search("crash|power", self.words):
+            return False
+        ended = (journal.began or 0) + journal.seconds
+        crash = {"event": "crash", "process": node_name(journal.node)}
+        at_the_end = (step for step in self._recorded() if abs(step.source.order[0] - ended) <= ROUNDING_SECONDS)
+        return any(crash in told.drawn and self.matches(told) for step in at_the_end for told in step.sentences)
 
     def why_not_found(self) -> str:
         """Return the error for replays that have all ended without a stop."""

@@ -59,9 +59,12 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
             raise InputError(f"--{option} does not apply to journals: leave it out, or replay the recordings")
     names = [arguments.file, *arguments.program]
     journals = sorted(map(contents_of, _journals_in(names)), key=lambda each: (each.node, each.began or 0))
-    steps = _Steps(arguments, terminal)
+    steps = _Steps(_failure_of([each.path for each in journals]), arguments, terminal)
     if not arguments.main:
         return _describe(journals, steps, arguments, terminal)
+    runs = sorted({str(each.path.parent) for each in journals if each.path.with_name(FAILURE_TRACE).is_file()})
+    if runs and not (steps.failure or arguments.until):
+        terminal.say(f"The replicas are not compared. For that, name the folder of one run, as in {command(runs[0])}.")
     reports: list[dict[str, Any]] = []
     # The steps of one journal are shown as they happen. Those of several are merged, so that a race can be seen.
     are_merged, kept = bool(journals[1:] or steps.failure) and not arguments.until, list[list[ToldStep]]()
@@ -116,6 +119,17 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     return Outcome(exit=code, fields=fields | {"result": result})
 
 
+def _failure_of(journals: list[Path]) -> Failure | None:
+    """Return the failure of a search, if these are all the journals that it has saved."""
+    trace = journals[0].with_name(FAILURE_TRACE)
+    if not trace.is_file():
+        return None
+    if {each.resolve() for each in _journals_in([str(trace.parent)])} != {each.resolve() for each in journals}:
+        return None
+    with open_trace(trace) as reader:
+        return failure_of(reader.header)
+
+
 def _with_lines(recorded: Iterable[ToldStep], replayed: Iterable[ToldStep]) -> list[ToldStep]:
     """Return the recorded steps, each with the line that it has in the replay.
 
@@ -130,13 +144,10 @@ def _with_lines(recorded: Iterable[ToldStep], replayed: Iterable[ToldStep]) -> l
 class _Steps:
     """Prints and draws the steps. If the journals are those of a failing simulation, it also has that `failure`."""
 
-    def __init__(self, arguments: argparse.Namespace, terminal: Terminal) -> None:
+    def __init__(self, failure: Failure | None, arguments: argparse.Namespace, terminal: Terminal) -> None:
         self._arguments, self._terminal = arguments, terminal
         self._numbers, self._for_page = count(1), list[ToldStep]()
-        self.failure: Failure | None = None
-        if (trace := Path(arguments.file, FAILURE_TRACE)).is_file():
-            with open_trace(trace) as reader:
-                self.failure = failure_of(reader.header)
+        self.failure = failure
         # Internal steps are counted too, so the stored numbers would not fit.
         self.divergence = self.failure.divergence if self.failure and not arguments.internal else None
         self._has_matched = False
@@ -223,7 +234,7 @@ def _describe(journals: list[Contents], steps: _Steps, arguments: argparse.Names
         if steps.divergence and not arguments.only:
             terminal.show(Text(), *map(Text, steps.divergence.lines()))
             if steps.failure.main:
-                next_steps |= divergence_commands(steps.divergence, arguments.file, steps.failure.main)
+                next_steps |= divergence_commands(steps.divergence, str(journals[0].path.parent), steps.failure.main)
         terminal.show(Text(), suggested(next_steps, terminal.columns))
         return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "failed"})
     next_steps = {f"{typed} --main app.py": "runs the main of your program on each journal"}

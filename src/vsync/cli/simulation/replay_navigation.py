@@ -32,13 +32,15 @@ HISTORY_STEPS_MAX: Final = 100_000
 _TIME: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(m?s)")
 _IDENTIFIER: Final = re.compile(r"g\d+\.\d+\.\d+|\d+\.\d+\.\d+:\d")
 """The address of a group, or the identifier of a message."""
+_MARGINS: Final = re.compile(r"^step \d+: |^(\d+ +)?\d+\.\d+ s  |   \((no reply|.* in step \d+)\)$")
+"""What a report prints around the words of an event: its number, its time and its reply."""
 
 
 class Target:
     """Where a user wants to stop: at a time such as ``1.5s``, at a ``crash``, or at an event with some words."""
 
     def __init__(self, words: str) -> None:
-        self.words = words = words.strip()
+        self.words = words = _MARGINS.sub("", words.strip())
         time = _TIME.fullmatch(words)
         self.at_ms = round(float(time[1]) * (1 if time[2] == "ms" else 1000)) if time else None
         self.is_in_hidden_event = False  # whether an internal event has matched, and was passed

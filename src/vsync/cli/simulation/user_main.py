@@ -35,22 +35,34 @@ def imported_main(name: str) -> Iterator[Main[Any]]:
     if not colon or not all(map(str.isidentifier, function.split("."))):  # as in C:\app.py
         source, function = name, ""
     is_file = source.endswith(".py")
-    folder = str(Path(source).resolve().parent) if is_file else os.getcwd()
+    folders = [os.getcwd()]
+    if is_file:  # it may have run as a script, or as a module of its package
+        path = Path(source).resolve()
+        folders[:0] = str(path.parent), str(_above_packages(path))
     before = set(sys.modules)
-    with patch.object(sys, "path", [folder, *sys.path]), patch.object(sys, "argv", [source]):
+    with patch.object(sys, "path", [*folders, *sys.path]), patch.object(sys, "argv", [source]):
         try:
             yield _main_in(_spec_of(source, is_file=is_file), function)
         finally:
             for each in set(sys.modules) - before:
                 file = getattr(sys.modules[each], "__file__", None) or ""
-                if file.startswith(folder) and is_application(file) and "-packages" not in file:
+                if file.startswith(tuple(folders)) and is_application(file) and "-packages" not in file:
                     del sys.modules[each]
+
+
+def _above_packages(file: Path) -> Path:
+    """Return the folder from which a file is imported under its full name."""
+    folder = file.parent
+    while folder.name.isidentifier() and (folder / "__init__.py").is_file():
+        folder = folder.parent
+    return folder
 
 
 def _spec_of(source: str, *, is_file: bool) -> ModuleSpec:
     spec = None
     if is_file and (path := Path(source)).is_file():
-        spec = importlib.util.spec_from_file_location(path.stem, path.resolve())
+        packages = path.resolve().parent.relative_to(_above_packages(path.resolve())).parts
+        spec = importlib.util.spec_from_file_location(".".join([*packages, path.stem]), path.resolve())
     elif not is_file:
         with contextlib.suppress(ImportError, ValueError), _without_nodes(source):
             spec = importlib.util.find_spec(source)  # this imports the packages above it
@@ -64,12 +76,15 @@ def _main_in(spec: ModuleSpec, function: str) -> Main[Any]:
     """Run a module up to its `vsync.run`, if it calls that at all."""
     assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
-    if spec.name not in sys.modules:  # msgspec and dataclasses look up the module of a class
-        sys.modules[spec.name] = module
     passed = None
     try:
         with _without_nodes(spec.name):
-            spec.loader.exec_module(module)
+            if spec.parent and spec.parent != spec.name and spec.name not in sys.modules:
+                importlib.import_module(spec.parent)
+                module = sys.modules.get(spec.name, module)  # the package may have imported it
+            sys.modules.setdefault(spec.name, module)  # msgspec and dataclasses look up the module of a class
+            if module.__spec__ is spec:
+                spec.loader.exec_module(module)
     except _ReachedRun as reached:
         passed = reached.args[0]
     except (Exception, SystemExit) as error:

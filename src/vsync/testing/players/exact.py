@@ -118,6 +118,7 @@ class ExactPlayer:
         self._ready: deque[asyncio.Handle] = deque()
         self._timers: dict[int, asyncio.TimerHandle] = {}  # by number
         self._timer_places: dict[int, Place | None] = {}  # the line that has set each of those
+        self._steps_before: dict[int, asyncio.Handle] = {}  # by timer: the next step when it was set, until one runs
         self._generators: deque[Any] = deque()  # the coroutines that close those that were collected
         self._work: dict[tuple[str, int], _Work] = {}  # by name and number
         self._results: dict[str, Iterator[Resumed]] = {}  # by name; they are read ahead after a departure
@@ -217,6 +218,7 @@ class ExactPlayer:
         if not self._ready:
             return False
         self._step += counts
+        self._steps_before.clear()
         self._site_calls = 0
         self._readings.clear()
         await self._run(self._ready.popleft())
@@ -232,6 +234,8 @@ class ExactPlayer:
             case Sample():
                 self.reader.take()
                 self._apply_sample(what)
+            case entries.Fired(number) if self._has_extra_step(number):
+                self.depart()
             case entries.Fired(number, when) if self._has_timer(number, when):
                 self.reader.take()
                 await self._run(self._timers.pop(number))
@@ -259,6 +263,10 @@ class ExactPlayer:
                 self._deliver()
             case _:
                 self.depart()
+
+    def _has_extra_step(self, timer: int) -> bool:
+        """Whether a step has waited since this timer was set. If the recorded code had had it, it would have run."""
+        return timer in self._steps_before and not self._steps_before[timer].cancelled()
 
     def _has_timer(self, number: int, when: float) -> bool:
         timer = self._timers.get(number)
@@ -318,6 +326,8 @@ class ExactPlayer:
             self._timers = {each: timer for each, timer in self._timers.items() if not timer.cancelled()}
             self._timer_places = {each: self._timer_places[each] for each in self._timers}
         self._timer_places[number] = running_place()
+        if self._ready:
+            self._steps_before[number] = self._ready[0]
         self._timers[number] = timer = asyncio.TimerHandle(when, callback, arguments, self.loop, context)
         return timer
 

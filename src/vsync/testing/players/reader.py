@@ -17,7 +17,7 @@ from msgspec import Raw
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node.client.journal_format import READ, Closed, Entry, Opened, Sample, entries_of, redacted
+from vsync.node.client.journal_format import READ, Closed, Entry, Fired, Opened, Sample, entries_of, redacted
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in, encoded
 from vsync.testing.players.bursts import Bursts
@@ -37,7 +37,7 @@ REQUESTS_MAX: Final = 20_000
 """How many of the latest requests are kept, to say what a reply answers. Many requests never get one."""
 
 REPLY_SECONDS: Final = 1
-"""A killed process may have been about to send a reply that the replay sends this close to the end of the journal."""
+"""A killed process may have been about to make a call that the replay makes this close to the end of the journal."""
 
 
 class Observer:
@@ -92,6 +92,7 @@ class Reader:
         self.renumberings: dict[int, Renumbering] = {}
         self.comparison = Comparison(self.opened.clock if self.opened else 0, other_tools=bool(self._other_names))
         self._last_call_seconds = 0.0  # when the journal has had its latest call
+        self._last_input_seconds = 0.0  # and its latest message, view or timer, which a paused process does not get
         assert first is not None
         self.bursts = Bursts(first, entries)
         self.head = self.bursts.head
@@ -122,6 +123,8 @@ class Reader:
         """Return the head, and go on to the next entry."""
         entry = self.bursts.take()
         self.head, self.seconds, self.step = self.bursts.head, entry.seconds, entry.step
+        if isinstance(entry.what, calls.Messages | calls.View | Fired):
+            self._last_input_seconds = entry.seconds
         match what := entry.what:
             case Closed():
                 self.closed = what
@@ -204,6 +207,8 @@ class Reader:
         for subject, (made, *_) in comparison.actual.items():
             if subject:
                 has_gone_on = made.seconds < self.seconds - REPLY_SECONDS
+            elif made.seconds < self._last_input_seconds - REPLY_SECONDS:
+                has_gone_on = True
             else:  # the recorded process has lived to make a call of the tools, which is not compared, in its place
                 has_gone_on = bool(comparison.drift_seconds) and made.seconds <= self._last_call_seconds
             if is_complete or has_gone_on:
