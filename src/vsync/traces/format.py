@@ -494,7 +494,8 @@ class TraceReader(JsonLines):
 
     def _takes_end_mark(self, fields: dict[str, Any]) -> bool:
         """Notes the end mark, and says whether this line is that. Without the promise, it is a mark like any other."""
-        if self.header.marks_end and fields.get("event") == Marked.kind and fields.get("label") in END_LABELS:
+        may_end = self.header.marks_end and fields.get("label") in END_LABELS
+        if may_end and plain(str(fields.get("event")), KINDS) == Marked.kind:
             self.end_label = fields["label"]
             return True
         return False
@@ -502,7 +503,7 @@ class TraceReader(JsonLines):
     def _event(self, fields: dict[str, Any]) -> Event | None:
         """Returns the event described by `fields`, or None if this version does not know it."""
         kind = fields.get("event")
-        if kind == Marked.kind and self._takes_end_mark(fields):
+        if "label" in fields and self._takes_end_mark(fields):
             return None
         if type(kind) is str and kind in KINDS and "action" not in fields and "move" not in fields:
             return self._service_event(kind, fields)

@@ -122,6 +122,7 @@ class _Joiner:
         self._headers: list[Header] = []
         self._continuity = Continuity()
         self._logs: dict[tuple[str | None, str] | int, _Log] = {}  # by run and name if rotated, else by number
+        self._crashed: set[str] = set()
         self._declared_and_empty = 0
         self._late_starts: list[LateStart] = []
 
@@ -144,6 +145,10 @@ class _Joiner:
                     log.writers.add(event.process)
                 elif isinstance(event, Marked) and event.label == GAP:
                     log.with_gaps |= processes_of_gap(event, fields)
+                    if event.process in self._crashed and event.process not in log.writers:
+                        fields[ANYWHERE] = True  # it follows the crash only because of the order of the files
+                elif isinstance(event, Crashed):
+                    self._crashed.add(event.process)
                 if self._origins:
                     fields.setdefault("origin", f"{name}:{line}")
             if type(clock := fields.get("clock")) is int:

@@ -282,3 +282,12 @@ def test_a_rotated_file_that_copies_the_beginning_of_the_next_is_refused_however
 def test_a_line_that_is_cut_off_in_the_log_of_a_supervisor_is_a_gap():
     events = imported(HEAD + rule("crash", r"killed (?P<process>\w+)"), {"s.log": "killed a\nkilled b"})
     assert events[-1].get("label") == "gap"
+
+
+@pytest.mark.parametrize(("log", "warns"), [("a.log", False), ("all.log", True)])
+def test_a_gap_of_a_process_that_is_only_the_name_of_a_file_is_pointed_out(vsync, log, warns):
+    """It excuses nothing at the process that has lost the lines."""
+    Path("p.toml").write_text(TIMED + rule("gap", "dropped"))
+    Path(log).write_text(sent_at("1") + "dropped\n")
+    assert vsync("import", "p.toml", log, "-o", "t.jsonl", "--allow", "gaps") == 0
+    assert ("capture (?P<process>" in vsync.out) == warns

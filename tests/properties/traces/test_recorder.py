@@ -65,3 +65,38 @@ def test_a_view_without_a_number_is_written_as_it_was_read() -> None:
         writer.write(install)
     with open_trace("copy.jsonl") as reader:
         assert list(reader) == [install]
+
+
+def test_a_log_is_not_merged_with_itself_under_another_name(vsync) -> None:
+    recorded("a")
+    Path("latest.jsonl").symlink_to("a.jsonl")
+    for files in ["."], ["a.jsonl", Path("a.jsonl").absolute()]:
+        assert vsync("check", "--merge", *files) == 2
+        assert "are the same file" in vsync.err
+
+
+@pytest.mark.parametrize("options", [(), ("--merge",)])
+def test_an_end_mark_in_upper_case_shows_that_no_multicast_is_missing(vsync, options) -> None:
+    with package.Recorder("a.jsonl") as log:
+        log.install(1, ["a", "b"])
+        log.install(1, ["a", "b"], process="b")
+        log.multicast("sent")
+        log.deliver("invented")
+    Path("a.jsonl").write_text(Path("a.jsonl").read_text().replace('"mark"', '"MARK"'))
+    assert vsync("check", "a.jsonl", *options) == 1
+
+
+def test_the_log_of_a_supervisor_may_declare_a_gap_of_a_process_that_has_crashed(vsync) -> None:
+    """The order of the files does not matter."""
+    with package.Recorder("a.jsonl") as log, package.Recorder("watch.jsonl") as supervisor:
+        log.install(1, ["a"])
+        supervisor.mark("gap", process="a")
+        log.crash()
+    for files in ("watch.jsonl", "a.jsonl"), ("a.jsonl", "watch.jsonl"):
+        assert vsync("check", "--merge", *files, "--allow", "gaps") == 0
+
+
+def test_a_suggested_check_allows_what_this_one_has_allowed(vsync) -> None:
+    recorded("a")
+    assert vsync("check", "a.jsonl", "--allow", "missing-logs") == 0
+    assert "vsync check --all a.jsonl --allow missing-logs" in vsync.out

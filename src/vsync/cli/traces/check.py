@@ -198,9 +198,13 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 def _refuse_copies(logs: Sequence[tuple[str, Path]]) -> None:
-    """Raise InputError for a log beside its compressed copy: merged, each of its events would happen twice."""
+    """Raise InputError for a log beside a copy of it or a link to it: merged, its events would happen twice."""
     originals = set(without_copies(path for _, path in logs))
+    names: dict[Path, str] = {}
     for name, path in logs:
+        first = names.setdefault(path.resolve(), name) if path.is_file() else name
+        if first != name:
+            raise InputError(f"{first} and {name} are the same file: leave one of them out")
         if path not in originals:
             raise InputError(f"{name} comes from copying another of these logs: leave it out, or name their directory")
 

@@ -200,15 +200,17 @@ def _next_commands(each: FileResult, columns: int, *, all_explained: bool) -> li
         return []
     commands = {}
     if not all_explained:
-        commands[command("vsync", "explain", each.file, *each.flags)] = "says why, event by event"
+        commands[command("vsync", "explain", each.file, *each.verdict_flags)] = "says why, event by event"
     if each.check_result.counts.events:
         commands[command("vsync", "show", each.file, *each.flags)] = "draws it"
         if each.check_result.accepted:
-            commands[command("vsync", "check", "--all", each.file, *each.flags)] = (
+            commands[command("vsync", "check", "--all", each.file, *each.verdict_flags)] = (
                 "lists every guarantee with its verdict"
             )
     if each.check_result.accepted and each.spec is None and _has_protocol_events(each.path):
-        commands[command("vsync", "check", "--spec", each.file)] = "also checks the protocol events"
+        commands[command("vsync", "check", "--spec", each.file, *each.verdict_flags)] = (
+            "also checks the protocol events"
+        )
     return [suggested(commands, columns)] if commands else []
 
 
@@ -287,7 +289,8 @@ def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
     """Return the command that explains the first file with a violation, or why TLC rejects it."""
     for each in failing:
         if (result := each.check_result) and (result.violations or result.conflicts) and each.is_file:
-            return [Text(), suggested({command("vsync", "explain", each.file, *each.flags): "says why"}, columns)]
+            explain = command("vsync", "explain", each.file, *each.verdict_flags)
+            return [Text(), suggested({explain: "says why"}, columns)]
         if why := _why_rejected(each):
             return [Text(), Text(f"Why TLC rejects {each.file}:"), *why]
     return []

@@ -81,6 +81,11 @@ class FileResult(CheckedTrace):
         return repeat_options(self.options, violated, self.check_result.profile)
 
     @property
+    def verdict_flags(self) -> tuple[str, ...]:
+        """The same with `--allow`, which `check` and `explain` need for the same verdict."""
+        return (*self.flags, *(word for cause in self.options.allowed or () for word in ("--allow", cause)))
+
+    @property
     def disagreement(self) -> str:
         """How TLC and the trace checker differ; empty if they agree, or if TLC did not run."""
         result = self.parts_result or self.check_result

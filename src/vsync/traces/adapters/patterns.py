@@ -52,7 +52,9 @@ class PatternImport:
         self._names: dict[str, dict[str, None]] = {"multicast": {}, "deliver": {}}
         self._senders: dict[str, None] = {}
         self._known: set[str] = set()
-        """The processes that have events or are members."""
+        """The processes that are members, or have events other than those in `_guessed`."""
+        self._guessed: dict[str, str] = {}
+        """The origin of a gap or crash, for each process that such a line names only by its file or stream."""
         self._extracted: dict[str, str] = {}
         """What `process_name` has found in the name of each stream or file."""
         self._order = LineOrder()
@@ -109,6 +111,11 @@ class PatternImport:
         """Yields sentences about the rules that were not used, and about what the check will make of these logs."""
         if unused := [rule.name for rule in self.patterns.rules if not self.matches[rule]]:
             yield f"No line matches {', '.join(unused)}."
+        if stray := next((process for process in self._guessed if process not in self._known), None):
+            yield (
+                f"{self._guessed[stray]}: this line is taken to be about {stray!r}, after its file or stream, but no "
+                "view lists that process. If it is about another one, capture (?P<process>...) in its rule."
+            )
         yield from self._views.notes(self.patterns.path)
         if self._members and not any(self._names.values()):
             yield "The logs have views, but no messages: a check cannot tell whether any were lost or reordered."
@@ -162,7 +169,10 @@ class PatternImport:
         event = {"time": line.time} if line.time else {}
         event = event | fields | {"event": rule.event, "process": process, "origin": line.origin}
         self._in_log[process] = rule.event != "crash"
-        self._known.update([process], event.get("members", ()))
+        if rule.event in ("gap", "crash") and not named and not self._has_starts:
+            self._guessed.setdefault(process, line.origin)
+        else:
+            self._known.update([process], event.get("members", ()))
         if "sender" in event and len(self._senders) < SAMPLED_NAMES:
             self._senders[event["sender"]] = None
         if rule.event == "install":
