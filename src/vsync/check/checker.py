@@ -113,10 +113,10 @@ def check_file(
 
     required = _names(require)
     options = CheckOptions(
-        guarantees=None if guarantees is None else (*guarantees, *required),
+        guarantees=None if guarantees is None else (*_names(guarantees), *required),
         promises=required,
         profile=profile,
-        without=tuple(without),
+        without=_names(without),
         complete=complete,
         ends_early=ends_early,
         allowed=_names(allow),

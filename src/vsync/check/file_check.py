@@ -323,7 +323,11 @@ class _Pass:
         self.events = [*_twice_at_most(events)] if too_many else events
         excluded = dict.fromkeys(settled, "the prefilter has checked it") | self.normalized.excluded
         findings = check_without(self.events, excluded, self.normalized.ending).findings
-        return [each for each in findings if not each.group.endswith(VIEW_UNKNOWN)]
+        kept = [each for each in findings if not each.group.endswith(VIEW_UNKNOWN)]
+        # If gaps leave no other group, a guarantee about views still needs a finding, or requiring it would do nothing.
+        dropped = {each.guarantee for each in findings} - {each.guarantee for each in kept}
+        kinds = {event.kind for event in self.events}
+        return kept + [unbroken(name, kinds=kinds, cases=0, excluded=excluded) for name in sorted(dropped)]
 
     def _without_checker(self, groups: dict[str, OrderlyGroup]) -> Iterator[Finding]:
         """Yields the findings for a trace without suspects whose views are orderly."""

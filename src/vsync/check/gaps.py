@@ -170,10 +170,25 @@ class Hidden:
                     for other in views[span.view.id]:
                         if other.next and other.next.view.id == following:
                             self.messages |= {*span.delivered}.difference(other.delivered)
+            elif within and not isinstance(span.end, Installed):
+                self._in_unrecorded_view(span, views[span.view.id], within[0])
             if span.view.id and (span.end or log.delivered.between(gaps[0], inf)):
                 self._lacking([span], views[span.view.id], gaps)
         if not self.keeps_view:
             self._lacking_across_views(spans)
+
+    def _in_unrecorded_view(self, span: Span, peers: list[Span], gap: float) -> None:
+        """Adds the messages after a gap in the latest recorded view, since the gap may hide a still later one.
+
+        Suppose that q leaves, and p's install of the view without q is lost. Then q seems to lack what p delivers next.
+        """
+        log = span.log
+        after = {*log.delivered.between(gap, span.last), *log.sent.between(gap, span.last)}
+        for peer in peers:  # what a process has delivered before any gap is known to be of this view
+            until = next((each for each in peer.log.gaps if each >= peer.first), inf)
+            after.difference_update(peer.log.delivered.between(peer.first, min(until, peer.last)))
+        after.update(log.safe.between(gap, span.last))  # even that may have become stable only in the later view
+        self.messages |= after.intersection((*span.delivered, *span.sent, *span.safe))
 
     def _lacking_across_views(self, spans: list[Span]) -> None:
         """Adds the messages of one view that a process may have delivered in a gap of another."""

@@ -3,11 +3,13 @@
 A mistake in either direction gives a wrong verdict. Checked without the others, a log delivers messages that nobody
 has multicast. Checked together, two runs have two different views with the number 1.
 
-Logs whose headers name the same run belong together. Those that name none are put together in three steps:
+Logs whose headers name the same run belong together. Those that name none are put together in four steps:
 
 1. Logs that mention the same process are connected, as when a view in one has a member whose events are in another.
 2. A client is in no view, so its log is found by its messages: it has multicasts that the run lacks.
-3. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
+3. A folder with connected logs is that of a cluster, so its other logs are those of nodes that never met these. Checked
+   apart, the two sides of such a split brain would both pass.
+4. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
 """
@@ -40,6 +42,7 @@ class LogFile:
     """Whether it cannot be merged, because it is invalid, or is a merged trace already."""
     lacks_header: bool = False
     run: str | None = None
+    profile: str | None = None
     part: Part | None = None
     processes: frozenset[str] = frozenset()
     """Those that have events in it."""
@@ -77,6 +80,7 @@ def surveyed(log: LogFile) -> LogFile:
         log,
         stands_alone=JOINED in reader.header.configuration,
         run=reader.header.run,
+        profile=reader.header.profile,
         part=part_of(reader.header),
         processes=frozenset(compact.logs),
         mentioned=mentioned.difference(compact.logs),
@@ -97,7 +101,7 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
             by_name.setdefault(log.run, []).append(log)
     for name, alike in by_name.items():
         found = list(_by_processes(alike))
-        runs += found if name else _joined_by_messages(found)
+        runs += found if name else _joined_by_folders(_joined_by_messages(found), _folders_of_clusters(found))
     runs = _with_idle_logs(runs) + [[log] for log in logs if log.stands_alone]
     places = {log: place for place, log in enumerate(logs)}
     for run in runs:
@@ -181,6 +185,22 @@ def _has_multicasts_for(senders: Run, receivers: Run) -> bool:
             return False
         is_needed = is_needed or not sent.isdisjoint(delivered)
     return is_needed
+
+
+def _folders_of_clusters(connected: list[Run]) -> list[Path]:
+    """Returns the folder of each run that has several logs."""
+    return sorted({folder_of(run) for run in connected if len(run) > 1})
+
+
+def _joined_by_folders(runs: list[Run], folders: Iterable[Path]) -> list[Run]:
+    """Joins the runs in each of these folders, unless their processes or profiles show that they are several."""
+    for folder in folders:
+        inside = [run for run in runs if any(log.folder.is_relative_to(folder) for log in run)]
+        logs = [log for run in inside for log in run]
+        profiles = {log.profile for log in logs if log.profile}
+        if have_distinct_processes(logs) and len(profiles) <= 1:
+            runs = [logs, *(run for run in runs if run not in inside)]
+    return runs
 
 
 def _with_idle_logs(runs: list[Run]) -> list[Run]:

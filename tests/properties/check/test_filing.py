@@ -118,6 +118,28 @@ def test_a_gap_may_hide_all_events_of_a_kind(in_a_folder, logs, header) -> None:
     assert check_file(trace(logs, **header)).accepted
 
 
+@pytest.mark.parametrize(("end", "place"), [("leave", 1), ("crash", 1), ("crash", 3)])
+def test_a_gap_may_hide_a_view_that_no_log_has(end, place) -> None:
+    """The lost line is p's install of the view without q."""
+    install = {"event": "install", "view": {"id": 1, "members": ["p", "q"]}}
+    about = [{"event": kind, "message": "m", "primitive": "uniform"} for kind in ("multicast", "deliver", "safe")]
+    p = [line | {"process": "p"} for line in (install, *about)]
+    q = [line | {"process": "q"} for line in (install, {"event": end})]
+    assert checked([p, q], {}).violations
+    p.insert(place, {"event": "mark", "label": "gap", "process": "p"})
+    assert checked([p, q], {}, allow="gaps").holds
+
+
+def test_a_required_guarantee_is_unmet_if_gaps_hide_all_views(vsync, in_a_folder) -> None:
+    path = trace("p gap !m m", records=["install"])
+    assert vsync("check", path, "--allow", "gaps", "--require", "VirtualSynchrony", "--junit", "r.xml") == 2
+    assert 'errors="1"' in Path("r.xml").read_text()
+
+
+def test_a_single_name_of_a_guarantee_needs_no_list(in_a_folder) -> None:
+    assert check_file(trace("p 1:p"), "SelfInclusion", without="Causal").holds
+
+
 def filed(logs: dict[str, str], **header) -> str:
     """Write each log to the file of that name, and return their folder."""
     for name, log in logs.items():
@@ -131,7 +153,6 @@ def filed(logs: dict[str, str], **header) -> str:
     [
         [{"1/p": "p 1:pq !m m", "1/q": "q 1:pq m"}, {"2/r": "r 1:rs !m m", "2/s": "s 1:rs m"}],
         [{"1/p": "p 1:pq !m m", "1/q": "q 1:pq m"}, {"2/p": "p 1:pq !m m", "2/q": "q 1:pq m"}],
-        [{"p": "p 1:pq !m m", "q": "q 1:pq m"}, {"r": "r 1:rs !m m", "s": "s 1:rs m"}],
         [{"1/c": "c !m>p", "1/p": "p 1:p !a a m"}, {"2/d": "d !m>q", "2/q": "q 1:q !a a m"}],
         [{"c/log": "c !m>p", "idle/log": "i", "p/log": "p 1:pq", "q/log": "q 1:pq"}],
     ],
@@ -144,8 +165,22 @@ def test_a_run_has_its_members_and_clients_and_no_others(vsync, in_a_folder, run
     assert [*found.values()] == [[f"{name}.jsonl" for name in run] for run in runs]
 
 
+@pytest.mark.parametrize("layout", ["{}", "{}/trace"])
+@pytest.mark.parametrize("others", [["r 1:r"], ["r 1:rs", "s 1:rs"], ["r m"]])
+def test_a_node_that_never_met_the_others_in_its_folder_is_checked_with_them(in_a_folder, layout, others) -> None:
+    logs = ["p 1:pq !m m", "q 1:pq m", *others]
+    split = check_file(filed({layout.format(log[0]): log for log in logs}))
+    assert split.violations
+    assert split.verdict == check_file(trace("|".join(logs))).verdict
+
+
+def test_runs_of_different_profiles_may_share_a_folder(in_a_folder) -> None:
+    filed({"p": "p 1:pq !m m", "q": "q 1:pq m"}, profile="fifo")
+    assert check_file(filed({"r": "r 1:rs !m m", "s": "s 1:rs m"}, profile="primary")).holds
+
+
 def test_the_report_says_that_unconnected_runs_may_be_a_split_brain(vsync, in_a_folder) -> None:
-    logs = {"p": "p 1:pq", "q": "q 1:pq", "r": "r 1:r"}
+    logs = {"1/p": "p 1:pq", "1/q": "q 1:pq", "2/r": "r 1:r"}
     assert vsync("check", filed(logs)) == 0
     assert "No view connects these 2 runs" in vsync.out
     assert vsync("check", ".", "--merge") == vsync("check", filed(logs, run="monday")) == 1
