@@ -16,7 +16,7 @@ import jpype
 from vsync.errors import EngineError
 from vsync.modelcheck.catalog.bases import GeneratedConfig
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.tlc.reached import Premise, reached_in
+from vsync.modelcheck.tlc.reached import FIRST_REGISTER, Premise, reached_in
 from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, run_class, scratch_for
 from vsync.modelcheck.tlc.tlc_output import result_of
 from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
@@ -75,10 +75,10 @@ def _replay(model: Model, run: TlcRun, scratch: Path, missing: list[Premise]) ->
 def _walk(model: Model, run: TlcRun, scratch: Path, missing: list[Premise], states_max: int) -> None:
     """Removes from `missing` what random walks reach. The watching module sets a register for each formula."""
     thread, truth = jpype.JClass("java.lang.Thread").currentThread(), jpype.JClass("tlc2.value.impl.BoolValue")
-    registers = {each: number for number, each in enumerate(run.premises, len(run.reaches) + 1)}
+    registers = {each: number for number, each in enumerate(run.premises, FIRST_REGISTER + len(run.reaches))}
     watcher = attrs.evolve(model, module=scratch / f"{run.root}.tla", config=scratch / "model.cfg")
     walker = _Walker(watcher, (scratch, run.module.parent, *run.library), ())
-    for number in range(1, len(run.reaches) + len(registers) + 1):
+    for number in range(FIRST_REGISTER, FIRST_REGISTER + len(run.reaches) + len(registers)):
         thread.setLocalValue(number, truth.ValFalse if number in registers.values() else truth.ValTrue)
     left = states_max
     try:

@@ -21,13 +21,19 @@ from vsync.modelcheck.tla.values import Function, read_value
 EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
 """The values that count as empty."""
 BOUNDS: Final = "spent"
-"""The variable with which some models limit their environment. It is not part of the system, and is left out."""
+"""The record with which some models limit their environment. It is not part of the system, and is left out."""
 
 
 def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """Returns a phrase for each change from `before` to `after`, events of processes first."""
-    differing = [name for name in after if before.get(name) != after[name] and name != BOUNDS]
-    seen = [name for name in _histories(after) if name in differing]
+    differing = [name for name in after if before.get(name) != after[name]]
+    if BOUNDS in differing and isinstance(after[BOUNDS], Function):
+        differing.remove(BOUNDS)
+    seen = [
+        name
+        for name in _histories(after)
+        if name in differing and name in _histories(before) and before[name].keys() == after[name].keys()
+    ]
     phrases = [
         each for name in seen[:1] for p in after[name] for each in _new_events(p, before[name][p], after[name][p])
     ]
@@ -54,10 +60,17 @@ def _histories(state: Mapping[str, Any]) -> list[str]:
     """Returns the variables that have the events of each process, the fuller one first. A name alone does not tell."""
 
     def has_events(own: Any) -> bool:
-        return isinstance(own, tuple) and all(isinstance(e, Function) and e.keys() & {"event", "entry"} for e in own)
+        return isinstance(own, tuple) and all(map(_is_event, own))
 
     functions = (name for name in ("log", "history") if isinstance(state.get(name), Function))
     return [name for name in functions if all(map(has_events, state[name].values()))]
+
+
+def _is_event(value: Any) -> bool:
+    """Whether a value is an event of VSProperties, or an entry of VSGroups around one."""
+    if isinstance(value, Function) and {"entry", "group"} <= value.keys():
+        value = value["entry"]
+    return isinstance(value, Function) and {"event", "view", "message", "state"} <= value.keys()
 
 
 # ------------------------------------------------------------------------------------------------- one variable
@@ -69,7 +82,7 @@ def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
         for key in after:
             if before[key] == after[key]:
                 continue
-            if name == "net" and isinstance(after[key], Function):
+            if name == "net" and isinstance(after[key], Function) and before[key].keys() == after[key].keys():
                 for to in after[key]:
                     yield from _packet_changes(key, to, before[key][to], after[key][to])
             else:

@@ -36,7 +36,7 @@ _PLURAL: Final = re.compile(r"\bthe (\w+)s (`[^`]+`|[A-Z]\b)")
 
 def sentences_on(definition: Definition, module: Module) -> list[str]:
     """Returns the sentences of the comment directly above a definition, or behind its only line, without citations."""
-    before = module.text.rfind("\n", 0, module.plain.rfind(f"\n{definition.name}", 0, definition.start) + 1)
+    before = module.text.rfind("\n", 0, definition.line_start)
     comment: list[str] = []
     lines = zip(module.text[:before].split("\n"), module.plain[:before].split("\n"), strict=True)
     for line, code in reversed(list(lines)):

@@ -32,13 +32,17 @@ _HEADER: Final = re.compile(rf"-{{4,}}\s*MODULE\s+\w+\s*-{{4,}}(?:\s*EXTENDS{_NA
 
 @attrs.frozen(kw_only=True)
 class Definition:
-    """The definition of an operator. `body` has no comments, and begins at the offset `start` of the module's text."""
+    """The definition of an operator. `body` has no comments, and begins at the offset `start` of the module's text.
+
+    `line_start` is the offset of the line with its name.
+    """
 
     module: str
     name: str
     parameters: tuple[str, ...]
     body: str
     start: int
+    line_start: int = 0
 
 
 @attrs.frozen(kw_only=True)
@@ -91,6 +95,19 @@ def without_comments(text: str) -> str:
         depth = max(0, depth + (token == "(*") - (token == "*)"))
         done = found.end()
     return "".join([*parts, text[done:]])
+
+
+def up_to_end(plain: str) -> str:
+    """Returns a text without what follows its module. TLA+ ignores that, so authors keep old definitions there."""
+    depth = 0  # a module may contain others
+    for mark in re.finditer(r"----\s*MODULE\b|\n[ \t]*====+", plain):
+        if mark[0].endswith("MODULE"):
+            depth += 1
+        elif depth == 1:
+            return plain[: mark.end()]
+        elif depth:
+            depth -= 1
+    return plain
 
 
 def hides_a_unit(formula: str) -> bool:
@@ -168,12 +185,19 @@ def outline(path: Path, text: str) -> Module:
 
 
 def _definitions(module: str, plain: str) -> Iterator[Definition]:
-    units = list(_UNIT.finditer(_without_lets(plain)))
+    units = list(_UNIT.finditer(_without_lets(up_to_end(plain))))
     for unit, following in zip(units, [*units[1:], None], strict=False):
         if unit["name"]:
             parameters = tuple(word.strip() for word in (unit["parameters"] or "").split(",") if word.strip())
             body = plain[unit.end() : following.start() if following else len(plain)].rstrip()
-            yield Definition(module=module, name=unit["name"], parameters=parameters, body=body, start=unit.end())
+            yield Definition(
+                module=module,
+                name=unit["name"],
+                parameters=parameters,
+                body=body,
+                start=unit.end(),
+                line_start=unit.start(),
+            )
 
 
 def modules_used(root: Path, library: Sequence[Path]) -> dict[str, Module]:

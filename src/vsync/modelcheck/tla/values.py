@@ -126,15 +126,20 @@ class _Reader:
         return value
 
     def _value(self) -> Any:
-        """Reads a value, which may be a function written as pairs, or a range."""
-        value = self._single()
+        """Reads a value, which may be a function written as pairs."""
+        value = self._operand()
         if self._takes(":>"):
-            pairs = {value: self._single()}
+            pairs = {value: self._operand()}
             while self._takes("@@"):
-                argument = self._single()
+                argument = self._operand()
                 self._expect(":>")
-                pairs[argument] = self._single()
+                pairs[argument] = self._operand()
             return function(pairs)
+        return value
+
+    def _operand(self) -> Any:
+        """Reads a single value or a range, which binds more tightly than `:>`."""
+        value = self._single()
         if self._takes(".."):
             return frozenset(range(value, self._single() + 1))
         return value

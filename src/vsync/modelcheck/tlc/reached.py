@@ -39,6 +39,8 @@ HISTORY_PREMISES: Final = "HistoryPremises"
 _SECTIONS: Final = {"Inv": "INVARIANT", "Step": "ACTION_CONSTRAINT"}
 _PREFIX: Final = "vsync: reached "
 _AT_START: Final = " at the start"
+FIRST_REGISTER: Final = 20_001
+"""Each watch has a register of TLCSet. The low numbers are left to the model."""
 
 
 @attrs.frozen(kw_only=True)
@@ -83,7 +85,7 @@ def watching(
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
     lines.append(f"{NO_STATE} == ~ ENABLED TRUE")  # TLC refuses a constraint that is the constant FALSE
     config = []
-    for number, (name, formula) in enumerate(formulas.items(), 1):
+    for number, (name, formula) in enumerate(formulas.items(), FIRST_REGISTER):
         text = f'"{_PREFIX}{name}"'
         reported = f"VsyncTLC!TLCGet({number})"
         if not once:

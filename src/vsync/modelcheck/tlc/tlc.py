@@ -328,7 +328,7 @@ def _check(run: TlcRun, workers: int, on_progress: Callable[[Progress], None] | 
 
 
 def _identify_property(run: TlcRun, result: TlcResult) -> TlcResult:
-    """Returns `result` with the name of the violated property, found by checking each candidate alone."""
+    """Returns a result that names its violated property, if need be by checking each candidate alone."""
     if result.violated or len(result.candidates) < 2:
         return result
     for candidate in result.candidates:
@@ -339,7 +339,9 @@ def _identify_property(run: TlcRun, result: TlcResult) -> TlcResult:
         except EngineError:  # the verdict stands, but the name of the property remains unknown
             return result
         if again.verdict is result.verdict:
-            return attrs.evolve(result, violated=candidate)
+            # Several may be violated, and the first counterexample may be that of another one.
+            warnings = tuple(dict.fromkeys((*result.warnings, *again.warnings)))
+            return attrs.evolve(again, violated=candidate, candidates=result.candidates, warnings=warnings)
     return result
 
 

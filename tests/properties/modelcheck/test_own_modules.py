@@ -1,0 +1,95 @@
+"""A user's module is checked and reported correctly, even if it is not written like the bundled ones."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from vsync.modelcheck.tla.changes import describe_changes
+from vsync.modelcheck.tla.comments import sentences_on
+from vsync.modelcheck.tla.pruned import pruned
+from vsync.modelcheck.tla.tla_source import outline
+from vsync.modelcheck.tla.values import read_state, read_value
+from vsync.modelcheck.tlc.reached import reached_in
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
+from vsync.modelcheck.tlc.tlc_output import reason_of_failure
+
+MODULE = r"""---- MODULE Own ----
+EXTENDS Naturals, TLC
+VARIABLE x
+Counts == x = 0 /\ [][x < 6 /\ x' = x + 1 /\ TLCSet(1, TRUE)]_x
+Misapplies == x = 0 /\ [][x' = [a \in {2} |-> 1][77]]_x
+Mistyped == x = 0 /\ [][x = "idle" /\ x' = 1]_x
+BelowFive == x = 0 /\ [][x' < 5]_x
+BelowTwo == x = 0 /\ [][x' < 2]_x
+NeverTwoInv == x # 2
+====
+"""
+
+
+def check(folder: Path, config: str, **options: Any) -> TlcResult:
+    (folder / "Own.tla").write_text(MODULE)
+    (folder / "Own.cfg").write_text(f"SPECIFICATION {config}")
+    return run_tlc(folder / "Own.tla", folder / "Own.cfg", brief=True, **options)
+
+
+@pytest.mark.java
+def test_the_counterexample_violates_the_named_property(tmp_path: Path) -> None:
+    """Of two violated properties, the result does not have the name of one and the run of the other."""
+    result = check(tmp_path, "Counts PROPERTIES BelowFive BelowTwo")
+    assert (result.violated, result.counterexample[-1].text) == ("BelowFive", "x = 5")
+
+
+@pytest.mark.java
+def test_a_model_may_use_registers_while_it_is_watched(tmp_path: Path) -> None:
+    """What a model stores with TLCSet does not hide a case that it reaches."""
+    assert list(reached_in(check(tmp_path, "Counts", reaches=["NeverTwoInv"]).printed)) == ["NeverTwoInv"]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("spec", "value"), [("Misapplies", "77"), ("Mistyped", '"idle"')])
+def test_an_evaluation_error_names_the_wrong_value(tmp_path: Path, spec: str, value: str) -> None:
+    """A mistake in a formula is no crash of TLC, and its message is passed on whole."""
+    result = check(tmp_path, spec)
+    assert result.verdict is TlcVerdict.EVALUATION_ERROR
+    assert value in reason_of_failure(result.message)
+
+
+def test_a_function_may_have_ranges() -> None:
+    """TLC prints a range without parentheses, on either side of `:>`."""
+    assert read_value("(1..2 :> 0..1 @@ 3..3 :> 1..0)") == read_value("({1, 2} :> {0, 1} @@ {3} :> {})")
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("log = [a |-> <<>>]", "log = [a |-> <<[term |-> 1, entry |-> 77]>>]"),
+        ("history = [a |-> <<>>]", 'history = [a |-> <<[event |-> "write", value |-> 77]>>]'),
+        ("log = [a |-> <<1>>]", "log = [a |-> <<>>, b |-> <<>>]"),
+        ("log = [a |-> <<1>>]", "log = [a |-> <<>>]"),
+        ("net = [a |-> [b |-> <<>>]]", "net = [a |-> [c |-> <<77>>]]"),
+        ("spent = 0", "spent = 77"),
+    ],
+)
+def test_a_variable_is_not_known_by_its_name_alone(before: str, after: str) -> None:
+    """A change is told even if the bundled modules use the variable's name for something else."""
+    (change,) = describe_changes(read_state(before), read_state(after))
+    assert change.startswith(after.split()[0])
+
+
+@pytest.mark.parametrize("prefix", ["  ", "LOCAL "])
+def test_a_comment_is_found_wherever_the_name_begins(prefix: str) -> None:
+    """The comment on a definition is the one above its line, and not the Toolbox's history at the end of the file."""
+    module = outline(Path("M.tla"), f"---- MODULE M ----\n(* It buys. *)\n{prefix}Buy == TRUE\n====\n\\* History\n")
+    assert sentences_on(module.definitions["Buy"], module) == ["It buys."]
+
+
+@pytest.mark.parametrize(
+    "rest", ["(*\nInv == TRUE\n*)\n====", "====\nInv == TRUE", "Unused == x = 1\n\\* why\n    \\/ TRUE\n===="]
+)
+def test_comments_and_drafts_change_no_definition(tmp_path: Path, rest: str) -> None:
+    """Apalache checks the formula that TLC would, whatever stands in comments or after the end of the module."""
+    files = {name: tmp_path / f"{name}.tla" for name in "AB"}
+    files["A"].write_text("---- MODULE A ----\nEXTENDS B\n====\n")
+    files["B"].write_text(f"---- MODULE B ----\nInv == x < 3\n{rest}\n")
+    assert outline(files["B"], pruned("A", files, ["Inv"])["B"]).definitions["Inv"].body == " x < 3"
