@@ -140,6 +140,12 @@ PAIRS = {
         history_of((0, 1, *A_HOLDS), (2, 3, "a", "acquire", None, 2), (4, 6, *A_RELEASES), (7, 8, *A_RELEASES)),
         [0, 1, 2, 3],
     ),
+    "a release may belong to an acquire that has timed out": (
+        check_mutual_exclusion,
+        in_turn(A_HOLDS, B_HOLDS, B_USES, ("a", "acquire", None, UNKNOWN), A_RELEASES),
+        in_turn(A_HOLDS, B_HOLDS, B_USES, ("a", "acquire", None, FAILED), A_RELEASES),
+        [0, 1, 2, 4],
+    ),
     "more holders than permits": (
         partial(check_mutual_exclusion, permits=2),
         in_turn(*THREE, ("a", "use", None, FAILED), B_USES, ("c", "release", None, None)),

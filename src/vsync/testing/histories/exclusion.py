@@ -5,6 +5,7 @@ evidence of it: from the end of ``acquire`` to the start of the holder's last su
 
 A process that acquires again may have lost its lock, or it may have two tasks that hold it at once. So a ``use`` or a
 ``release`` counts for its latest grant that is not released, and only one after that release shows an earlier hold.
+An ``acquire`` with an unknown outcome may be that latest grant, as when a client times out and releases to be safe.
 """
 
 from __future__ import annotations
@@ -58,12 +59,12 @@ def _holds(operations: list[Operation]) -> list[_Hold]:
     """Return the holds for which there is evidence, in the order of their beginnings."""
     unreleased: dict[str, list[Operation]] = {}  # by process: its acquires, the latest last
     last: dict[Operation, Operation] = {}  # by acquire: the last operation that shows that it still held
-    for operation in sorted(operations, key=lambda each: each.completed if each.action == "acquire" else each.invoked):
+    for operation in sorted(operations, key=_position):
         own = unreleased.setdefault(operation.process, [])
         if operation.action == "acquire":
-            if operation.outcome == "ok":
-                if operation.result is None:  # no token shows a second grant, and the lock may be reentrant
-                    own.clear()
+            if operation.outcome == "ok" and operation.result is None:
+                own.clear()  # no token shows a second grant, and the lock may be reentrant
+            if operation.outcome != "failed":
                 own.append(operation)
         elif own and operation.outcome == "ok":
             last[own[-1]] = operation
@@ -71,7 +72,14 @@ def _holds(operations: list[Operation]) -> list[_Hold]:
                 own.pop()
         elif operation.action == "release" and operation.outcome == "unknown":
             own.clear()  # the next release may be a retry, which shows nothing about an earlier grant
-    return sorted((_Hold(*pair) for pair in last.items()), key=lambda hold: hold.acquire.completed)
+    holds = [_Hold(acquire, evidence) for acquire, evidence in last.items() if acquire.outcome == "ok"]
+    return sorted(holds, key=lambda hold: hold.acquire.completed)
+
+
+def _position(operation: Operation) -> float:
+    """A grant counts from its end, and all else from its start."""
+    is_grant = operation.action == "acquire" and operation.outcome == "ok"
+    return operation.completed if is_grant else operation.invoked
 
 
 def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
