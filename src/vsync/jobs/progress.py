@@ -162,6 +162,8 @@ class SearchProgress:
             self.say(f"stopped by {self.stopped_by}. The smallest failing run so far:\n{failure}")
         elif self.stopped_by and not failure:
             self.say(self.how_far())
+        elif self._status.is_logged and not (failure or self._best):  # else a log would end with "4 of 10 runs"
+            self.say(f"finished after {self.runs:,} runs, {self.seconds:.0f} s")
         if self._signal is not None:
             with contextlib.suppress(OSError, ValueError):
                 sys.stdout.flush()  # the default effect of SIGTERM would drop what is buffered
@@ -208,6 +210,7 @@ class _StatusLine:
     """A line of standard error that is redrawn in place on a terminal, and written from time to time in a log."""
 
     def __init__(self, *, is_shown: bool) -> None:
+        self.is_logged = False  # whether a status was written as a line that stays
         self._is_shown = is_shown
         self._pytest = _pytest_config() if is_shown else None
         self._is_screen = False
@@ -227,6 +230,7 @@ class _StatusLine:
             self._is_drawn = True
             self._write(_ERASE_LINE + text[: shutil.get_terminal_size().columns - 1])  # a wrapped line cannot be erased
         else:
+            self.is_logged = True
             self._write(f"{text}\n")
 
     def say(self, text: str) -> None:

@@ -45,6 +45,16 @@ def test_a_log_gets_occasional_lines_and_the_news_at_once(monkeypatch):
     assert news == "shop: found a failure in run 2, saved at here; shrinking"
 
 
+def test_a_log_that_has_a_status_also_gets_the_end(monkeypatch, capsys):
+    """The search would look unfinished otherwise."""
+    monkeypatch.setattr(module, "LOG_SECONDS", (0, 3600))
+    with SearchProgress("shop", 2, None, is_shown=True) as progress:
+        progress.count_runs()
+        progress.count_runs()
+    progress.finish()
+    assert "shop: finished after 2 runs" in capsys.readouterr().err
+
+
 def test_a_handler_of_the_application_gets_its_signal_after_the_report(capsys):
     """The code under test swallows the interruption and fails, which neither goes unnoticed nor counts."""
     shown_by_then = []
