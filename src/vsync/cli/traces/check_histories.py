@@ -22,6 +22,7 @@ from vsync.cli.traces.check_report import totals_of
 from vsync.cli.traces.histories_by_spec import SpecResult, check_by_store
 from vsync.errors import InputError
 from vsync.testing.histories.files import report_file, request_for
+from vsync.testing.histories.history import Substep
 from vsync.testing.histories.jepsen.checking import Request
 from vsync.testing.histories.jepsen.workloads import workload_named
 from vsync.testing.histories.models import MODELS
@@ -66,7 +67,9 @@ def check_histories(files: Sequence[tuple[str, Path]], arguments: argparse.Names
 def _show(name: str, report: Report, terminal: Terminal) -> None:
     verdict = report.verdict
     terminal.show(Text(f"{name}: {attrs.evolve(verdict, operations=())}", style=STYLES[EXITS[verdict.status]]))
-    if verdict.unexplained:
+    if not report.minimal and any(isinstance(each, Substep) for each in verdict.operations):
+        terminal.show(Text("These operations are involved:"))  # no budget reduces a wrong order within a drain
+    elif verdict.unexplained:
         terminal.show(Text(MINIMAL if report.minimal else NOT_MINIMAL))
     terminal.show(*(Text(f"  {operation}") for operation in report.operations), *map(Text, report.notes))
 

@@ -72,8 +72,11 @@ def as_dequeues(drain: Operation) -> Iterator[Operation]:
     if drain.outcome == "ok":
         elements = _taken_by(drain)
         is_ordered = type(elements) is list  # a set does not tell in which order they were taken
-        fields = {each.alias: getattr(drain, each.name) for each in attrs.fields(Operation) if each.init}
-        last = Substep(**fields | {"action": "dequeue", "result": None}, follows=len(elements))
+        fields: dict[str, Any] = {
+            each.alias: getattr(drain, each.name) for each in attrs.fields(Operation) if each.init
+        }
+        fields.update(action="dequeue", result=None)
+        last = Substep(**fields, follows=len(elements))
         for index, element in enumerate(elements):
             yield attrs.evolve(last, result=element, follows=1 if index and is_ordered else 0)
         yield last
