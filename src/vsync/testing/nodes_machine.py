@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import math
 import sys
+import warnings
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial, wraps
 from operator import attrgetter
@@ -210,6 +211,8 @@ class NodesMachine(RuleBasedStateMachine):
             The task of the call, or None if the application is not running at that node.
         """
         __tracebackhide__ = True
+        if isinstance(node, int) and node < 1:
+            warnings.warn(f"there is no node {node}, so the call is not made: nodes are numbered from 1", stacklevel=2)
 
         async def reporting() -> T:
             if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open and recorder.records_reads:

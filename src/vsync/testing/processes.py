@@ -10,7 +10,7 @@ import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from itertools import count
 from pathlib import Path
-from traceback import walk_tb
+from traceback import format_exception, walk_tb
 from types import FrameType
 from typing import Any, Final, Literal, TypeVar
 
@@ -31,7 +31,7 @@ from vsync.testing.failures import is_pytest_failure, kinds
 from vsync.testing.hosts import Hosts, address_of
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.virtual_disk import VirtualDisk
-from vsync.testing.virtual_loop import VirtualProcess
+from vsync.testing.virtual_loop import VirtualProcess, errors_leaving_blocks, frames_of
 from vsync.testing.virtual_network import Plug, Wires
 
 Part = Literal["application", "daemon"]
@@ -288,6 +288,7 @@ class NodeProcesses(Hosts):
             return
         task, only = self._main_tasks[number, part], part if self.has_daemons else None
         if not running.stopping.is_set():  # a second cancellation would cut the shutdown short
+            self._report_errors_in_flight(number, running.process, task)
             running.stopping.set()
             running.process.run(asyncio.get_running_loop().call_soon, task.cancel)  # a paused process gets it later
         await asyncio.wait([task], timeout=SHUTDOWN_SECONDS_MAX)
@@ -298,6 +299,17 @@ class NodeProcesses(Hosts):
             Log(self._address(number)).warning(f"killing the {part}, which has not exited {late}")
             self._timeline.fault([number], "is", f"killed {late}", only=only)
         self._kill([number], only=only)
+
+    def _report_errors_in_flight(self, number: int, process: VirtualProcess, main: asyncio.Task[None]) -> None:
+        """SIGTERM replaces an exception that waits at the end of a block, and nobody learns whether it is caught."""
+        for task in process.tasks:
+            places = [(frame, frame.f_lineno) for frame in frames_of(task)]
+            for error in errors_leaving_blocks(task)[:1]:
+                if task is main and _is_failed_assertion(error) and not _may_catch_assertion(places):
+                    self._fail(error, number)
+                elif any(is_application(frame.f_code.co_filename) for frame, _ in walk_tb(error.__traceback__)):
+                    problem = f"stopping node {number} may hide this exception: make sure that your program catches it"
+                    warnings.warn(f"{problem}\n{''.join(format_exception(error))}", stacklevel=1)
 
     def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
         keys = self._parts(numbers, only)
@@ -465,9 +477,7 @@ def _replaced_by(cancellation: BaseException, process: VirtualProcess) -> BaseEx
     _, *places = walk_tb(cancellation.__traceback__)  # the first is the simulator's own
     # One that follows a cancellation may have failed only because of the crash.
     if _is_failed_assertion(error) and not isinstance(error.__context__, asyncio.CancelledError):
-        own = [(frame, line) for frame, line in places if is_application(frame.f_code.co_filename)]
-        caught = " ".join(each for place in own for each in _handlers_around(*place))
-        return None if re.search(r"\b(AssertionError|Exception|BaseException)\b", caught) else error
+        return None if _may_catch_assertion(places) else error
     if any(error is each for each in process.errors_in_flight):
         for frame, line in places:
             if _handlers_around(frame, line):
@@ -475,6 +485,12 @@ def _replaced_by(cancellation: BaseException, process: VirtualProcess) -> BaseEx
             if frame is error.__traceback__.tb_frame:  # the frames below it belong to the cleanup
                 return _unless_excluded(error)
     return None
+
+
+def _may_catch_assertion(places: Iterable[tuple[FrameType, int]]) -> bool:
+    own = [(frame, line) for frame, line in places if is_application(frame.f_code.co_filename)]
+    caught = " ".join(each for place in own for each in _handlers_around(*place))
+    return bool(re.search(r"\b(AssertionError|Exception|BaseException)\b", caught))
 
 
 def _handlers_around(frame: FrameType, line: int) -> list[str]:

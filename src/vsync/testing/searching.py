@@ -34,7 +34,7 @@ from vsync.testing.histories.verdict import HistoryViolation
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.simulation import Simulated, Simulation, simulate
-from vsync.testing.states import brief
+from vsync.testing.states import ReplicasDiffer, brief
 
 SECONDS_PER_FAULT: Final = 60
 KINDS: Final[dict[str, Crash | Partition]] = {"crash": KILL, "power loss": POWER_LOSS, "partition": PARTITION}
@@ -99,6 +99,10 @@ def search(
     __tracebackhide__ = True
     for name in settings.keys() & {"run", "node", "fault", "second"}:
         raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
+    if callable(faults) and schedule is None:
+        raise InputError("search draws its own faults: give faults= a number, or pass the function to simulate")
+    if runs < 1 and schedule is None:
+        warnings.warn(f"search makes no run with runs={runs}, so it checks nothing", stacklevel=2)
     application = _Application(main, nodes, seconds, at_end, settings)
     name = getattr(main, "__name__", "search")
     status = SearchProgress(name, runs, time_limit if schedule is None else None, is_shown=progress)
@@ -155,7 +159,7 @@ def _shrink(application: _Application, seed: int, schedule: Sequence[Outage], re
         failed = application.failed_run(seed, outages)
         if failed and application.may_depend_on_earlier_runs:
             raise InputError(SHARED_HISTORY)
-        if failed and schedule and not outages:
+        if failed and schedule and not outages and not isinstance(failed.error, ReplicasDiffer):
             found = _as_arguments(seed, schedule)
             failed.error.add_note(f"If your test keeps data between runs, the failure may need its faults: {found}")
         return failed

@@ -10,6 +10,7 @@ process can be paused, blocked or killed while the others continue.
 A kill cancels the tasks of a process. But suppose that an exception is leaving an ``async with`` block just then, and
 the end of the block waits for a partitioned network. The cancellation would replace the exception, and nobody would
 learn whether the program catches it. So that task is cancelled only when the exception has got as far as it goes.
+The same holds for a task that waits for that one, as in ``asyncio.gather``.
 """
 
 from __future__ import annotations
@@ -21,10 +22,11 @@ import math
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from functools import partial
 from heapq import heappop, heappush
 from itertools import count
+from types import FrameType
 from typing import Any, Final, cast
 
 from vsync.errors import InputError
@@ -60,6 +62,7 @@ class VirtualProcess:
         self.on_error: Callable[[BaseException], bool] = lambda error: False
         self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
         self.disk: Any = None  # the ``VirtualDisk`` of its host
+        self._has_failed_task = False
         self._loop = loop
         self._context = contextvars.copy_context()
         self._context.run(PROCESS.set, self)
@@ -86,10 +89,13 @@ class VirtualProcess:
             if handle._context.get(PROCESS) is self and _is_application_timer(handle):
                 handle.cancel()
         for task in self.tasks:
-            if errors := _errors_leaving_blocks(task):
-                self.errors_in_flight += errors
-                task.is_unwinding = True
-        if self.errors_in_flight:
+            self.errors_in_flight += errors_leaving_blocks(task)
+        for task in self.tasks if self.errors_in_flight else ():
+            task.is_unwinding = self._carries_error(task)
+            self._let_error_arrive_first(task)
+        # A ``TaskGroup`` raises the error of a child in place of the cancellation, and the program may catch that.
+        may_survive = self._has_failed_task and any(task.cancelling() for task in self.tasks)
+        if self.errors_in_flight or may_survive:
             self._loop.call_soon(self._cancel_unwound, UNWINDING_ITERATIONS_MAX, context=self._loop.kernel)
         for task in list(self.tasks):
             task.cancel()
@@ -108,7 +114,7 @@ class VirtualProcess:
         """Return the part of an error that is no consequence of the kill, if there is any."""
 
         def was_in_flight(part: BaseException) -> bool:
-            return any(part is each for each in self.errors_in_flight)
+            return any(part is each or part.__cause__ is each for each in self.errors_in_flight)
 
         if not self.is_killed or was_in_flight(error):
             return error
@@ -116,10 +122,35 @@ class VirtualProcess:
             return error.subgroup(lambda part: was_in_flight(part) or "_ended_live_task" in vars(part))
         return None
 
+    def _carries_error(self, future: Any, waiting: tuple[object, ...] = ()) -> bool:
+        """Return whether an exception is in flight in this task or future, or in one for which it waits."""
+        if future.done():
+            return future._exception is not None and self.raised_while_alive(future._exception) is not None
+        if errors_leaving_blocks(future):
+            return True
+        awaited = [each for each in _awaited_by(future) if each not in waiting]  # tasks may wait for each other
+        return any(self._carries_error(each, (*waiting, future)) for each in awaited)
+
+    def _let_error_arrive_first(self, task: _Task) -> None:
+        """``gather`` raises what its first child raises, which must not be the cancellation of a sibling."""
+        children = [child for child in _awaited_by(task) if not child.done()]
+        carrier = next(filter(self._carries_error, children), None)
+        if carrier is None:
+            return
+
+        def reattach(sibling: Any, callback: object, context: contextvars.Context, ended: object) -> None:
+            sibling.add_done_callback(callback, context=context)
+
+        for callback, context in [*(carrier._callbacks or ())]:
+            if getattr(callback, "__module__", "") == "asyncio.tasks":
+                for sibling in children:
+                    if not self._carries_error(sibling) and sibling.remove_done_callback(callback):
+                        carrier.add_done_callback(partial(reattach, sibling, callback, context))
+
     def _cancel_unwound(self, iterations_left: int) -> None:
         """Cancel the tasks that have caught their exception, and in the end all."""
         for task in list(self.tasks):
-            if not iterations_left or (task.is_unwinding and not _errors_leaving_blocks(task)):
+            if not iterations_left or (task.is_unwinding and not self._carries_error(task)):
                 task.is_unwinding = False
                 task.cancel()
         if iterations_left and self.tasks:
@@ -130,6 +161,7 @@ class VirtualProcess:
         if task._exception is None:  # after exception(), asyncio would not log one that nobody retrieves
             return
         if not self.is_killed:
+            self._has_failed_task = True
             vars(task._exception)["_ended_live_task"] = True  # a list of these would keep all their frames alive
         if self._settles(task._exception):
             task.exception()
@@ -165,15 +197,32 @@ def _is_application_timer(handle: Any) -> bool:
     return isinstance(handle, asyncio.TimerHandle) and package not in ("asyncio", "vsync")
 
 
-def _errors_leaving_blocks(task: asyncio.Task[Any]) -> list[BaseException]:
+def frames_of(task: asyncio.Future[Any]) -> Iterator[FrameType]:
+    """Yield the frames in which a task waits, the outermost first. A plain future has none."""
+    coroutine: Any = task.get_coro() if isinstance(task, asyncio.Task) else None
+    while frame := getattr(coroutine, "cr_frame", None):
+        yield frame
+        coroutine = coroutine.cr_await
+
+
+def _awaited_by(future: Any) -> list[Any]:
+    """Return the futures for which this one waits: directly, or through ``gather``, ``wait`` or ``wait_for``."""
+    for frame in frames_of(future):
+        if frame.f_code is asyncio.wait.__code__:
+            return [*frame.f_locals["fs"]]
+        if frame.f_code is asyncio.wait_for.__code__ and asyncio.isfuture(frame.f_locals["fut"]):
+            return [frame.f_locals["fut"]]
+    waiter = getattr(future, "_fut_waiter", None)
+    return [*getattr(waiter or future, "_children", [waiter] if waiter else [])]
+
+
+def errors_leaving_blocks(task: asyncio.Future[Any]) -> list[BaseException]:
     """Return the exceptions with which a task waits at the end of ``async with`` blocks, if they may be failures."""
     arguments: list[object] = []
-    coroutine: Any = task.get_coro()
-    while frame := getattr(coroutine, "cr_frame", None):
+    for frame in frames_of(task):
         if frame.f_code.co_name == "__aexit__":
             names, rest, _, values = inspect.getargvalues(frame)
             arguments += [*map(values.get, names), *values.get(rest or "", ())]
-        coroutine = coroutine.cr_await
     errors = [each for each in arguments if isinstance(each, BaseException)]
     return [each for each in errors if not isinstance(each, asyncio.CancelledError | Excluded)]
 

@@ -54,6 +54,27 @@ async def in_a_child_task(node, error) -> None:
         tasks.create_task(in_a_group(node, error))
 
 
+async def in_gather(node, error) -> None:
+    await asyncio.gather(asyncio.sleep(100), in_a_group(node, error))
+
+
+async def in_wait_for(node, error) -> None:
+    await asyncio.wait_for(in_gather(node, error), 100)
+
+
+async def in_wait(node, error) -> None:
+    tasks = [asyncio.create_task(each) for each in (asyncio.sleep(100), in_a_group(node, error))]
+    await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    tasks[1].result()
+
+
+async def as_a_cause(node, error) -> None:
+    try:
+        await in_a_group(node, ValueError())
+    except ValueError as cause:
+        raise error from cause
+
+
 async def beside_a_member(node, error) -> None:
     async with asyncio.TaskGroup() as tasks, node.join("g"):
         tasks.create_task(fail_soon(node, error))
@@ -81,6 +102,7 @@ def partition_and_kill(main, *, by_the_end: bool) -> None:
 
 
 PLACES = [(each, KeyError) for each in (in_a_group, in_a_service, in_a_child_task, beside_a_member)]
+PLACES += [(each, KeyError) for each in (in_gather, in_wait_for, in_wait, as_a_cause)]
 PLACES += [(with_a_lock, KeyError), (with_a_key, KeyError), (before_a_slow_cleanup, AssertionError)]
 
 
@@ -106,7 +128,42 @@ def test_an_exception_that_the_application_catches_is_no_failure_at_a_kill(work,
             survivors.append(node.number)
 
     partition_and_kill(main, by_the_end=False)
-    assert not survivors or work is beside_a_member  # there, the TaskGroup swallows the cancellation
+    assert not survivors
+
+
+def test_an_exception_that_gather_returns_is_no_failure_at_a_kill() -> None:
+    """The program has asked for it as a result."""
+
+    async def main(node) -> None:
+        await asyncio.gather(asyncio.sleep(100), in_a_group(node, KeyError()), return_exceptions=True)
+
+    partition_and_kill(main, by_the_end=False)
+
+
+def test_a_stop_does_not_hide_an_exception_that_is_on_its_way_out() -> None:
+    """An assertion fails the run. Another exception might have been caught, and gets a warning."""
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.cut(1)
+        await asyncio.sleep(0.4)
+        cluster.crash(2, 3)
+        await cluster.stop(1)
+
+    with pytest.raises(AssertionError, match="planted"):
+        simulate(lambda node: in_a_group(node, AssertionError("planted")), faults=faults)
+    with pytest.warns(UserWarning, match="KeyError: 'planted'"):
+        simulate(lambda node: in_a_group(node, KeyError("planted")), faults=faults)
+
+
+def test_arguments_with_which_nothing_is_tested_are_pointed_out() -> None:
+    """The message says what to pass instead."""
+    with pytest.raises(InputError, match="give faults= a number"):
+        search(idle, faults=idle)
+    with pytest.warns(UserWarning, match="makes no run"):
+        search(idle, runs=0, at_end=id)
+    with pytest.warns(UserWarning, match="no node 0"), OneNode() as state:
+        state.call(0, idle)
 
 
 class OneNode(NodesMachine):
