@@ -157,3 +157,13 @@ def test_a_warning_of_tlc_is_shown():
     rule, _ = rule_and_results("04-causal")
     text = rule.texts[1].replace("==", "== [<<1>> EXCEPT ![2] = 0] = <<1>> /\\", 1)
     assert "Warning: " in model_checked(rule.name, rule.model, text, None)["sentence"]
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not on the PATH")
+@pytest.mark.parametrize(("edited", "verdict"), [(r"a \n  b\n", "Violated."), (r"a\nb", "It holds.")])
+def test_a_recorded_verdict_is_not_given_for_another_indentation(edited: str, verdict: str) -> None:
+    """In TLA+, the column of a conjunct decides to which list it belongs. Spaces at the end of a line mean nothing."""
+    steps = SLOW_CHECK_THEN_SUGGESTION.replace("buttons.Try();", "").replace("answer({", "answer?.({")
+    steps = steps.replace('"broken"', r'"a\n  b"').replace('"own"', f'"{edited}"')
+    script = (files("vsync.learn") / "page" / "rule.js").read_text(encoding="utf-8") + steps
+    assert subprocess.check_output(["node"], input=script, encoding="utf-8", timeout=60).strip() == verdict

@@ -3,7 +3,8 @@
 
 const STILL_HOLDS = "<p>That does not show that your rule is right. What you have changed may matter for another guarantee, "
   + "for progress, or in runs that this model does not have.</p>";
-const withoutSpaces = text => text.replace(/\s+/g, "");
+// Other spaces matter in TLA+: the column of a conjunct decides to which list it belongs.
+const withoutTrailingSpaces = text => text.replace(/\s+$/gm, "");
 
 function ruleShown(rule) {
   const line = ([text, why]) => [element("pre", {}, text), why && prose(why)];
@@ -15,7 +16,7 @@ function experiment(rule) {
   let latest = 0;
   const check = async () => {
     const number = ++latest;
-    const text = editor.read(), recorded = rule.recorded.find(each => withoutSpaces(each.text) === withoutSpaces(text));
+    const text = editor.read(), recorded = rule.recorded.find(each => withoutTrailingSpaces(each.text) === withoutTrailingSpaces(text));
     fill(result, box("plain", "TLC tries all runs. That can take a minute…"));
     const live = !recorded && await checkedLive(rule, text);
     if (number !== latest) return;  // its verdict would be taken for that of the later text
