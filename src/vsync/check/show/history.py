@@ -106,12 +106,18 @@ class History:
         self._calls: set[str] = set()  # those of an application that have been drawn
         self._state: str | None = None  # the last one that a mark has had
         self._folded, self._results = _votings(model.steps) if model.knows_packets else (set(), {})
+        self._occupants: dict[int, str] = {}  # by seat: the process that was last named on its line
+        self._newcomers: dict[int, str] = {}  # by seat: the process that has taken it since
         left_out = 0
         for self._index, (step, processes, _) in enumerate(model.changes):
             self._last, self._origins = {}, {}
+            for seat, state in processes.items():
+                if self._occupants.setdefault(seat, state.name) != state.name:
+                    self._newcomers[seat] = state.name
             if shown is None or self._index in shown:
                 self._gap(left_out)
                 left_out = 0
+                self._name_newcomers()
                 self._step(step)
             else:
                 left_out += len(step.events)
@@ -172,6 +178,15 @@ class History:
         for seat, (x, _) in self._last.items():
             start = max(start, x, self._taken[seat])
         self._now = start
+
+    def _name_newcomers(self) -> None:
+        """Writes the name of each process that takes over a line, since the margin has room for only one."""
+        for seat, name in self._newcomers.items():
+            x, label, left, right = self._label(seat, None, self._now + NEXT, f"from here: {name}", "bold", ())
+            self.shapes.append((MARKS, left, right, f'<g transform="translate({x} {self._ys[seat]})">{label}</g>'))
+            self._now = self.begins[name] = x
+        self._occupants |= self._newcomers
+        self._newcomers = {}
 
     def _skip(self, step: Step) -> None:
         for item in step.items:

@@ -266,6 +266,8 @@ class Model:
                     last[name] = index
                 if isinstance(item, _ENDS):
                     ended.add(item.process)
+                elif self.names.by_node and _shows_life(item):  # a node keeps its name when it restarts
+                    ended.difference_update(involved)
                 elif isinstance(item, Sending) and item.packet.fate == "in flight":  # both ends are needed to the end
                     ended -= {item.packet.source, item.packet.to}
         installs = (event for event in events if isinstance(event, Installed) and self.is_drawn_group(event))

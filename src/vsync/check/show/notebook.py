@@ -11,6 +11,7 @@ from vsync.check.show.naming import named, names_in
 from vsync.check.show.selection import (
     as_it_ends,
     first_group,
+    group_called,
     groups_of,
     is_in_line_order,
     of_group,
@@ -35,7 +36,7 @@ class Trace:
         check_result: The `CheckResult`, which a notebook displays as a table.
 
     Raises:
-        InputError: If the file is not a valid trace, or the profile is unknown.
+        InputError: If the file is not a valid trace, or the profile or the group is unknown.
     """
 
     def __init__(self, path: Path | str, *, profile: str | None = None, group: str | None = None) -> None:
@@ -44,9 +45,8 @@ class Trace:
         self.events, self._header = self.record.events, checked.header
         self._found = next(iter(explanations(checked.record(), self.check_result)), None)
         groups = groups_of(self.record) or [DEFAULT_GROUP]
-        if group and group not in groups:  # it may be the name that the picture has for a group
-            names = names_in(self._header, self.record)
-            group = next((each for each in groups if names.of(each) == group), group)
+        if group:
+            group = group_called(group, groups, names_in(self._header, self.record))
         self._group = group or first_group(groups, self._found)
         self._is_whole = not (group or self._found)
         with open_trace(path) as reader:

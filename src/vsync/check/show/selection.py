@@ -170,6 +170,17 @@ def of_group(record: Record, group: str | None) -> list[ServiceEvent]:
     return record.only(lines | sent | marks)
 
 
+def group_called(name: str, groups: Sequence[str], names: Names) -> str:
+    """Returns the group that the trace or the picture calls so. Raises InputError if there is none."""
+    if name in groups:
+        return name
+    for group in groups:
+        if names.of(group) == name:
+            return group
+    known = ", ".join(names.of(group) for group in groups if group) or "none with a name"
+    raise InputError(f"the trace has no group {name}. Its groups: {known}.")
+
+
 def first_group(groups: Sequence[str], found: Explanation | None) -> str | None:
     """Returns the group to show first: that of the violation, or else the first of these. None is all of them."""
     if not found or len(groups) == 1:

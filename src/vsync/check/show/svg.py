@@ -99,8 +99,11 @@ class _Sheet:
             below, above = history.window(left, left + room)
             if now is not None and left <= now < left + room:
                 below += f'<path class="now" d="M{now + 11} 22V{history.height}"/>'
-            # Of the processes that share a seat, the margin names the last one that has begun by the end of this line.
-            names = {seat: name for name, seat in model.seats.items() if history.begins.get(name, 0) < left + room}
+            # Of the processes that share a seat, the margin names the first on this line. The history names the others.
+            names: dict[int, str] = {}
+            for name, seat in model.seats.items():
+                if history.begins.get(name, 0) < (left if seat in names else left + room):
+                    names[seat] = name
             self.parts += (
                 f'<g transform="translate({MARGIN} {self.y})">',
                 *(history.name_of(seat, name) for seat, name in names.items()),

@@ -23,7 +23,7 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.explanations.explain import Explanation, explanations
+from vsync.check.explanations.explain import Explanation, explanation, explanations
 from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
@@ -39,6 +39,7 @@ from vsync.check.show.selection import (
     Part,
     as_it_ends,
     first_group,
+    group_called,
     groups_for,
     groups_of,
     is_in_line_order,
@@ -220,6 +221,9 @@ def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:
 
 def _explanations(record: Record, check_result: CheckResult, requested: str | None) -> list[Explanation]:
     """Return the explanations, beginning with that of the requested guarantee."""
+    for finding in check_result.findings:  # a violation that follows from another is explained only on request
+        if finding.status is Status.FOLLOWS and finding.violation and finding.guarantee == requested:
+            return [explanation(record, finding.violation), *explanations(record, check_result)]
     violated = dict.fromkeys(violation.guarantee for violation in check_result.violations)
     if requested is not None and requested not in violated:
         remedy = f"Choose from {', '.join(violated)}." if violated else "It violates none, so leave out --guarantee."
@@ -242,11 +246,7 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation],
     """Return the groups to be drawn, the most interesting first; None is all of them together."""
     groups = groups_of(record) or [DEFAULT_GROUP]
     if requested is not None:
-        chosen = [group for group in groups if requested in (group, names.of(group))]
-        if not chosen:
-            named = ", ".join(names.of(group) for group in groups if group) or "none with a name"
-            raise InputError(f"the trace has no group {requested}. Its groups: {named}.")
-        return [requested if requested in chosen else chosen[0]]
+        return [group_called(requested, groups, names)]
     if len(groups) == 1:
         return list(groups)
     ordered: list[str | None] = [*groups[:SHEETS_MAX], None]

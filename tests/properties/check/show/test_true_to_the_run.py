@@ -12,6 +12,7 @@ from vsync import Trace
 from vsync.check.show.mechanism import Inside, Mechanism, Move, Packet, Waiting
 from vsync.check.show.model import Model
 from vsync.check.show.playback import playback_of
+from vsync.errors import InputError
 from vsync.testing import simulate
 from vsync.traces.format import Crashed, Installed, View
 from vsync.traces.record import Record
@@ -164,3 +165,45 @@ def test_a_run_without_groups_is_drawn_whole(vsync, tmp_path: Path) -> None:
     multicast = {"event": "multicast", "process": "p", "message": "m", "to": ["q"]}
     playback, _ = page_of(vsync, written(tmp_path, multicast, {"event": "deliver", "process": "q", "message": "m"}))
     assert [*cards_at(playback)] == ["p", "q"]
+
+
+def installs(number: int, members) -> list[dict]:
+    return [{"event": "install", "process": p, "view": {"id": number, "members": [*members]}} for p in members]
+
+
+def trace_of(folder: Path, events: list[dict], source: str = "") -> Path:
+    lines = [{"format": "vsync-trace", "version": 1, "source": source}, *events]
+    (trace := folder / "run.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return trace
+
+
+def test_a_still_picture_names_each_process_of_a_shared_line(vsync, tmp_path: Path) -> None:
+    """A's crash must not look like that of Z, which gets its line later."""
+    events = [*installs(1, "ABCDEF"), {"event": "crash", "process": "A"}, *installs(2, "BCDEF"), *installs(3, "BCDEFZ")]
+    vsync("show", trace_of(tmp_path, events), "-o", picture := tmp_path / "run.svg")
+    text = picture.read_text(encoding="utf-8")
+    assert re.findall('class="name"><title>(.)', text) == [*"ABCDEF"]
+    assert "from here: Z" in text
+
+
+def test_a_node_that_has_restarted_keeps_its_card(vsync, tmp_path: Path) -> None:
+    """A newcomer takes only the seat of a node that stays down."""
+    others = [f"{site}.1.1" for site in range(2, 7)]
+    events = [*installs(1, ["1.1.1", *others]), {"event": "crash", "process": "1.1.1"}, *installs(2, others)]
+    events += [*installs(3, [*others, "1.2.1"]), installs(4, [*others, "1.2.1", "7.1.1"])[-1]]
+    playback, _ = page_of(vsync, trace_of(tmp_path, events, "vsync node"))
+    assert {"n1", "n7"} <= {*cards_at(playback)}
+
+
+def test_a_violation_that_follows_from_another_can_be_marked(vsync, tmp_path: Path) -> None:
+    """Causal follows from FIFO here, but it is violated all the same."""
+    events = installs(1, "AB") + [{"event": "multicast", "process": "A", "message": m} for m in "xy"]
+    events += [{"event": "deliver", "process": "B", "message": m} for m in "yx"]
+    vsync("show", trace_of(tmp_path, events), "--guarantee", "Causal", "-o", page := tmp_path / "run.html")
+    assert re.findall(r"<h2>(\w+) is broken", page.read_text(encoding="utf-8")) == ["Causal", "FIFO"]
+
+
+def test_a_notebook_refuses_an_unknown_group(tmp_path: Path) -> None:
+    """It would draw each member as "not a member"."""
+    with pytest.raises(InputError, match="no group typo"):
+        Trace(trace_of(tmp_path, installs(1, "AB")), group="typo")
