@@ -12,6 +12,7 @@ Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016
 """
 
 import enum
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import attrs
@@ -79,6 +80,7 @@ class Question:
 
 def questions(proof: Proof) -> Iterator[Question]:
     """Yields the questions about a proof, except those of vacuity."""
+    _require_distinct_names(proof)
     reset_numbering()
     yield from (_whether_provided(proof, assumption) for assumption in proof.assumes)
     now, start = _Formulas(proof.state()), _Formulas(proof.initial())
@@ -140,6 +142,23 @@ def whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Quest
         after=s,
         invariant=None,
     )
+
+
+def _require_distinct_names(proof: Proof) -> None:
+    """Raises AssertionError if two things have one name, since a false proof could then hold.
+
+    An invariant would count as established once its namesake is. And z3 takes a parameter for the constant or relation
+    of the same name, so the action would be checked for that one value only.
+    """
+    formulas = [each.name for each in proof.assumes]
+    formulas += [each.name for each in (*proof.invariants, *proof.lemmas, *proof.guarantees)]
+    system = proof.system or proof
+    declared = [each.name for each in system.relations]
+    declared += [each.name for each in system.functions]
+    declared += [each.name for each in system.constants]
+    for names in (formulas, *([*declared, *action.parameters] for action in proof.actions)):
+        for name, count in Counter(names).items():
+            assert count == 1, f"{proof.name} uses the name {name!r} for {count} things: rename one"
 
 
 def _whether_run(system: Proof) -> Question:

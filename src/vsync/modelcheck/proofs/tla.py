@@ -137,6 +137,7 @@ class _Writer:
             due = [text for words, text in parts if not words & unbound]
             parts = [(words, text) for words, text in parts if words & unbound]
             lines += [f"{' ' * indent}/\\ {text}" for text in due]
+        lines += [f"    /\\ {text}" for _, text in parts]  # these are left only if there is no parameter
         if lines[-1].endswith(":"):  # a projection has left out all that uses the last parameter
             lines.append(f"{' ' * indent}TRUE")
         return lines
@@ -196,7 +197,11 @@ class _Writer:
         if z3.is_eq(f):
             return f"({children[0]} <=> {children[1]})" if z3.is_bool(f.arg(0)) else f"{children[0]} = {children[1]}"
         if z3.is_distinct(f):
-            return f"{children[0]} # {children[1]}"
+            pairs = [f"{one} # {other}" for one, other in itertools.combinations(children, 2)]
+            return pairs[0] if len(pairs) == 1 else "(" + " /\\ ".join(pairs) + ")"
+        if z3.is_app_of(f, z3.Z3_OP_ITE):
+            return f"(IF {children[0]} THEN {children[1]} ELSE {children[2]})"
+        assert z3.is_app_of(f, z3.Z3_OP_UNINTERPRETED), f"{f.decl()} cannot be written in TLA+: use And, Or and Not"
         return self._applied(f, children, names)
 
     def _applied(self, f: Formula, children: list[str], names: Mapping[str, str]) -> str:
