@@ -448,12 +448,13 @@ class TlcCheckResult:
     """TLC's verdict on one trace: the formulas that are false, and the line at which each becomes false.
 
     `in_conflict` are the guarantees whose formulas for the end of the logs are false, by group and name. They are
-    violated if the logs are `complete`.
+    violated if the logs are `complete`. `warnings` are TLC's own, about the specification.
     """
 
     first_events: FirstEvents
     in_conflict: frozenset[tuple[str, str]] = frozenset()
     complete: bool = False
+    warnings: tuple[str, ...] = attrs.field(default=(), eq=False, repr=False)
 
     @property
     def accepted(self) -> bool:

@@ -42,7 +42,7 @@ from vsync.cli.simulation.campaigns import (
 )
 from vsync.cli.simulation.failures import paragraphs
 from vsync.cli.terminal import Terminal
-from vsync.cli.traces.spec_coverage import unread_edits
+from vsync.cli.traces.spec_coverage import spec_warnings
 from vsync.errors import InputError
 from vsync.sim.campaign import MakeRun, Report
 
@@ -103,7 +103,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.all:
         terminal.show(faults_table(done.report), checks_table(done.report), *kinds_tables(done.report))
         terminal.show(*(Text(problem, style="red") for problem in found), Text())
-    terminal.show(*unread_edits([each.protocol for each in done.spec if each.protocol]))
+    terminal.show(*spec_warnings(done.spec))
     terminal.show(*_summary(done, terminal.columns))
     rate = done.report.runs / done.running_seconds
     fields = {"campaigns": [as_json(done)], "runs_per_second": round(rate, 1), "problems": found}

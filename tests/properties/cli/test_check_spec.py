@@ -59,6 +59,7 @@ def test_all_steps_of_a_folder_are_checked_and_counted(logs: Path, piece: int, c
     accepted, _, absent = report.partition("Not recorded:")
     assert f"TLC accepts {steps} steps" in accepted
     assert all(module in accepted for module in ("TraceDurability", "TraceLifecycle", "TraceWatermarks"))
+    assert "TLC warns" not in report
     assert "links" in absent
     assert "logged services" not in absent
 
@@ -176,3 +177,14 @@ def test_an_invalid_step_is_named_by_its_line_in_the_file(vsync, tmp_path):
     (tmp_path / "run.jsonl").write_text("\n".join([header, "", *lines, ""]))
     assert vsync("check", "--spec", "--json", tmp_path / "run.jsonl") == 2
     assert f"line {place + 3} is not a valid step" in vsync.json["files"][0]["error"]
+
+
+def test_a_missing_log_does_not_hide_an_invalid_step(vsync, tmp_path):
+    """It excuses the steps of the lifecycle, and no others."""
+    simulate(shop, nodes=2, directories=True, record=str(tmp_path / "all"))
+    steps = max((tmp_path / "all").rglob("*.steps")).read_text()
+    (tmp_path / "some").mkdir()
+    (tmp_path / "some/n.jsonl.steps").write_text(steps.replace("Watermarks!Enter", "Durability!Enter"))
+    (tmp_path / "some/n.jsonl").write_text(WITHOUT_STEPS)
+    assert vsync("check", "--spec", "--json", tmp_path / "some") == 2
+    assert "is not a step of Durability" in vsync.json["files"][-1]["error"]

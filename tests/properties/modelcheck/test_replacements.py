@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -50,6 +51,7 @@ def test_the_report_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -
     assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 0
     assert "your edit of Groups!Named, which TraceSystem replaces by NamedHere." in " ".join(vsync.out.split())
     assert "Few" not in vsync.out
+    assert "TLC warns" not in vsync.out
 
 
 def test_an_edit_is_named_if_only_a_replaced_definition_uses_it(tmp_path: Path) -> None:
@@ -110,3 +112,23 @@ def test_the_report_on_a_scenario_names_an_edit_that_is_replaced(vsync: Any, tmp
     with modules_from([tmp_path, *module_folders()]):
         assert vsync("scenario", "flush_keeps_a_number", "--spec") == 0
     assert "your edit of Groups!Named" in unwrapped(vsync.out)
+
+
+@pytest.mark.java
+def test_the_report_has_the_warnings_of_tlc(vsync: Any, tmp_path: Path) -> None:
+    """From the steps, the guarantees and a history alike, each with its line in the edited file."""
+    places = []
+    for module, name in (("Groups", "HasSeen"), ("VSProperties", "DeliveryIntegrity"), ("Store", "Call")):
+        original = read_module(spec_file(f"{module}.tla"))
+        definition = original.definitions[name]
+        before = original.text[: definition.start].split("\n")
+        misspelled = "[[count |-> 0] EXCEPT !.cuont = 1].count = 0"
+        edit(tmp_path, module, name, f"{misspelled} /\\ (\n{' ' * len(before[-1])}{definition.body}\n )")
+        places.append(rf"TLC warns: [^:]*EXCEPT[^:]* line {len(before)}, col \d+ of module {module}")
+    trace = traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl"
+    assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 0
+    report = unwrapped(vsync.out)
+    sequential("write a -", tmp_path / "history")
+    assert vsync("check", "--model", "register", "--spec", tmp_path / "history", "--spec-directory", tmp_path) == 0
+    report += unwrapped(vsync.out)
+    assert [place for place in places if not re.search(place, report)] == [], report

@@ -32,7 +32,7 @@ from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import positive, refuse_alone, refuse_beside, warn_of_checkout
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.cli.traces.spec_coverage import unread_edits
+from vsync.cli.traces.spec_coverage import spec_warnings
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.sim.environment.moves import Arrive
@@ -144,7 +144,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.spec:
         warn_of_checkout(terminal.say)
         reports = _check_with_tlc(reports, arguments.cores, terminal)
-        terminal.show(*unread_edits([each.spec.protocol for each in reports if each.spec and each.spec.protocol]))
+        terminal.show(*spec_warnings([each.spec for each in reports if each.spec]))
     if arguments.output:
         reports = [attrs.evolve(each, trace=each.result.write(outputs[each.name])) for each in reports]
     if arguments.golden:

@@ -32,8 +32,8 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
   (null, or `module`, `line`, `reason`, `explanation` and the accepted `steps_before`). `prefix` and `events_for_tlc`
   say how much TLC got, if not all, and `disagreement` how the two checkers differ.
 - In `spec`, `checked` and `not_checked` have the `steps` of each `module`. `lacks` and `not_compared` list what the
-  verdict leaves out, and `unread_edits` the edited definitions that TLC has not read. The files `*.steps` of a run are
-  one more trace, at the end.
+  verdict leaves out, `unread_edits` the edited definitions that TLC has not read, and `warnings` its warnings. The
+  files `*.steps` of a run are one more trace, at the end.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """

@@ -3,17 +3,15 @@
 import threading
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from rich.text import Text
 
 from vsync.check.wording import listed
 from vsync.cli.terminal import PROGRESS_LINES, Meter, Terminal
 from vsync.cli.traces.file_result import FileResult
+from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.parts import PART_MESSAGES
-
-if TYPE_CHECKING:
-    from vsync.modelcheck.validation.protocol import ProtocolResult
 
 #: What a run may have steps of, with the modules whose names show that it has.
 _SUBJECTS: Final = {
@@ -74,7 +72,7 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         needs_directories = any(each.lacks_directories for each in protocols)
         why = ", since lifecycle steps need data directories at all nodes" if needs_directories else ""
         yield Text(f"TLC cannot check {_steps(not_checked)} ({_by_module(not_checked)}){why}.", style="yellow")
-    yield from unread_edits(protocols)
+    yield from spec_warnings([each.spec for each in results if each.spec])
     for each in results:
         if each.stop and not each.error:
             yield Text(each.stop, style="yellow")
@@ -101,8 +99,11 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         yield Text(f"{subject} has no protocol steps{_scope(results)}. {_HOW_TO_RECORD}", style="dim")
 
 
-def unread_edits(protocols: Sequence["ProtocolResult"]) -> Iterator[Text]:
-    """Yield a warning for each edited definition in whose place TLC has used another."""
+def spec_warnings(results: Sequence[SpecCheckResult]) -> Iterator[Text]:
+    """Yield TLC's warnings, and one for each edited definition in whose place TLC has used another."""
+    for warning in dict.fromkeys(warning for each in results for warning in each.warnings):
+        yield Text(f"TLC warns: {warning}", style="yellow")
+    protocols = [each.protocol for each in results if each.protocol]
     for phrase, count in Counter(phrase for each in protocols for phrase in each.unread_edits).items():
         scope = f" in {count} of {len(protocols)} traces" if count < len(protocols) else ""
         yield Text(f"The steps were not compared with your edit of {phrase}{scope}.", style="yellow")

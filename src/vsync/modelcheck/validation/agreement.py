@@ -72,6 +72,12 @@ class SpecCheckResult:
             return ""
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """TLC's warnings about the specification, from both checks. They change no verdict."""
+        of_steps = self.protocol.warnings if self.protocol else ()
+        return tuple(dict.fromkeys((*self.service.warnings, *of_steps)))
+
     def disagreement(self, check_result: CheckResult | TlcCheckResult) -> str:
         """Returns how TLC's verdict differs from that of the Python checker; empty if they agree."""
         differences = disagreement(check_result, self.service)
@@ -97,6 +103,7 @@ class SpecCheckResult:
             "lacks": list(self.protocol.lacks) if self.protocol else [],
             "not_compared": list(self.protocol.not_compared) if self.protocol else [],
             "unread_edits": list(self.protocol.unread_edits) if self.protocol else [],
+            "warnings": list(self.warnings),
             "rejected": {
                 "module": self.protocol.module,
                 "line": self.protocol.line,
@@ -260,8 +267,10 @@ def _check_protocol(
     except InputError as problem:
         on_steps(-sum(found for found, _ in counts), -sum(accepted for _, accepted in counts))
         if len(paths) == 1 and isinstance(problem, MissingLog):
-            ((others, _),) = _check_protocol(paths, stop, on_evaluated, cores, prefix, on_steps, with_lifecycle=False)
-            return [(others, MissingLog(f"{paths[0]}: {problem}"))]
+            ((others, error),) = _check_protocol(
+                paths, stop, on_evaluated, cores, prefix, on_steps, with_lifecycle=False
+            )
+            return [(others, error or MissingLog(f"{paths[0]}: {problem}"))]
         if len(paths) == 1 and isinstance(problem, MissingSite):
             ((before, reason),) = _check_protocol(paths, stop, on_evaluated, cores, problem.before, on_steps)
             if before:

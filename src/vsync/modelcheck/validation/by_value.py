@@ -13,6 +13,7 @@ The body is always the specification's own text. Its meaning is the same, as lon
 from __future__ import annotations
 
 import re
+from pathlib import Path
 from typing import Final
 
 from vsync.modelcheck.tla.tla_source import Module
@@ -30,6 +31,9 @@ OPERATORS: Final = {
 _ACTIONS: Final = ("Record",)
 #: TLC treats a LET like an argument. These operators begin with an expensive one, on one line, which is bound instead.
 _LETS: Final = {"Unsaid": re.compile(r"\s*LET said *== (.*)\n\s*\w+\(\w+\) *==")}
+#: The lines that a copy has more than its original: the head of an operator, and the end of its set.
+_ADDED: Final = re.compile(r"CHOOSE result_ \\in \{\($|_\} :$|^ \) : .*\} : TRUE")
+_PLACE: Final = re.compile(r"line (\d+)(, col \d+ to line )(\d+)(, col \d+ of module (\w+))")
 
 
 def with_arguments_bound(module: Module) -> str:
@@ -53,3 +57,22 @@ def with_arguments_bound(module: Module) -> str:
             wrapped = f"{head} CHOOSE result_ \\in {{(\n{body}\n ) : {bound}}} : TRUE"
         text = text[:line_start] + wrapped + text[definition.start + len(definition.body) :]
     return text
+
+
+def line_in_original(copy: Path, line: int) -> int:
+    """Returns where a line of TLC's copy of a module is in the specification. The copy need not exist."""
+    if copy.stem not in OPERATORS or not copy.exists():
+        return line
+    before = copy.read_text(encoding="utf-8").splitlines()[: line - 1]
+    return line - sum(1 for each in before if _ADDED.search(each))
+
+
+def with_original_lines(message: str, copies: Path) -> str:
+    """Returns a message of TLC with the lines of the specification in place of those in the folder `copies`."""
+
+    def original(place: re.Match[str]) -> str:
+        first, between, last, rest, module = place.groups()
+        copy = copies / f"{module}.tla"
+        return f"line {line_in_original(copy, int(first))}{between}{line_in_original(copy, int(last))}{rest}"
+
+    return _PLACE.sub(original, message)

@@ -90,11 +90,12 @@ class StoreVerdict:
     """TLC's verdict on a history.
 
     `unexplained` is the first reply or watch event that no behavior of `Store` has, given the events before it. If
-    there is none, `gave_up` says why the search was not complete, or is empty.
+    there is none, `gave_up` says why the search was not complete, or is empty. `warnings` are TLC's own.
     """
 
     unexplained: Operation | None = None
     gave_up: str = ""
+    warnings: tuple[str, ...] = ()
 
 
 # ----------------------------------------------------------------------------------------------- entry points
@@ -132,7 +133,7 @@ def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int
     The search for a key gives up after `states_max` states.
     """
     traces = [trace for history in histories for trace in history]
-    printed = _search(traces, states_max) if traces else ""
+    printed, warnings = _search(traces, states_max) if traces else ("", ())
     passed = {int(number): int(events) for number, events in _PASSED.findall(printed)}  # the last count is the highest
     gave_up = {int(number) for number in _GAVE_UP.findall(printed)}
     if len(passed) != len(traces):
@@ -152,17 +153,17 @@ def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int
                 raise EngineError(f"TLC rejects the initial value of {_named(trace.key)}: report this as a bug")
             unexplained.append(operation)
         first = min(unexplained, key=lambda each: each.completed, default=None)
-        verdicts.append(StoreVerdict(unexplained=first, gave_up="" if first else reason))
+        verdicts.append(StoreVerdict(unexplained=first, gave_up="" if first else reason, warnings=warnings))
     return verdicts
 
 
 def warnings_of_edits(verdict: StoreVerdict) -> list[str]:
-    """Returns a clause for each edit of `Store` that may make this verdict wrong."""
+    """Returns a clause for each edit of `Store` that may make this verdict wrong, and for each warning of TLC."""
     warnings = [f"the history was not compared with your edit of {each}" for each in unread_edits(MODULE, REPLACED)]
     if verdict.unexplained:
         for name, by in edited(MODULE, NARROWED).items():
             warnings.append(f"the search in {MODULE}!{by} may miss behaviors that your edit of {name} allows")
-    return warnings
+    return [*warnings, *(f"TLC warns: {each}" for each in verdict.warnings)]
 
 
 # ------------------------------------------------------------------------------------------ what TLC can check
@@ -287,8 +288,8 @@ def _trace(key: Hashable, operations: Sequence[Operation], initial: Any, values:
     return KeyTrace(key=key, text=text, operations=[each for _, _, each in events], clients=len(watched))
 
 
-def _search(traces: Sequence[KeyTrace], states_max: int) -> str:
-    """Runs TLC on the traces, and returns what the module has printed."""
+def _search(traces: Sequence[KeyTrace], states_max: int) -> tuple[str, tuple[str, ...]]:
+    """Runs TLC on the traces, and returns what the module has printed, and TLC's warnings."""
     recorded = (
         "---- MODULE RecordedTraces ----\nEXTENDS Integers, Sequences\n"
         f"RecordedProcesses == 1..{max(trace.clients for trace in traces)}\n"
@@ -304,4 +305,4 @@ def _search(traces: Sequence[KeyTrace], states_max: int) -> str:
         result = run_tlc(module, config, library=module_folders(), brief=is_brief)
     if result.verdict is not TlcVerdict.HOLDS:
         raise EngineError(f"TLC could not evaluate the histories: {result.verdict}: {result.message}")
-    return "\n".join(result.printed)
+    return "\n".join(result.printed), result.warnings

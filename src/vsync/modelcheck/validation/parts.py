@@ -55,10 +55,12 @@ class Parts:
         broken = sorted((item for each in verdicts for item in each.first_events.items()), reverse=True)
         first_events = {key: line for key, line in broken if key[1] not in self.excluded}
         conflicts = (key for each in verdicts for key in each.in_conflict if key[1] not in self.excluded)
+        warnings = (warning for each in verdicts if isinstance(each, TlcCheckResult) for warning in each.warnings)
         return TlcCheckResult(
             first_events=first_events,
             in_conflict=frozenset(() if first_events else conflicts),
             complete=self.ending.complete,
+            warnings=tuple(dict.fromkeys(warnings)),
         )
 
     def python_result(self) -> TlcCheckResult:

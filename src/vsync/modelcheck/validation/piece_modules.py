@@ -50,6 +50,7 @@ class Recorded:
         self.rejected: tuple[int, str] | None = None
         self.rejected_piece: Piece | None = None  # the piece that has that line
         self.rejected_step = 0  # the index of its step
+        self.warnings: set[str] = set()  # of all runs of TLC in which it has taken part
 
     @cached_property
     def lifetimes(self) -> Lifetimes | None:

@@ -76,7 +76,7 @@ class ProtocolResult:
     ``checked`` divides ``steps`` among the Trace modules, and ``not_checked`` divides ``unchecked`` among the modules
     of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it, and
     ``not_compared`` what was received in the run without being compared. ``unread_edits`` names the edited
-    definitions of the specification that were replaced for this trace.
+    definitions of the specification that were replaced for this trace. ``warnings`` are TLC's own.
     ``before`` counts the steps before the rejected line in the same way. ``explanation`` has the details of
     ``reason`` as lines of text, if they were asked for.
     """
@@ -96,6 +96,7 @@ class ProtocolResult:
     not_compared: tuple[str, ...] = field(default=(), eq=False)
     unread_edits: tuple[str, ...] = field(default=(), eq=False)
     explanation: tuple[str, ...] = field(default=(), eq=False)
+    warnings: tuple[str, ...] = field(default=(), eq=False)
 
     def up_to_rejection(self) -> ProtocolResult:
         """Returns the verdict on the steps before the rejected line. The others count as not checked."""
@@ -104,6 +105,7 @@ class ProtocolResult:
         return ProtocolResult(
             accepted=True, steps=steps, unchecked=rest.total(), modules=self.modules, checked=self.before,
             not_checked=rest, lacks=self.lacks, not_compared=self.not_compared, unread_edits=self.unread_edits,
+            warnings=self.warnings,
         )  # fmt: skip
 
     @property
@@ -233,6 +235,7 @@ class _WrittenTrace:
             not_compared=self._not_compared,
             not_checked=self._not_checked,
             lacks=tuple(dict.fromkeys(phrase for part in self.counted for phrase in part.steps.lacks)),
+            warnings=tuple(sorted({warning for part in self.counted for warning in part.warnings})),
         )
         first = self.first_rejected()
         if first is None or first.rejected is None:

@@ -13,10 +13,8 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Iterator, Sequence
-from difflib import SequenceMatcher
 from importlib import import_module
 from itertools import chain, islice
-from pathlib import Path
 from string import digits
 from typing import Any, Final
 
@@ -24,11 +22,12 @@ import msgspec
 
 from vsync.actions import ACTIONS
 from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.locate import module_folders, spec_file
+from vsync.locate import module_folders
 from vsync.modelcheck.tla.values import as_text, differences, read_value
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
 from vsync.modelcheck.tlc.steps import ask_process
+from vsync.modelcheck.validation.by_value import line_in_original
 from vsync.modelcheck.validation.mismatches import QUEUES, in_words
 from vsync.modelcheck.validation.piece_modules import Piece, write_modules
 from vsync.modelcheck.validation.recorded.numbering import with_names
@@ -125,17 +124,8 @@ def _obstacles(pieces: Sequence[Piece], stop: threading.Event | None) -> dict[in
         answer = ask_process("obstacles_process", question, root, scratch, stop)
         found = msgspec.json.decode(answer, type=dict[int, list[Obstacle]])
         for obstacle in chain.from_iterable(found.values()):
-            obstacle.line = _line_in_original(scratch / f"{obstacle.module}.tla", obstacle.line)
+            obstacle.line = line_in_original(scratch / f"{obstacle.module}.tla", obstacle.line)
     return found
-
-
-def _line_in_original(copy: Path, line: int) -> int:
-    """Returns where a line of a module is in the specification, if TLC has got a copy with more lines (`by_value`)."""
-    if not copy.exists():
-        return line
-    copied, original = (path.read_text(encoding="utf-8").splitlines() for path in (copy, spec_file(copy.name)))
-    blocks = SequenceMatcher(None, copied, original).get_opcodes()
-    return next(min(line - start + first, last) for _, start, end, first, last in blocks if start < line <= end)
 
 
 def _explanation(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterator[str]:

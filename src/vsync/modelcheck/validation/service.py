@@ -27,7 +27,7 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.results import Ending, TlcCheckResult, lacking, selected
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
-from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 from vsync.modelcheck.validation.parts import Parts, whole_of
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
@@ -173,12 +173,14 @@ def _results(
 ) -> Iterator[TlcCheckResult]:
     """Yields the verdict on each sequence, for all formulas whose kinds of events it has."""
     for batch in _batches(sequences):
-        for sequence, verdict in zip(batch, _check_batch(batch, timeout_seconds, stop), strict=True):
+        result = _run_batch(batch, timeout_seconds, stop)
+        for sequence, verdict in zip(batch, _verdicts("\n".join(result.printed), batch), strict=True):
             lines = {key: sequence.events[index - 1].event.line for key, index in verdict.first_false.items()}
             conflicts = (key for key in verdict.in_conflict if sequence.ending.concerns(key[1]))
             yield TlcCheckResult(
                 first_events={key: line for key, line in lines.items() if sequence.can_check(*key)},
                 in_conflict=frozenset(key for key in conflicts if sequence.can_check(*key)),
+                warnings=result.warnings,
             )
 
 
@@ -202,10 +204,8 @@ def _batches(sequences: Sequence[_Sequence]) -> Iterator[list[_Sequence]]:
         yield batch
 
 
-def _check_batch(
-    batch: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None
-) -> list[_Verdict]:
-    """Returns the verdict on each sequence, from one run of TLC."""
+def _run_batch(batch: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None) -> TlcResult:
+    """Runs TLC once, which prints the verdict on each sequence."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         (Path(scratch) / "RecordedTraces.tla").write_text(_module(batch), encoding="utf-8")
         config = Path(scratch) / f"{MODULE}.cfg"
@@ -225,7 +225,7 @@ def _check_batch(
         )
     if result.verdict is not TlcVerdict.HOLDS:
         raise EngineError(f"TLC could not evaluate {len(batch)} traces: {result.verdict}: {result.message}")
-    return _verdicts("\n".join(result.printed), batch)
+    return result
 
 
 def _verdicts(printed: str, batch: Sequence[_Sequence]) -> list[_Verdict]:
