@@ -56,7 +56,7 @@ def deferred_signals() -> Iterator[None]:
             if signal.getsignal(number) is keep:  # a handler that has run meanwhile may have changed it
                 signal.signal(number, handler)
         _blocks.clear()
-    block.deliver_deferred()
+        block.deliver_deferred()
 
 
 def deliver_deferred() -> None:

@@ -85,3 +85,15 @@ def test_a_stopped_proof_reports_its_progress(
     output = capsys.readouterr()
     assert "stopped by Ctrl-C: 0 of " in output.err
     assert "Traceback" not in output.err
+
+
+def test_an_error_in_the_block_does_not_lose_the_signal() -> None:
+    """The caller may handle that error and continue."""
+
+    def fail() -> None:
+        with deferred_signals():
+            press_ctrl_c()
+            raise OSError
+
+    with pytest.raises(KeyboardInterrupt):
+        fail()
