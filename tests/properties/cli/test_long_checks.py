@@ -13,9 +13,10 @@ from support.effort import sample
 from vsync.cli.modelcheck import verify
 from vsync.cli.simulation import campaigns
 from vsync.locate import spec_directory
-from vsync.modelcheck.catalog import ranking
+from vsync.modelcheck.catalog import ranking, running
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.running import run_models
+from vsync.modelcheck.tlc.reached import Premise
 
 pytestmark = pytest.mark.java
 
@@ -213,3 +214,16 @@ def test_the_last_line_names_an_edited_module_that_no_run_has_used(vsync, spec, 
     assert vsync("verify", "--runs", "1", "--sample", "1", "--cores", "1", "--spec-directory", spec) == 1
     assert "agrees on 1 of the runs" in vsync.out
     assert "The code was not compared with Migration." in vsync.out.splitlines()[-1]
+
+
+def test_the_results_that_verify_saves_say_what_was_never_reached(
+    vsync: CommandLine, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Because `vsync models --resume` reuses them."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    crash = Premise(name="AnyCrash", formula="x = 99", guarantees=())
+    monkeypatch.setattr(running, "basic_events", lambda *_: (crash,))
+    vsync("verify", "--resume", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec)
+    assert vsync("models", "CounterSmall", "--resume", "--spec-directory", spec, "--json") == 0
+    assert [(each["resumed"], each["never_reached"]) for each in vsync.json["models"]] == [(True, ["a crash"])]

@@ -1,14 +1,24 @@
 """`vsync models` and `vsync verify` do not exit with 0 if a part of their input was not used."""
 
 import shutil
+from contextlib import nullcontext
 from pathlib import Path
 
+import attrs
 import pytest
 
 from support.command_line import CommandLine
 from vsync.cli.modelcheck import verify
+from vsync.errors import InputError
 from vsync.locate import spec_file
-from vsync.modelcheck.tla.configurations import refuse_ignored
+from vsync.modelcheck.catalog.digests import model_digests
+from vsync.modelcheck.catalog.models import Model, load_models, refuse_unknown_constants, select
+from vsync.modelcheck.catalog.premises import Premises
+from vsync.modelcheck.catalog.results import MODELS, update_results
+from vsync.modelcheck.catalog.theorems import refuse_other_theorem
+from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.catalog.verdicts import bounds_of
+from vsync.modelcheck.tla.configurations import Listed, refuse_ignored
 
 GOOD = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
 
@@ -111,3 +121,84 @@ def test_the_distributed_mode_does_not_skip_the_cases_to_reach(vsync: CommandLin
     listed.write_text(listed.read_text().replace('note = "up to 2"', 'note = "up to 2"\nreaches = ["FarInv"]'))
     assert vsync("models", "--distributed", "--spec-directory", spec) == 1
     assert "FarInv is never false" in vsync.out
+
+
+def with_theorems(spec: Path, text: str, number: int) -> Model:
+    """Returns a model that lists the property `Listed` of this text, and stands for one of its theorems."""
+    (spec / "Counter.tla").write_text(f"---- MODULE Counter ----\n{text}\n====\n")
+    (spec / "CounterSmall.cfg").write_text("SPECIFICATION Spec\nPROPERTY Listed\n")
+    return attrs.evolve(select(load_models(spec), ["CounterSmall"])[0], theorem=number)
+
+
+@pytest.mark.parametrize(
+    ("listed", "is_checked"),
+    [
+        (r"[]A => []B /\ []C", False),
+        (r"<>(A /\ []C /\ B)", False),
+        (r"IF A THEN TRUE ELSE []B /\ []C", False),
+        ("\n /\\ A => /\\ []B\n         /\\ []C", False),
+        (r"([]A => []B) /\ [](B /\ C) /\ \A p \in P : A => B", True),
+        ("/\\ []A => []B\n          /\\ []C", True),
+    ],
+)
+def test_only_a_conjunct_of_a_property_counts_for_a_theorem(spec: Path, listed: str, is_checked: bool) -> None:
+    model = with_theorems(spec, f"Listed == {listed}\nTHEOREM Spec => []C", 1)
+    with nullcontext() if is_checked else pytest.raises(InputError, match=r"claims \[\]C"):
+        refuse_other_theorem(model, model.sources.modules(model.module))
+
+
+def test_the_result_for_one_theorem_does_not_count_for_another(spec: Path) -> None:
+    text = "Listed == []A\nTHEOREM Spec => []A\nTHEOREM Spec => []B"
+    assert model_digests([with_theorems(spec, text, 1)], ()) != model_digests([with_theorems(spec, text, 2)], ())
+
+
+@pytest.mark.parametrize("name", ["CounterSmall", "Derived"])
+def test_a_value_for_a_parameter_is_refused_also_if_it_is_inherited(spec: Path, name: str) -> None:
+    module, listed = spec / "Counter.tla", spec / "models.toml"
+    module.write_text(module.read_text().replace("Small ==", "Below(limit) == x < limit\nSmall =="))
+    (spec / "CounterSmall.cfg").write_text(f"{GOOD}CONSTANT limit = 9\n")
+    keys = 'module = "Counter"\nchecks = "Counter"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "same"'
+    listed.write_text(f'{listed.read_text()}\n[Derived]\nbase = "CounterSmall"\n{keys}\n')
+    with pytest.raises(InputError, match="did you mean Limit"):
+        refuse_unknown_constants(select(load_models(spec), [name])[0], ())
+
+
+def test_steps_of_an_unknown_model_are_refused(spec: Path) -> None:
+    (spec / "steps.toml").write_text('[[steps]]\nmodels = { CounterSmal = "Counter" }\nactions = ["Next"]\n')
+    with pytest.raises(InputError, match="CounterSmal, but there is no such model"):
+        load_models(spec)
+
+
+def test_the_premises_of_all_folders_count(tmp_path: Path) -> None:
+    for name in "AB":
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "premises.toml").write_text(f'[M]\nguarantees.{name} = ["{name}"]\npremises.{name} = "TRUE"')
+    premises = Premises([tmp_path / "A", tmp_path / "B"]).of("M", "M", Listed(invariants=("A", "B"), properties=()))
+    assert [each.name for each in premises] == ["A", "B"]
+
+
+def test_a_view_is_among_the_bounds(spec: Path) -> None:
+    """TLC skips states because of it, as it does because of a constraint."""
+    (spec / "CounterSmall.cfg").write_text(f"{GOOD}VIEW Parity\n")
+    assert "one state for each value of Parity" in bounds_of(select(load_models(spec), ["CounterSmall"])[0])
+
+
+def test_an_edit_that_no_model_reads_does_not_pass_as_unchanged(vsync: CommandLine, spec: Path) -> None:
+    (spec / "results.toml").touch()
+    digests = model_digests(including_twins(load_models(spec)), ())
+    update_results(spec / "results.toml", MODELS, {name: {"digest": each} for name, each in digests.items()})
+    assert vsync("models", "--changed", "--spec-directory", spec) == 0
+    (spec / "VSTypes.tla").write_text(spec_file("VSTypes.tla").read_text() + "edited")
+    assert vsync("models", "--changed", "--spec-directory", spec) == 2
+
+
+@pytest.mark.java
+def test_the_run_to_a_failed_assertion_is_told_but_not_as_a_violation(vsync: CommandLine, tmp_path: Path) -> None:
+    steps = 'Init == x = 0\nNext == x\' = 7\nNear == Assert(x = 0, "too far")'
+    (tmp_path / "A.tla").write_text(f"---- MODULE A ----\nEXTENDS TLC\nVARIABLE x\n{steps}\n====\n")
+    (tmp_path / "A.cfg").write_text("INIT Init NEXT Next INVARIANT Near\n")
+    assert vsync("models", tmp_path / "A.cfg", "--cores", "1", "--counterexamples", tmp_path) == 2
+    assert "too far" in " ".join(vsync.err.split())
+    for told in (vsync.out, (tmp_path / "A.txt").read_text()):
+        assert "x = 7" in told
+        assert "violate" not in told

@@ -89,3 +89,9 @@ def test_a_change_counts_in_any_layout(tmp_path: Path, before: str, unit: str) -
     """A unit is not taken for a part of the unused one before it, nor a part of a LET for a unit."""
     first, second = (record_in(tmp_path, "Other == 5", before + unit.replace("@", value)).digests for value in "12")
     assert first != second
+
+
+def test_an_assumption_counts_if_its_name_is_on_the_next_line(tmp_path: Path) -> None:
+    """It then looks like a definition that nothing uses."""
+    true, false = (record_in(tmp_path, "ASSUME 7", f"ASSUME\n  Positive == {number}").digests for number in (7, 0))
+    assert true != false

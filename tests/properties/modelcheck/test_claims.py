@@ -157,15 +157,18 @@ def test_a_result_of_version_1_is_resumed_unless_it_may_be_wrong(
 
 
 @pytest.mark.java
-def test_files_that_no_model_uses_get_a_warning(vsync: CommandLine, tmp_path: Path) -> None:
-    """They may be proofs or libraries, so the folder passes. The files of other programs are not named."""
+def test_files_that_no_model_uses_are_named(vsync: CommandLine, tmp_path: Path) -> None:
+    """An unread model fails the folder, but a lone module may be a proof. Files of other programs are not named."""
     light(tmp_path)
     files = {"a/Large.cfg": "SPECIFICATION Spec", "b/Lamp.tla": "", "c/setup.cfg": "[flake8]", "L.toolbox/MC.tla": ""}
     for name, text in files.items():
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(text)
-    assert vsync("models", "--spec-directory", tmp_path, "--json") == 0
+    assert vsync("models", "--spec-directory", tmp_path, "--json") == 2
     assert [Path(each.partition(" was not")[0]).name for each in vsync.json["unread"]] == ["Large.cfg", "Lamp.tla"]
+    (tmp_path / "a/Large.cfg").unlink()
+    assert vsync("models", "--spec-directory", tmp_path) == 0
+    assert "Lamp.tla" in vsync.out
 
 
 def checked(folder: Path, config: str, more: str = "", **keys: Any) -> ModelResult:

@@ -280,7 +280,9 @@ def _with_unread(
     """Name the author's files that were not read. A whole directory does not hold if one was meant for TLC."""
     directory = arguments.spec_directory
     sentences = [] if arguments.name else [*unread_files.unlisted(directory, known)]
-    if not arguments.changed and all(each.tlc for each in results):
+    if arguments.changed:
+        sentences += unread_files.without_reader(directory, known)
+    elif all(each.tlc for each in results):
         sentences += unread_files.unread(directory, known, {path for each in results for path in each.files})
     is_incomplete = bool(sentences) and not arguments.name and outcome.exit is Exit.HOLDS
     if not arguments.name:

@@ -62,7 +62,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     results = []
     for model in models:
         try:
-            results.append(_check(model, arguments.cores, terminal))
+            results.append(_check(model, arguments, terminal))
         except (EngineError, InputError) as error:
             if len(models) == 1:
                 raise
@@ -151,7 +151,7 @@ def _alternatives(config: Path) -> str:
     return f"The directory has {', '.join(others[:5])}." if others else "Create it, or correct the name."
 
 
-def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
+def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> ModelResult:
     """Run TLC on a model. Raises InputError, with the cause, if TLC cannot check it."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
@@ -160,14 +160,17 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
         tlc = run_tlc(
             model.module,
             model.config,
-            workers=cores or usable_cores(),
+            workers=arguments.cores or usable_cores(),
             heap_mb=model.heap_mb,
             library=library,
             premises=events,
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
     if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
-        terminal.show(*model_report.messages([ModelResult(model=model, tlc=tlc, reasons=())]))
+        failed = [ModelResult(model=model, tlc=tlc, reasons=())]
+        terminal.show(*model_report.messages(failed))
+        if tlc.counterexample:  # the run that leads to a failed Assert, for example
+            counterexamples.report(failed, arguments, terminal)
         raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing

@@ -25,23 +25,29 @@ def ignored_checkout(directory: Path | None) -> str:
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
-    """Yield a sentence for each configuration beside a list of models that no table names."""
-    for path in unlisted_configurations(known) if directory else ():
+    """Yield a sentence for each configuration in the directory that no table names."""
+    for path in unlisted_configurations(known, directory) if directory else ():
         yield f"{path} was not checked, because it has no table in models.toml: add one, or move the file away"
 
 
 def unused(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
-    """Yield a sentence for each other configuration, and each new module, that no model uses.
+    """Yield a sentence for each new module that no model uses, unless `unlisted` names its configuration.
 
-    These are only warnings, because such a file may be a proof, a library, or a model for another tool.
+    These are only warnings, because such a module may be a proof or a library.
     """
     if directory is None:
         return
     configurations = unlisted_configurations(known, directory)
-    elsewhere = sorted(set(configurations) - set(unlisted_configurations(known)))
-    modules = [path for path in unused_modules(known, directory) if path.with_suffix(".cfg") not in configurations]
-    for path in (*elsewhere, *modules):
+    for path in unused_modules(known, directory):
+        if path.with_suffix(".cfg") in configurations:
+            continue
         yield f"{path} was not checked, because no model uses it. If TLC should check it, add a table to models.toml."
+
+
+def without_reader(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
+    """Like `unread`, for a check in which each model has either run or is unchanged since it has."""
+    edits = unread_edits(directory, ()) if directory else []
+    return unread(directory, known, smallest_readers(edits, known))
 
 
 def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path]) -> Iterator[str]:

@@ -88,9 +88,18 @@ class Configurations:
         return self._known[name]
 
     def new_constants(self, name: str) -> tuple[str, ...]:
-        """Returns the names that a model gives a value and its base, if it has one, does not."""
-        inherited = self.content(self._base(name)).constants if "base" in self._tables[name][1] else {}
-        return tuple(key for key in self.content(name).valued if key not in inherited)
+        """Returns the names that a model gives a value, except those that it inherits from a model of another module.
+
+        That module may have constants that this one lacks.
+        """
+        valued, table = self.content(name).valued, self._tables[name][1]
+        if "base" not in table:
+            return valued
+        base = self._base(name)
+        inherited = set(self.content(base).constants)
+        if self._tables[base][1].get("module", base) == table.get("module", name):
+            inherited -= set(self.new_constants(base))
+        return tuple(key for key in valued if key not in inherited)
 
     def _file(self, name: str) -> Path | None:
         """Returns the written configuration of a model; None if it has a base."""

@@ -17,7 +17,7 @@ from typing import Final
 
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.theorems import theorems_in
+from vsync.modelcheck.catalog.theorems import refuse_other_theorem, theorems_in
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, hides_a_unit, reading_once, without_comments
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, watched_modules
@@ -144,9 +144,10 @@ def _parts_of(module: Module) -> dict[str, _Part]:
     for each in sorted(module.definitions.values(), key=lambda each: each.start):
         begins = text.rfind("\n", 0, each.start) + 1
         rest += _without_theorems(text[done:begins])
+        is_assumed = re.search(r"\b(?:ASSUME|ASSUMPTION|AXIOM)\s*$", text[done:begins])  # with its name on a new line
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
-        if hides_a_unit(each.body):  # any model may depend on that unit
+        if is_assumed or hides_a_unit(each.body):  # any model may depend on that unit
             rest += _compact(each.body)
     return parts | {"": _Part(rest + _without_theorems(text[done:]), module.extends)}
 
@@ -171,6 +172,11 @@ def _digest(model: Model, source: _Source, jar: Sequence[str]) -> str:
         options = (*options, str(model.reaching_runs))
     if model.theorem and model.checks in source.modules:
         options = (*options, *theorems_in(source.modules[model.checks]))
+    if model.theorem:
+        try:
+            refuse_other_theorem(model, source.modules)
+        except InputError:  # a result from before the table named this theorem says nothing about it
+            options = (*options, "unchecked theorem")
     return _hash(source, config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options, *jar)
 
 

@@ -3,9 +3,12 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+import attrs
+
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import without_bug
+from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
@@ -32,7 +35,11 @@ def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
     `library` names directories of modules, as for `run_models`. Raises InputError for a state that cannot be read.
     """
     is_wanted = result.model.kind == "reached" and result.as_expected
-    return _counterexample(result).story(_evaluation(result, library), is_wanted=is_wanted)
+    story = _counterexample(result).story(_evaluation(result, library), is_wanted=is_wanted)
+    if result.has_verdict:
+        return story
+    finding = "At the end of this run, TLC cannot evaluate the model."
+    return attrs.evolve(story, conclusion=attrs.evolve(story.conclusion, finding=finding))
 
 
 def described_steps(result: ModelResult, *, library: Sequence[Path] = ()) -> tuple[Step, ...]:
@@ -84,7 +91,8 @@ def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
 
 def _lines(result: ModelResult, story: Story) -> Iterator[str]:
     assert result.tlc is not None, "only a finished run has a counterexample"
-    yield f"{result.model.name} violates {result.tlc.violated}. {introduction(result)}".rstrip()
+    verdict = f"violates {result.tlc.violated}" if result.tlc.violated else verdict_of(result)
+    yield f"{result.model.name} {verdict}. {introduction(result)}".rstrip()
     for step in story.steps:
         yield f"\n{step.state}  {step.told}\n     {step.variables}"
     if story.in_flight:

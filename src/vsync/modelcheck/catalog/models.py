@@ -51,7 +51,7 @@ Spec: each `models.toml` below `spec/`, and the configurations beside it.
 import difflib
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -230,17 +230,26 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
 
 
 def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if a model gives a value to a name that none of its modules has.
+    """Raises InputError if a model gives a value to a name that none of its modules declares or defines.
 
     TLC ignores such a value. After a spelling mistake it would check other bounds, and report that they hold.
     """
     modules = modules_used(model.module, library).values() if model.new_constants else ()
-    words = {word for module in modules for word in re.findall(r"\w+", module.plain)}
+    words = {name for module in modules for name in _declared_in(module.plain)}
     for name in (each.rpartition("!")[2] for each in model.new_constants):
         if name not in words:
             near = difflib.get_close_matches(name, words, n=1)
             hint = f"did you mean {near[0]}?" if near else "correct or remove it"
             raise InputError(f"CONSTANTS sets {name}, but {model.module.stem} has no such constant: {hint}")
+
+
+@lru_cache(maxsize=512)
+def _declared_in(text: str) -> frozenset[str]:
+    """Returns the constants and definitions in the text of a module. A parameter or a field cannot be given a value."""
+    constant = r"\w+(?:\s*\([\s_,]*\))?|_\s*\S+?\s*_"
+    declared = re.findall(rf"\bCONSTANTS?\s+((?:(?:{constant})\s*,\s*)*\w+)", text)
+    defined = re.findall(r"\b(\w+)\s*(?:[(\[][^=\n]*[)\]]\s*)?==", text)
+    return frozenset([*re.findall(r"\w+", " ".join(declared)), *defined])
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
@@ -340,6 +349,7 @@ class _Catalog:
     def refuse_unused_premises(self) -> None:
         """Raises InputError for premises that apply to no model. A copy of the specification may lack some models."""
         if self._sources.copy is None:
+            self._premises.refuse_unknown_models(self.tables)
             self._premises.refuse_unused(
                 [
                     (table["checks"], self._configurations.content(name).listed)

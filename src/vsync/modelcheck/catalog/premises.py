@@ -14,7 +14,7 @@ Spec: `spec/checks/premises/`.
 
 import tomllib
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -43,9 +43,14 @@ class Premises:
         self._steps = claimed_steps(folders)
         for path in (folder / FILE for folder in reversed(folders) if (folder / FILE).is_file()):
             try:
-                self._tables |= msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), dict[str, _Table])
+                tables = msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), dict[str, _Table])
             except (OSError, ValueError, msgspec.ValidationError) as error:
                 raise InputError(f"cannot read {path} ({error}): correct it") from error
+            for module, table in tables.items():  # several folders may have models of one module
+                merged = self._tables[module]
+                merged.guarantees |= table.guarantees
+                merged.premises |= table.premises
+                merged.histories = table.histories or merged.histories
 
     def of(self, checks: str, module: str, listed: Listed, model: str = "") -> tuple[Premise, ...]:
         """Returns the premises of the `listed` formulas, for a model that runs `module` to check `checks`.
@@ -76,6 +81,12 @@ class Premises:
                     f"[{module}] in {FILE} has premises for {unused[0]}, which none of its models lists: "
                     "correct the names, or remove the entry"
                 )
+
+    def refuse_unknown_models(self, models: Collection[str]) -> None:
+        """Raises InputError if steps are claimed for any other model, since nothing would watch for them."""
+        for name in self._steps:
+            if name not in models:
+                raise InputError(f"steps.toml has steps for {name}, but there is no such model: correct the name")
 
     def _formula(self, checks: str, name: str) -> str:
         own, default = self._tables[checks], self._tables[_DEFAULT]

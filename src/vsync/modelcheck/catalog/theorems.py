@@ -9,10 +9,16 @@ Spec: `spec/checks/theorems/`.
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, resolve
+
+_BRACKETED: Final = re.compile(r"[(\[{][^()\[\]{}]*[)\]}]|<<(?:(?!<<).)*?>>", re.DOTALL)
+_OPEN_ENDED: Final = re.compile(r"\\(?:AA?|EE?|forall|exists)\b|\b(?:IF|CASE|LET|CHOOSE)\b")
+"""What begins a formula that extends as far to the right as it can."""
+_WEAKER_THAN_AND: Final = re.compile(r"=>|~>|-\+->|\\/|\\(?:lor|equiv)\b")
 
 
 def theorems_in(module: Module) -> list[str]:
@@ -32,20 +38,27 @@ def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:
     specification = "".join(configuration.sections.get("SPECIFICATION", ()))
     checked = {f"[]{name}" for name in configuration.listed.invariants}
     for name in configuration.listed.properties:
-        definition = resolve(modules, model.module.stem, name)
-        checked.update([name, *_conjuncts(definition.body if definition else name)])
+        checked.add(name)
+        if definition := resolve(modules, model.module.stem, name):
+            column = len(modules[definition.module].plain[: definition.start].rpartition("\n")[2])
+            checked.update(_conjuncts(" " * column + definition.body))
     hypothesis, _, conclusion = theorem.removeprefix("THEOREM").rpartition("PROVE")[2].partition("=>")
     if specification not in _conjuncts(hypothesis):
         raise InputError(
             f"the THEOREM of {model.checks} is about {hypothesis.strip()}, which {model.name} does not explore: "
             f"correct its SPECIFICATION in {model.configured_in}"
         )
-    for claim in _conjuncts(conclusion):
-        if claim not in checked:
-            raise InputError(
-                f"the THEOREM of {model.checks} claims {claim}, which {model.name} does not check: "
-                f"add it to its INVARIANTS or PROPERTIES in {model.configured_in}"
-            )
+    # The conclusion is on one line, so no column shows where a conjunct ends. It ends where a checked formula does.
+    unchecked: list[str] = []
+    for piece in _normalized(conclusion).removeprefix("/\\").split("/\\"):
+        unchecked.append(piece)
+        if "/\\".join(unchecked) in checked:
+            unchecked.clear()
+    if unchecked:
+        raise InputError(
+            f"the THEOREM of {model.checks} claims {unchecked[0]}, which {model.name} does not check: "
+            f"add it to its INVARIANTS or PROPERTIES in {model.configured_in}"
+        )
 
 
 def numbering_warnings(model: Model, modules: Sequence[Module]) -> Iterator[str]:
@@ -63,9 +76,46 @@ def numbering_warnings(model: Model, modules: Sequence[Module]) -> Iterator[str]
 
 
 def _conjuncts(formula: str) -> list[str]:
-    """Returns the conjuncts of a formula without spaces, and with `[]` distributed over a conjunction of names."""
+    r"""Returns the normalized conjuncts of a formula. `A => B /\ C` has only one, so it does not show that C holds."""
+    if items := _bulleted(formula):
+        return [conjunct for item in items for conjunct in _conjuncts(item)]
+    outer = _OPEN_ENDED.split(_without_brackets(formula))[0]
+    if _WEAKER_THAN_AND.search(outer):
+        return [_normalized(formula)]
+    first = outer.find("/\\")
+    if first >= 0:
+        return [*_conjuncts(formula[:first]), *_conjuncts(formula[first + 2 :])]
+    text = _normalized(formula)
+    return text.split("/\\") if re.fullmatch(r"\[\]\w+(?:/\\\[\]\w+)*", text) else [text]
+
+
+def _bulleted(formula: str) -> list[str]:
+    """Returns the items of a formula that is one bulleted list of conjuncts, in their columns; otherwise none."""
+    lines = [line for line in formula.splitlines() if line.strip()]
+    if not lines or not lines[0].lstrip().startswith("/\\"):
+        return []
+    column = lines[0].index("/\\")
+    items: list[str] = []
+    for line in lines:
+        if line.startswith(" " * column + "/\\"):
+            items.append(line.replace("/\\", "  ", 1))
+        elif items and line[: column + 1].isspace():
+            items[-1] += f"\n{line}"
+        else:
+            return []
+    return items
+
+
+def _without_brackets(formula: str) -> str:
+    """Returns a formula with spaces in place of all that is in brackets."""
+    while _BRACKETED.search(formula):
+        formula = _BRACKETED.sub(lambda found: " " * len(found[0]), formula)
+    return formula
+
+
+def _normalized(formula: str) -> str:
+    """Returns a formula without spaces, and with `[]` distributed over a conjunction of names."""
     text = "".join(formula.split())
     # TLC does not accept an instance with a parameter in a property, so a model has the same instance without one.
     text = re.sub(r"\bAsService\((?:lists|\{\})\)!", "Service!", text)
-    text = re.sub(r"\[\]\((\w+(?:/\\\w+)*)\)", lambda names: "[]" + names[1].replace("/\\", "/\\[]"), text)
-    return text.removeprefix("/\\").split("/\\")
+    return re.sub(r"\[\]\((\w+(?:/\\\w+)*)\)", lambda names: "[]" + names[1].replace("/\\", "/\\[]"), text)

@@ -59,4 +59,6 @@ def bounds_of(model: Model) -> tuple[str, ...]:
     constants = (f"{name} {given}" for name, given in configuration.constants.items() if given != f"= {name}")
     constraints = (*configuration.constraints, *configuration.action_constraints)
     steps = [f"at most {model.random.steps} steps in a run"] if model.random else []
-    return (*constants, *(f"the constraint {name}" for name in constraints), *steps)
+    views = () if model.random else configuration.sections.get("VIEW", ())
+    merged = [f"one state for each value of {name}" for name in views]
+    return (*constants, *(f"the constraint {name}" for name in constraints), *merged, *steps)
