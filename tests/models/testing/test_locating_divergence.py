@@ -69,3 +69,21 @@ def test_pickles_are_compared_by_their_content(wrap):
     assert shared != copied
     assert are_equal(shared, copied)
     assert not are_equal(saved("car", "van"), saved("van", "car"))
+
+
+class User:
+    def __init__(self, name):
+        self.name = name
+
+
+@pytest.mark.parametrize("collection", [list, set])
+def test_objects_that_refer_to_each_other_are_not_visited_along_every_path(collection):
+    def saved(state, name="ann"):
+        users = [User(each) for each in ("ann", name, *range(15))]
+        for user in users:
+            user.friends = collection(users)
+        return pickle.dumps([state, users[0]])
+
+    assert are_equal(saved(0), saved(0, "ANN".lower()))
+    assert not are_equal(saved(0), saved(0, "bob"))
+    assert blamed("n+=1 x=1 x=2", "x=2 x=1 n+=1", saved) == {"x=1", "x=2"}

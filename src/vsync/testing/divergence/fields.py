@@ -8,8 +8,9 @@ import io
 import json
 import pickle
 import re
-from collections.abc import Callable, Iterator
-from typing import Any, Final, Self
+from collections import deque
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple, Self
 
 import msgspec
 
@@ -18,14 +19,47 @@ Path = tuple[object, ...]
 Fields = dict[Path, str]
 
 _PICKLE: Final = re.compile(rb"\x80[\x02-\x05]")
+_SETS: Final = ("set", "frozenset")
+KEY_DEPTH: Final = 3
+"""How deeply a key that has parts is spelled out in a path."""
+PATHS_PER_VALUE: Final = 4
+"""A shared value has several paths, and one in a cycle has endless ones. Beyond this average, each gets only one."""
+
+
+class _Value(NamedTuple):
+    """A value in a state: its text or its type, and the indexes of its parts. A dict has each key before its value."""
+
+    label: str
+    parts: list[int]
 
 
 def fields_of(state: bytes) -> Fields:
     """Return each value in a state. Those of an unknown format are its words."""
-    try:
-        return dict(_leaves(state, (), (_unpickled, json.loads, msgspec.msgpack.decode, _evaluated, _words)))
-    except RecursionError:
-        return {(): repr(state)}
+    values = _graph([state], (_unpickled, json.loads, msgspec.msgpack.decode, _evaluated, _words))
+
+    def text(index: int, depth: int = KEY_DEPTH) -> str:
+        label, parts = values[index]
+        texts = [text(part, depth - 1) for part in parts] if depth else []
+        return f"{label}({', '.join(sorted(texts) if label in _SETS else texts)})" if texts else label
+
+    fields: Fields = {}
+    paths_max = PATHS_PER_VALUE * sum(len(value.parts) for value in values)
+    visited: set[int] = set()
+    waiting = deque[tuple[Path, int]]([((), 0)])
+    while waiting:
+        path, index = waiting.popleft()
+        label, parts = values[index]
+        fields[path] = label
+        if index in visited and len(fields) + len(waiting) > paths_max:
+            continue
+        visited.add(index)
+        if label in _SETS:
+            fields |= {(*path, text(part)): "present" for part in parts}
+        elif label == "dict":
+            waiting += [((*path, text(key)), part) for key, part in zip(parts[::2], parts[1::2], strict=True)]
+        else:
+            waiting += [((*path, place), part) for place, part in enumerate(parts)]
+    return fields
 
 
 def differing(one: Fields, other: Fields) -> set[Path]:
@@ -37,41 +71,47 @@ def are_equal(one: bytes, other: bytes) -> bool:
     """Return whether two states are the same. The bytes of a pickle also depend on which strings are one object."""
     if one == other or not _PICKLE.search(one):
         return one == other
-    formats = _unpickled, msgspec.msgpack.decode  # a service wraps the states of its items in MessagePack
-    try:
-        return [*_leaves(one, (), formats)] == [*_leaves(other, (), formats)]
-    except RecursionError:
-        return False
+    values = _graph([one, other], (_unpickled, msgspec.msgpack.decode))  # a service wraps its items in MessagePack
+    # Objects may refer to each other, so this is partition refinement, as for the states of an automaton: all values
+    # begin in one class, which is split by their labels and the classes of their parts until nothing changes.
+    classes, count = [0] * len(values), 0
+    while classes[0] == classes[1]:
+        numbers: dict[object, int] = {}
+        refined = []
+        for label, parts in values:
+            of_parts = [classes[part] for part in parts]
+            signature = label, *(sorted(of_parts) if label in _SETS else of_parts)
+            refined.append(numbers.setdefault(signature, len(numbers)))
+        if len(numbers) == count:
+            return True
+        classes, count = refined, len(numbers)
+    return False
 
 
-def _leaves(
-    value: object, path: Path, formats: tuple[Callable[[bytes], object], ...], parents: tuple[int, ...] = ()
-) -> Iterator[tuple[Path, str]]:
-    def as_text(key: object) -> str:
-        return repr(key if isinstance(key, str | int) else [*_leaves(key, (), (), parents)])
+def _graph(states: list[bytes], formats: tuple[Callable[[bytes], object], ...]) -> list[_Value]:
+    """Return the states, and then all values in them. An object is there once, however many others refer to it."""
+    objects: list[object] = [*states]
+    indexes: dict[int, int] = {}
+    values = []
+    for each in objects:  # the list grows meanwhile
+        label, parts = _taken_apart(_decoded(each, formats) if isinstance(each, bytes) else each)
+        for part in parts:
+            if id(part) not in indexes:
+                indexes[id(part)] = len(objects)
+                objects.append(part)
+        values.append(_Value(label, [indexes[id(part)] for part in parts]))
+    return values
 
-    if id(value) in parents:  # as in a tree whose nodes know their parents
-        yield path, f"the value at depth {parents.index(id(value))}"
-        return
-    if isinstance(value, bytes):
-        value = _decoded(value, formats)
-    parents = (*parents, id(value))
-    children: list[tuple[object, object]]
+
+def _taken_apart(value: object) -> tuple[str, list[object]]:
     match value:
         case dict():
-            children = [(as_text(key), each) for key, each in value.items()]
-        case list() | tuple():
-            children = [*enumerate(value)]
-        case set() | frozenset():
-            children = [(key, None) for key in sorted(map(as_text, value))]
+            return "dict", [part for pair in value.items() for part in pair]
+        case list() | tuple() | set() | frozenset():
+            return type(value).__name__, [*value]
         case _Pickled():
-            children = [*vars(value).items()]
-        case _:
-            yield path, repr(value)
-            return
-    yield path, type(value).__name__
-    for key, child in children:
-        yield from _leaves(child, (*path, key), formats, parents)
+            return type(value).__name__, [value.state, *value.arguments, value.elements, value.entries]
+    return repr(value), []
 
 
 def _decoded(data: bytes, formats: tuple[Callable[[bytes], object], ...]) -> object:
@@ -109,7 +149,8 @@ class _Unpickler(pickle.Unpickler):
 class _Pickled:
     """Stands for an object in a pickle, and keeps all from which that would be built."""
 
-    arguments: object
+    state: object = None
+    arguments: tuple[object, ...]
     elements: list[object]
     entries: dict[object, object]
 
