@@ -41,6 +41,7 @@ from vsync.testing.failures import (
     with_failure,
     with_own_frames,
 )
+from vsync.testing.states import ReplicasDiffer
 from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
 from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Divergence, Header, TraceReader
@@ -74,9 +75,9 @@ class FailedRun:
     steps: Sequence[str] = ()
     how_to_repeat: str = ""
 
-    def told(self, *, with_bodies: bool) -> list[ToldStep]:
+    def told(self, *, with_bodies: bool, is_brief: bool = True) -> list[ToldStep]:
         """Return what has happened, up to the failure."""
-        return steps_of(self.timeline, self.entries, self.error, with_bodies=with_bodies)
+        return steps_of(self.timeline, self.entries, self.error, with_bodies=with_bodies, is_brief=is_brief)
 
     def story(self, lines: Sequence[str], divergence: Divergence | None) -> list[str]:
         """Return the paragraphs that say what has happened, with these lines as the timeline."""
@@ -191,7 +192,9 @@ class FailureReport:
         progress = self._progress
         early_end = progress.how_far() if progress and progress.stopped_by else self._why_not_smaller
         told = run.told(with_bodies=True)
-        divergence = divergence_of(run.error, told)
+        divergence = None
+        if isinstance(run.error, ReplicasDiffer):  # messages that collide often begin alike, so more of them is shown
+            divergence = divergence_of(run.error, run.told(with_bodies=True, is_brief=False), with_values=True)
         story = run.story(short_lines(told, divergence), divergence)
         for note in (*story, early_end, self._files, run.how_to_repeat):
             if note:

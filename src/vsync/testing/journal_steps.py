@@ -287,9 +287,10 @@ def note_on(step: ToldStep) -> str:
 
 
 def _also_worded(step: ToldStep, texts: Iterable[str]) -> ToldStep:
-    """Return a step that a search also finds by these words, each as a line of a report has it."""
+    """Return a step that a search also finds by these words, each as a line of a report or of `--step` has it."""
     (told,) = step.sentences
-    wordings = (*told.wordings, *(f"{told.process} {text}{note_on(step)}" for text in texts))
+    notes = [note_on(step), f"   ({step.place})"] if step.place else [note_on(step)]
+    wordings = (*told.wordings, *(f"{told.process} {text}{note}" for text in texts for note in notes))
     return attrs.evolve(step, sentences=(attrs.evolve(told, wordings=wordings),))
 
 

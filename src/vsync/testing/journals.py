@@ -9,7 +9,7 @@ import asyncio
 import os
 import tempfile
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar, cast
 
 from vsync.node.host.log import Log
 from vsync.node.node import Node
@@ -94,7 +94,9 @@ class JournalReplay(Generic[T]):
             tempfile.TemporaryDirectory(prefix="vsync-replay-") as scratch,
             asyncio.Runner(loop_factory=VirtualLoop) as runner,
         ):
-            runner.run(self._run(self._settings(scratch)))
+            end = runner.run(self._run(self._settings(scratch)))
+        if end:
+            raise end
 
     def difference_text(self) -> str:
         """Return the first call that differs in words, with the timer that differed before it, if one did."""
@@ -139,7 +141,7 @@ class JournalReplay(Generic[T]):
         known.update(journal="", directory=scratch if known.get("directory") else "")
         return Settings(**known)
 
-    async def _run(self, settings: Settings) -> None:
+    async def _run(self, settings: Settings) -> SystemExit | None:
         async def keep_result(node: Node) -> None:
             try:
                 result = await self._main(node)
@@ -149,26 +151,34 @@ class JournalReplay(Generic[T]):
             if not player.is_over:
                 self.result, self.has_returned = result, True
 
+        async def serve() -> SystemExit | None:
+            try:
+                await served(keep_result, node, lambda: player.was_cancelled or player.is_over)
+            except SystemExit as end:  # out of a task, it would stop the loop before the calls are compared
+                return end
+            return None
+
         kind = AlignedPlayer if self.reader.is_foreign else ExactPlayer
         self.player = player = kind(self.reader, self.path)
         node = Node(settings, ReplayedAccess(player, uses_disk=self._uses_disk))
-        application = asyncio.create_task(served(keep_result, node, lambda: player.was_cancelled))
+        application = asyncio.create_task(serve())
         self._playing = playing = asyncio.create_task(player.play(application))
         try:
             await asyncio.wait((application, playing), return_when=asyncio.FIRST_COMPLETED)
             if self.reader.error:
                 raise self.reader.error
-            ended = application if application.done() else playing
+            ended: asyncio.Task[Any] = application if application.done() else playing
             if not self.is_stopped and (ended is application or not ended.exception()):
                 self.reader.compare_the_rest()
             elif not self.is_stopped:
                 self.reader.comparison.finish()
             if not self.is_stopped and not (ended.cancelled() and player.was_cancelled):
-                ended.result()
+                return cast(SystemExit | None, ended.result())
+            return None
         finally:
             await self._shut_down(application)
 
-    async def _shut_down(self, application: asyncio.Task[None]) -> None:
+    async def _shut_down(self, application: asyncio.Task[Any]) -> None:
         """Cancel the application, and fail its processes, so that no ``finally`` block waits for an answer."""
         player = self.player
         player.is_over = True

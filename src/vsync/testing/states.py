@@ -31,6 +31,7 @@ class Cause:
         joiner: The member that differs as soon as it has joined, if one does.
         changed_between: The names of the members that have changed what differs between two events.
         is_only_order: Whether the states differ only in the order of their keys.
+        fields: The first fields that differ after those events, each with its value at both members.
     """
 
     members: tuple[Address, Address]
@@ -44,6 +45,7 @@ class Cause:
     joiner: Address | None = None
     changed_between: tuple[str, ...] = ()
     is_only_order: bool = False
+    fields: tuple[tuple[str, str, str], ...] = ()
 
 
 class ReplicasDiffer(AssertionError):

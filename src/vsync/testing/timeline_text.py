@@ -22,6 +22,7 @@ from vsync.testing.journal_steps import Detail, in_order, printable, recorded_st
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.players.reader import Reader
 from vsync.testing.timeline import Cut, Timeline
+from vsync.tools.request_text import CHARACTERS_MAX
 from vsync.traces.format import Divergence, Fault
 
 STEPS_OF_A_KIND: Final = 10
@@ -50,11 +51,16 @@ def faults_of(timeline: Timeline, error: BaseException) -> list[Fault]:
 
 
 def steps_of(
-    timeline: Timeline, journals: Iterable[Sequence[Entry]], error: BaseException, *, with_bodies: bool
+    timeline: Timeline,
+    journals: Iterable[Sequence[Entry]],
+    error: BaseException,
+    *,
+    with_bodies: bool,
+    is_brief: bool = True,
 ) -> list[ToldStep]:
     """Return the steps of a run. Its journals, if it has any, have more than its timeline."""
     journals = journals or [[_OPENED, *entries] for entries in timeline.journals()]
-    detail = Detail(with_bodies=with_bodies, characters_max=VALUE_CHARACTERS)
+    detail = Detail(with_bodies=with_bodies, characters_max=VALUE_CHARACTERS if is_brief else CHARACTERS_MAX)
     told = [recorded_steps(Reader(entries, compares=False), detail) for entries in journals]
     return [*in_order(told, faults_of(timeline, error))]
 

@@ -5,13 +5,16 @@ import re
 import runpy
 import shlex
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
+import sortedcontainers
 
 from support.command_line import as_process
 from vsync import Trace
 from vsync.testing import ReplicasDiffer, search, simulate
+from vsync.testing.players.made_calls import is_application
 
 PROGRAM = """
 import asyncio, json
@@ -284,3 +287,58 @@ def test_a_further_call_differs_although_the_recorded_node_was_never_closed(vsyn
     Path("fair.py").write_text(LISTENER.format(turn))
     assert vsync("replay", "fair.journal", "--main", "fair.py") == 1
     assert 'abcast("new")' in vsync.out
+
+
+def test_the_report_has_long_bodies_and_the_field_that_differs_but_its_file_has_neither():
+    report = report_of("plain", program=PROGRAM.replace('{"claim"', '{"note": "x" * 50, "claim"'))
+    assert all('"claim"' in text for text in blamed_in(report).values())
+    assert re.search(r"Afterwards, state\['owner'\] is \d at n\d, but \d at n\d", report)
+    assert "Afterwards" not in Path(re.search(r"is in (\S+\.txt)", report)[1]).read_text()
+
+
+def test_a_call_is_selected_by_its_words_with_its_line(vsync):
+    lines, *_ = commands_in(report_of("plain"))
+    for note in (line_of("race"), f"CBCAST, {line_of('race')}"):
+        vsync(*lines, "--step", "--only", f'to "fair"   ({note})')
+        assert "No event has" not in vsync.err
+
+
+def test_a_read_with_a_timeout_stops_in_the_reader_and_not_in_save(vsync, caplog):
+    program = PROGRAM.replace("async for event in group:", "while event := await asyncio.wait_for(anext(group), 50):")
+    _, stop, _ = commands_in(report_of("plain", program=program))
+    vsync(*stop)
+    assert f"({line_of('reader')})" in vsync.out
+    assert "pdb would open" in vsync.out
+    assert "restarting" not in vsync.err + caplog.text
+
+
+def test_libraries_and_generated_methods_are_not_the_application():
+    assert [*filter(is_application, ["<string>", sortedcontainers.__file__, __file__])] == [__file__]
+
+
+SCRIPT = """
+import pickle, sys
+from vsync.testing import simulate
+
+class Bid: pass
+
+async def main(node):
+    for name in "ab":
+        async with node.join(name) as group:
+            await group.abcast(pickle.dumps(Bid()))
+            await anext(group)
+            assert isinstance(pickle.loads((await anext(group)).body), Bid)
+        # end
+
+if __name__ == "__main__":
+    simulate(main, nodes=1, journal="fair.journal")
+"""
+
+
+@pytest.mark.parametrize(("end", "code"), [("", 0), ("sys.exit()", 1)])
+def test_a_script_replays_with_its_pickled_classes_unless_it_now_exits_early(vsync, end, code):
+    Path("fair.py").write_text(SCRIPT)
+    subprocess.run([sys.executable, "fair.py"], check=True, timeout=120)
+    Path("fair.py").write_text(SCRIPT.replace("# end", end))
+    assert vsync("replay", "fair.journal", "--main", "fair.py") == code
+    assert ('in the journal: join("b")' in vsync.out) == bool(end)

@@ -116,3 +116,11 @@ def test_a_request_that_the_journal_never_names_is_answered_as_by_older_members(
 
     replay = changed(main, asks=True)
     assert (replay.result, replay.reader.difference) == (0, None)
+
+
+@pytest.mark.parametrize(
+    ("run", "old", "new"), [("calls-crash", '"heat"', '"cold"'), ("moving", '"errand", at', '"other", at')]
+)
+def test_a_changed_call_is_noticed_also_in_the_entries_and_groups_of_the_tools(stored, run, old, new, tmp_path):
+    (tmp_path / "changed.py").write_text((stored / "3.11/program.py").read_text().replace(old, new))
+    assert replayed(stored / "3.11" / run / "n.2.journal", tmp_path / "changed.py")[0]

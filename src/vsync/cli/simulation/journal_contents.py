@@ -1,9 +1,10 @@
 """Says whose a journal is, and what it has."""
 
+import re
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import attrs
 from rich.text import Text
@@ -12,10 +13,13 @@ from vsync.check.narration.names import node_name
 from vsync.cli.layout import counted
 from vsync.node.client.journal_format import ABOUT, VERSION, Opened, Sample
 from vsync.node.values import calls
+from vsync.node.values.bodies import encoded
 from vsync.testing.journal_steps import began_of, time_text
 from vsync.testing.players.made_calls import MadeCall
 from vsync.testing.players.reader import Observer, Reader
 from vsync.tools.request_text import group_title, value_text
+
+_PICKLED_MAIN: Final = re.compile(rb"\x8c\x08__main__|c__main__\n")
 
 
 @attrs.frozen(kw_only=True)
@@ -27,6 +31,7 @@ class Contents:
         processes: The addresses of the application, of which it gets a new one after each exclusion.
         end: "closed" by the application; "stopped" from outside, as by a simulated crash or the end of a simulation;
             "killed" if the journal breaks off; or "" for an old journal, which does not say.
+        is_of_script: Whether it has a pickle that names a class or a function of `__main__`.
     """
 
     path: Path
@@ -40,6 +45,7 @@ class Contents:
     groups: tuple[str, ...]
     calls: int
     end: str
+    is_of_script: bool
 
     def time_of(self, seconds: float) -> str:
         """Return a time of this journal such that it can be compared with those of other nodes."""
@@ -86,7 +92,9 @@ def contents_of(path: Path) -> Contents:
     number, address = reader.about.number, reader.about.status.get("address", "")
     processes, groups = list[str](), dict[str, None]()
     reader.observer = counter = _CallCounter()
+    is_of_script = False
     for entry in reader:
+        is_of_script = is_of_script or bool(_PICKLED_MAIN.search(encoded(entry.what)))
         match entry.what:
             case calls.Ready(process) if not entry.spawn:
                 processes.append(str(process))
@@ -111,4 +119,5 @@ def contents_of(path: Path) -> Contents:
         groups=tuple(groups),
         calls=counter.calls,
         end=end,
+        is_of_script=is_of_script,
     )

@@ -63,7 +63,7 @@ class ReplayedReplicas:
         parts = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
         return next(filter(None, map(self.recorded_error_behind, (*parts, error.__context__))), None)
 
-    def conclude(self, steps: Iterable[ToldStep], *, calls_differ: bool) -> list[Text]:
+    def conclude(self, steps: Iterable[ToldStep], *, calls_differ: bool, with_bodies: bool) -> list[Text]:
         """Compare the members, once all journals have been replayed, and return what to tell the user."""
         recorded = self._failure.error
         again = Text(self._failure.repeat or "Run the simulation again.")
@@ -78,7 +78,7 @@ class ReplayedReplicas:
         self.error = self._difference()
         if self.error:
             self._comparison.trace_back(self.error)
-            self.result, self.divergence = "failed", divergence_of(self.error, [*steps])
+            self.result, self.divergence = "failed", divergence_of(self.error, [*steps], with_values=with_bodies)
             return [*self._report(self.error, again)]
         if AT_REST in recorded and not any(trails[1:] for trails in self._comparison.resting()):
             self.result = "differs"

@@ -205,6 +205,8 @@ class JournalRun(Observer):
     def _debugger_in(self, frames: list[FrameType], next_stop: str) -> Debugger | None:
         """Return a debugger for the innermost frame. Without a terminal, show the frames and end the replay instead."""
         if not frames or not sys.stdin.isatty() or self._terminal.json:
+            if frames:
+                self._print(Text("On a terminal, the debugger pdb would open here.", "dim"))
             self._print(*_frames_with_variables(frames))
             self._replay.stop()
             return None

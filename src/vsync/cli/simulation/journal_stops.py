@@ -7,6 +7,7 @@ import os
 import pdb
 import re
 import sys
+import traceback
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -19,6 +20,7 @@ from vsync.node.client.membership import Membership
 from vsync.node.client.stream import Stream
 from vsync.node.values.events import View
 from vsync.testing.divergence.reading import watch_reads
+from vsync.testing.divergence.watching import Comparison
 from vsync.testing.players.made_calls import application_frames, is_application
 from vsync.tools.request_text import body_text
 
@@ -159,7 +161,10 @@ class ReadWatch:
         file, name = frame.f_code.co_filename, frame.f_code.co_name
         is_library = "-packages" in file and frame.f_globals.get("__name__", "").partition(".")[0] != self._package
         is_special = file.startswith("<") or (name.startswith("__") and name != "__call__")
-        return is_application(file) and not is_library and not is_special
+        if not is_application(file) or is_library or is_special:
+            return False
+        callers = (each.f_globals.get("__name__") for each, _ in traceback.walk_stack(frame))
+        return Comparison.__module__ not in callers  # it saves the state before each event
 
 
 class Debugger(pdb.Pdb):

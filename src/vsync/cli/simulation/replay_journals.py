@@ -75,8 +75,9 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
         target = JournalTarget(arguments.until, lambda: steps.merged(steps_in(each, arguments) for each in journals))
         journals = [each for each in journals if target.concerns(each.node)]
     replicas = ReplayedReplicas(steps.failure) if all(each.is_simulated for each in journals) else None
+    as_script = any(each.is_of_script for each in journals)
     for contents in journals:
-        with contextlib.redirect_stdout(prints_to), imported_main(arguments.main) as main:
+        with contextlib.redirect_stdout(prints_to), imported_main(arguments.main, as_script=as_script) as main:
             kept.append([])
             show = kept[-1].append if are_merged else steps.show
             run = JournalRun(main, contents, line or target, replicas, show, arguments, terminal)
@@ -99,7 +100,7 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
         steps.show_merged(kept)
     fields: dict[str, Any] = {"file": arguments.file, "journals": reports}
     if replicas and are_merged and not any(report["result"] == "stopped" for report in reports):
-        if verdict := replicas.conclude(steps.merged(kept), calls_differ=is_wrong):
+        if verdict := replicas.conclude(steps.merged(kept), calls_differ=is_wrong, with_bodies=arguments.bodies):
             terminal.show(Text(), *verdict)
         result, steps.divergence = max(result, replicas.result, key=RESULTS.index), replicas.divergence
         fields["failure"] = replicas.error and summary_of(replicas.error)
@@ -135,10 +136,14 @@ def _with_lines(recorded: Iterable[ToldStep], replayed: Iterable[ToldStep]) -> l
 
     A replay tells a call when it is made, and a journal when its batch is sent. The report has the latter's numbers.
     """
-    lines: defaultdict[str, deque[str]] = defaultdict(deque)
+    twins: defaultdict[str, deque[ToldStep]] = defaultdict(deque)
     for step in replayed:
-        lines[step.caption].append(step.place)
-    return [attrs.evolve(step, place=lines[step.caption].popleft() if lines[step.caption] else "") for step in recorded]
+        twins[step.caption].append(step)
+    steps = []
+    for step in recorded:
+        twin = twins[step.caption].popleft() if twins[step.caption] else step
+        steps.append(attrs.evolve(step, place=twin.place, sentences=twin.sentences))  # `--only` finds the line in those
+    return steps
 
 
 class _Steps:

@@ -26,10 +26,11 @@ class _ReachedRun(BaseException):
 
 
 @contextlib.contextmanager
-def imported_main(name: str) -> Iterator[Main[Any]]:
+def imported_main(name: str, *, as_script: bool = False) -> Iterator[Main[Any]]:
     """Yield the function that `app:main`, `app.py:main`, `app.py` or `app` names, or raise `InputError`.
 
     The program's own modules are forgotten after the block. So each journal finds their globals as a new process does.
+    If it has run `as_script`, its classes are pickled and unpickled as those of `__main__` again.
     """
     source, colon, function = name.rpartition(":")
     if not colon or not all(map(str.isidentifier, function.split("."))):  # as in C:\app.py
@@ -39,15 +40,28 @@ def imported_main(name: str) -> Iterator[Main[Any]]:
     if is_file:  # it may have run as a script, or as a module of its package
         path = Path(source).resolve()
         folders[:0] = str(path.parent), str(_above_packages(path))
-    before = set(sys.modules)
+    before, own_main = set(sys.modules), sys.modules["__main__"]
     with patch.object(sys, "path", [*folders, *sys.path]), patch.object(sys, "argv", [source]):
         try:
-            yield _main_in(_spec_of(source, is_file=is_file), function)
+            module, main = _main_in(_spec_of(source, is_file=is_file), function)
+            if as_script:
+                _move_to_main(module, module.__name__)
+                sys.modules["__main__"] = module
+            yield main
         finally:
+            sys.modules["__main__"] = own_main
             for each in set(sys.modules) - before:
                 file = getattr(sys.modules[each], "__file__", None) or ""
                 if file.startswith(tuple(folders)) and is_application(file) and "-packages" not in file:
                     del sys.modules[each]
+
+
+def _move_to_main(owner: object, module: str) -> None:
+    """The program cannot be imported under that name, since its `if __name__ == "__main__":` must not run."""
+    for value in [*vars(owner).values()]:
+        if (inspect.isclass(value) or inspect.isfunction(value)) and value.__module__ == module:
+            value.__module__ = "__main__"
+            _move_to_main(value, module)
 
 
 def _above_packages(file: Path) -> Path:
@@ -72,7 +86,7 @@ def _spec_of(source: str, *, is_file: bool) -> ModuleSpec:
     return spec
 
 
-def _main_in(spec: ModuleSpec, function: str) -> Main[Any]:
+def _main_in(spec: ModuleSpec, function: str) -> tuple[ModuleType, Main[Any]]:
     """Run a module up to its `vsync.run`, if it calls that at all."""
     assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
@@ -92,7 +106,7 @@ def _main_in(spec: ModuleSpec, function: str) -> Main[Any]:
         place = f" at {Place(frames[-1].filename, frames[-1].lineno or 0)}" if frames else ""
         raise InputError(f"cannot import {spec.name}{place}: {type(error).__name__}: {error}") from None
     main: Main[Any] = passed if passed and not function else _function_in(module, function or "main")
-    return main
+    return module, main
 
 
 def _function_in(module: ModuleType, name: str) -> Any:

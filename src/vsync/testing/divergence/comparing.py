@@ -9,12 +9,13 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import zip_longest
 from typing import Final
 
-from vsync.testing.divergence.fields import are_equal, fields_of
+from vsync.testing.divergence.fields import are_equal, differing, fields_of
 from vsync.testing.divergence.locating import Location, locate
 from vsync.testing.divergence.trails import Digest, Trail
 from vsync.testing.states import SHOWN_BYTES, Cause, ReplicasDiffer
 
 ROWS_MAX: Final = 8
+FIELDS_MAX: Final = 3
 AT_REST: Final = "after all messages were delivered,"
 
 
@@ -82,7 +83,18 @@ def cause_at(location: Location, one: Trail, other: Trail) -> Cause | None:
         joiner=None if newer.view else newer.address,
         changed_between=location.changed_between,
         is_only_order=fields_of(one.state) == fields_of(other.state),
+        fields=tuple(_first_fields(one.steps[location.differs[0]].state, other.steps[location.differs[1]].state)),
     )
+
+
+def _first_fields(one: bytes, other: bytes) -> Iterator[tuple[str, str, str]]:
+    if Digest in (type(one), type(other)):
+        return
+    left, right = fields_of(one), fields_of(other)
+    paths = differing(left, right)
+    innermost = paths - {path[:-1] for path in paths if path}
+    for path in [path for path in left | right if path in innermost][:FIELDS_MAX]:
+        yield "state" + "".join(f"[{key}]" for key in path), left.get(path, "absent"), right.get(path, "absent")
 
 
 def _rows(location: Location, side: int) -> Sequence[int]:

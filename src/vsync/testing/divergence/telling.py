@@ -12,7 +12,7 @@ from vsync.testing.divergence.locating import crossings, numbered
 from vsync.testing.journal_steps import Sent, note_on, printable
 from vsync.testing.service_states import name_of
 from vsync.testing.states import Cause, Read, ReplicasDiffer
-from vsync.tools.request_text import body_text, envelope_in
+from vsync.tools.request_text import CHARACTERS_MAX, body_text, envelope_in
 from vsync.tools.rpc.envelopes import Ask
 from vsync.traces.format import Divergence
 from vsync.types import Address
@@ -20,12 +20,16 @@ from vsync.types import Address
 CROSSED: Final = "Concurrent messages have one order only if all are ABCASTs, or one is a GBCAST."
 HIDDEN_INPUTS: Final = "on the time, on chance, on the member at which it runs, or on data that is not saved."
 NOT_DETERMINISTIC: Final = f"Look at the code that handles it. It may depend {HIDDEN_INPUTS}"
+QUERY: Final = "If a message is meant only to read, check that its handler does not change the state by accident."
 NOT_COPIED: Final = "Check that load() or restore() brings back all that was saved, and replaces what was there."
 ONLY_ORDER: Final = "The states have the same values in another order. If that means nothing, sort them when you save."
 
 
-def divergence_of(error: BaseException, steps: Sequence[ToldStep]) -> Divergence | None:
-    """Return the first divergence, if the error is that replicas differ. It has bodies only if the steps do."""
+def divergence_of(error: BaseException, steps: Sequence[ToldStep], *, with_values: bool = False) -> Divergence | None:
+    """Return the first divergence, if the error is that replicas differ.
+
+    It has bodies only if the steps do, and parts of the states only ``with_values``.
+    """
     cause = error._cause if isinstance(error, ReplicasDiffer) else None
     if cause is None:
         return None
@@ -37,14 +41,15 @@ def divergence_of(error: BaseException, steps: Sequence[ToldStep]) -> Divergence
         places = [step for step in _views(cause.joiner, cause.group, steps) if step.source.view[1] > cause.view][:1]
         advice = [NOT_COPIED]
     elif cause.have_crossed:
-        sentence, advice = f"{both} deliver these messages in different orders.", [CROSSED, _remedy(places)]
+        sentence, advice = f"{both} deliver these messages in different orders.", [CROSSED, _remedy(places), QUERY]
     elif places and (partners := _messages(cause.partners, cause, steps)):
         sentence, advice = f"{both} deliver these messages in different orders.", [CROSSED, _remedy(places)]
         messages.append(partners[0])
-        others = f" on what else has crossed it (see {_numbers(partners[1:])})," if partners[1:] else ""
-        advice.append(
-            f"If their order cannot matter, the effect of {_numbers(messages[:1])} may depend{others} {HIDDEN_INPUTS}"
-        )
+        culprit = _numbers(messages[:1])
+        advice.append(f"It is {culprit} that changes what differs. {QUERY}")
+        advice.append(f"If their order cannot matter, the effect of {culprit} may depend {HIDDEN_INPUTS}")
+        for other, *_ in partners[1:]:
+            advice.append(f"Less likely, it depends on step {other.number}, which also crossed: {blamed_text(other)}")
     elif cause.reads or cause.update:
         sentence = f"{both} deliver the same message, with different {'results' if cause.update else 'effects'}."
         advice = [NOT_DETERMINISTIC, *_late_join(cause, places, steps)]
@@ -67,7 +72,7 @@ def divergence_of(error: BaseException, steps: Sequence[ToldStep]) -> Divergence
     return Divergence(
         sentence=sentence,
         steps=sorted({step.number or 0: blamed_text(step) for step in shown}.items()),
-        advice=advice,
+        advice=[*_values(cause), *advice] if with_values else advice,
         step=max((step.number or 0 for step in places), default=0),
     )
 
@@ -75,6 +80,13 @@ def divergence_of(error: BaseException, steps: Sequence[ToldStep]) -> Divergence
 def blamed_text(step: ToldStep) -> str:
     """Return a step as a divergence lists it."""
     return printable(step.sentences[0].text) + note_on(step)
+
+
+def _values(cause: Cause) -> Iterator[str]:
+    one, other = map(name_of, cause.members)
+    for field in cause.fields:
+        name, left, right = (text[:CHARACTERS_MAX] + "..." * (len(text) > CHARACTERS_MAX) for text in field)
+        yield f"Afterwards, {name} is {left} at {one}, but {right} at {other}."
 
 
 def _numbers(messages: Sequence[Sequence[ToldStep]]) -> str:

@@ -36,6 +36,7 @@ from vsync.testing.players.bursts import arises_in_a_step
 from vsync.testing.players.exact import LAST_STEPS_MAX, ExactPlayer
 from vsync.testing.players.made_calls import Difference, MadeCall, is_barrier, is_vsync_running, waiting_for_barrier
 from vsync.testing.players.new_requests import ReplayedCaller
+from vsync.testing.players.other_release import requests_in
 from vsync.testing.players.reader import Reader
 from vsync.testing.virtual_loop import RESOLUTION_SECONDS
 from vsync.tools.data.replicated import Item
@@ -368,7 +369,13 @@ class AlignedPlayer(ExactPlayer):
         if is_barrier(ask):
             made = MadeCall(calls.Multicast((), ask.kind, encoded(ask)), 0, self.seconds, place=self.place())
             is_of_read = self._burst.has_read and any(LINEARIZABLE_READ in place for place in waiting_for_barrier())
-            self._note_other_barrier(Difference(None, made), is_of_read=is_of_read)
+            self._note_other_barrier(Difference(None, made), is_of_read=is_of_read and not self._has_barrier_soon())
+
+    def _has_barrier_soon(self) -> bool:
+        """Whether the journal has a barrier just after this burst. Shifted steps may have brought that one forward."""
+        soon = (entry.what for entry in self._bursts.within(self._drift_seconds))
+        batches = (what.bodies for what in soon if isinstance(what, calls.Multicast))
+        return any(is_barrier(ask) for batch in batches for ask in requests_in(batch))
 
     def _note_other_barrier(self, difference: Difference, *, is_of_read: bool) -> None:
         if is_of_read and not self._has_other_barriers:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import sys
 import sysconfig
 from collections.abc import Iterator
@@ -17,6 +18,8 @@ from msgspec.structs import astuple
 
 from vsync.node.values import calls
 from vsync.node.values.bodies import encoded
+from vsync.node.values.events import OWN
+from vsync.tools.coordination import launcher
 from vsync.tools.request_text import (
     CHARACTERS_MAX,
     Call,
@@ -34,7 +37,8 @@ from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 _BARRIERS: Final = ((LOGGED, encoded(None)), (ENTRIES, encoded(True)))
-_LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ")
+_LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ", "<string>", "<attrs generated ")
+_DEPENDENCIES: Final = re.compile(r"-packages[/\\](attrs?|hypothesis|msgspec|rich|sortedcontainers)[/\\]")
 _STANDARD_LIBRARY: Final = f"{sysconfig.get_path('stdlib')}{os.sep}"
 
 
@@ -107,8 +111,12 @@ class MadeCall:
         if self.answer:
             return self.request is not None and not describe_request(self.request).is_internal
         ask = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
-        is_watch = isinstance(ask, Ask) and ask.entry.startswith("read map ")
-        return is_watch or not self.is_internal
+        entry = ask.entry if isinstance(ask, Ask) else ""
+        # These calls of the application use the entries or the groups that the tools have for themselves.
+        is_watch = entry.startswith("read map ")
+        is_sensor_reading = entry == OWN + "reading"
+        is_launch = launcher.NAME in self.to and entry in ("start", "run", "wait")
+        return is_watch or is_sensor_reading or is_launch or not self.is_internal
 
     @property
     def is_barrier(self) -> bool:
@@ -260,7 +268,7 @@ def _awaiting_frames(task: asyncio.Task[Any]) -> Iterator[FrameType]:
 
 @cache
 def is_application(file: str) -> bool:
-    """Whether a source file belongs neither to vsync nor to Python."""
-    if file.startswith(_LIBRARIES):
+    """Whether a source file is not generated, and belongs neither to vsync, nor to its libraries, nor to Python."""
+    if file.startswith(_LIBRARIES) or _DEPENDENCIES.search(file):
         return False
     return not file.startswith(_STANDARD_LIBRARY) or "-packages" in file
