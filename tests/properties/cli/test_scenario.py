@@ -118,3 +118,13 @@ def test_a_scenario_that_tlc_cannot_check_neither_holds_nor_fails(
     golden.write_text("earlier")
     assert vsync("scenario", *files, "--spec", "--write-golden") == 2
     assert (golden.read_text(), vsync.out.partition(";")[0]) == ("earlier", "2 scenarios: 0 hold, 2 not checked by TLC")
+
+
+def test_the_timeline_does_not_tell_an_impossible_step_as_if_it_had_happened(
+    vsync: CommandLine, tmp_path: Path
+) -> None:
+    """It says that the step fails."""
+    mine = tmp_path / "mine.story"
+    mine.write_text(f"{HEAD}the system begins with 1.1\n1.1.2 crashes\n")
+    assert vsync("scenario", mine) == 1
+    assert "Process 1.1.2 crashes. This step fails." in unwrapped(vsync.out)

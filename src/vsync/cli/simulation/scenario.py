@@ -278,7 +278,9 @@ def _timeline(result: ScenarioResult) -> Iterator[Text]:
     for step in TraceSteps(TraceReader(io.BytesIO(trace), result.scenario.title)) if result.lines else ():
         sentences = step.events if step.source and isinstance(step.source.move, Arrive) else step.shown
         if sentences and not step.is_hidden:
-            yield Text.assemble((f"{step.number:4}  ", "bold"), attrs.evolve(step, sentences=tuple(sentences)).caption)
+            caption = attrs.evolve(step, sentences=tuple(sentences)).caption
+            failure = " This step fails." if step.source and step.source.error else ""
+            yield Text.assemble((f"{step.number:4}  ", "bold"), caption, (failure, "red"))
 
 
 def _fitting(lines: Sequence[Text], columns: int, free_rows: int) -> Sequence[Text]:
