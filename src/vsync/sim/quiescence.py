@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from vsync.messages import Heartbeat
 from vsync.sim.world import World
+from vsync.site import Site
+from vsync.types import Address
 
 
 def blocked(world: World) -> bool:
@@ -22,7 +24,7 @@ def blocked(world: World) -> bool:
 
 def unsettled(world: World) -> str:
     """Describe what has not settled yet; return "" if everything has."""
-    views = {address: site.agreed_view() for address, site in sorted(world.sites.items())}
+    views = {address: site.agreed_view() for address, site in _participants(world).items()}
     if not views:
         return "no site is left"
     if len({view.id if view else 0 for view in views.values()}) > 1:
@@ -50,10 +52,24 @@ def is_quiescent_with_detectors(world: World) -> bool:
     return blocked(world) or not unsettled(world)
 
 
+def _participants(world: World) -> dict[Address, Site]:
+    """Return the running sites that have to end up in one view, in order.
+
+    A joiner asks only the contacts that it was started with. If all of them stop before they have passed on its
+    request, no protocol can add it.
+    """
+    admitted = {who for site in world.sites.values() if (view := site.agreed_view()) for who in view.sites}
+    return {
+        who: site
+        for who, site in sorted(world.sites.items())
+        if site.agreed_view() or who in admitted or any(contact in world.sites for contact in site.views.contacts)
+    }
+
+
 def _unfinished(world: World) -> str:
     """Describe a site that still waits for something, or a disagreement about the groups; "" if there is none."""
     directories = set()
-    for who, site in sorted(world.sites.items()):
+    for who, site in _participants(world).items():
         if site.multicasts.frozen or site.unstable_messages():
             return f"{who} waits for acknowledgements or for a view, and holds {site.unstable_messages()} messages"
         if waits := site.groups.waits_for():

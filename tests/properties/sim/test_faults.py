@@ -13,6 +13,7 @@ from vsync.protocols.failure_detector import FailureDetectorMachine, Pace
 from vsync.sim.campaign import checked_run, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.environment import moves
+from vsync.sim.quiescence import unsettled
 from vsync.sim.replaying.replay import replay
 from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.sim.seeded.faults import FAULTS, faults_of
@@ -121,3 +122,30 @@ def test_a_suspicion_of_a_crashed_site_is_not_counted_as_wrong() -> None:
     simulation.agenda.make(moves.CrashSite(site=Address.of_site(2)))
     simulation.faults.suspect_wrongly()
     assert faults_of(simulation.counts)["wrong suspicions"] == 1
+
+
+@pytest.mark.parametrize("links", [False, True])
+@pytest.mark.parametrize("latency_ms", [1, 200])
+def test_a_delay_holds_back_what_is_in_flight(links: bool, latency_ms: int) -> None:
+    """Be it a packet or a datagram, and however slow the network is anyway."""
+    one, other = Address.of_site(1), Address.of_site(2)
+    lines: list[Line] = []
+    agenda = FixedAgenda(World(links=links, on_line=lines.append), latency_ms=latency_ms)
+    agenda.make(moves.Bootstrap(sites=(one,)))
+    agenda.make(moves.StartSite(site=other, contacts=(one,)))
+    agenda.hold((other, one), 300)
+    agenda.run_until(300)
+    assert {line["at_ms"] for line in lines if line.get("move", "").startswith("arrive")} == {300}
+
+
+def test_a_site_need_not_join_once_all_its_contacts_are_gone() -> None:
+    """As long as one of them runs, the system has not settled without it."""
+    one, two, contact, joiner = map(Address.of_site, (1, 2, 3, 4))
+    agenda = FixedAgenda(World())
+    agenda.make(moves.Bootstrap(sites=(one, two, contact)))
+    agenda.make(moves.StartSite(site=joiner, contacts=(contact,)))
+    assert "different views" in unsettled(agenda.world)
+    agenda.make(moves.CrashSite(site=contact))
+    agenda.make(moves.Suspect(site=one, suspected=contact))
+    agenda.run_until(2000)
+    assert not unsettled(agenda.world)

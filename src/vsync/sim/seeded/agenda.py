@@ -38,6 +38,8 @@ T = TypeVar("T")
 #: An event: its time, its number, a function with its argument, the site that takes it, whether it is of a link.
 _Entry = tuple[int, int, Callable[[Any], None], Any, Address | None, bool]
 COUNTED = {kind: f"move {name}" for name, kind in moves.MOVES.items()}
+#: What is due within one latency of the end of its delay arrives when it is due, but never more than this early.
+_EARLY_MS_MAX = 20
 
 
 @define
@@ -68,7 +70,7 @@ class Agenda:
         self.sequence = 0
         self.link_entries = 0  # how many entries are datagrams or timers of links
         self.arrival_ms: dict[Channel, int] = {}  # the arrival time of the last packet sent
-        self.held_until_ms: dict[Channel, int] = {}  # no packet arrives before this time
+        self.held_until_ms: dict[Channel, int] = {}  # the end of the latest delay
         self.clogged: dict[Channel, int] = {}  # the additional latency
         self.backlogs: dict[Address, Backlog] = {}  # of paused and slow sites
         self.watchers: list[Callable[[], None]] = []  # called after each event
@@ -232,6 +234,9 @@ class Agenda:
         if datagram is None:
             return  # lost by a crash or a cut
         source, to, network = datagram.source, datagram.destination, self.configuration
+        if self.held_until_ms and self._is_held((source, to)):
+            self._push(self.held_until_ms[source, to], self._datagram, number, to, True)
+            return
         draw = self.chance.random
         if network.loss and draw() * 100 < network.loss:
             self.make(moves.LoseDatagram(source=source, destination=to, datagram=number))
@@ -249,10 +254,15 @@ class Agenda:
         world = self.world
         if channel not in world.network.channels or (world.cut and channel in world.cut):
             return  # lost by a crash, or held back until the cut is healed
-        if self.held_until_ms and self.held_until_ms.get(channel, 0) > self.now_ms + self.configuration.latency_ms_max:
+        if self.held_until_ms and self._is_held(channel):
             self._push(self.held_until_ms[channel], self._arrive, channel, channel[1], False)
         else:
             self.make(_arrival(channel))
+
+    def _is_held(self, channel: Channel) -> bool:
+        """Return whether a packet or datagram that is due now has to wait for the end of a delay."""
+        early_ms = min(self.configuration.latency_ms_max, _EARLY_MS_MAX)
+        return self.held_until_ms.get(channel, 0) > self.now_ms + early_ms
 
     def _schedule_blocks(self, opened: BulkOpened) -> None:
         """Schedule the arrival of the blocks of a state, in order; sometimes the channel breaks first."""
