@@ -28,8 +28,8 @@ from vsync.conform.log.run import LogRun, RealTimeLogRun
 from vsync.conform.log.stalls import stall_of_log
 from vsync.conform.moves import Move, Redeliver, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
-from vsync.conform.protocol import LOG_VERSION, shown
-from vsync.conform.run import BadNode, Engine, Made, RealTimeRun, Run, Step
+from vsync.conform.protocol import LOG_VERSION, Misbehaviour, shown
+from vsync.conform.run import TOO_BUSY, BadNode, Engine, Made, RealTimeRun, Run, Step
 from vsync.conform.stalls import stall_of_group
 from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -143,6 +143,7 @@ def play(
     has_overtime: bool = True,
     wait_steps: float = math.inf,
     steps_max: float = math.inf,
+    busy_steps: float = math.inf,
     before_step: Callable[[], object] = lambda: None,
 ) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset.
@@ -151,12 +152,15 @@ def play(
     Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over,
     or after `wait_steps` steps.
     `before_step` may raise an exception to abandon the run. After `steps_max` steps, `TooLong` does.
+    After `busy_steps` steps, the run fails as too busy, unless it has violated a guarantee by then.
     """
 
     def check_step() -> None:
         before_step()
         if len(run.steps) > steps_max:
             raise TooLong
+        if len(run.steps) > busy_steps:
+            raise BadNode(run.steps[-1].node, b"", Misbehaviour(TOO_BUSY, is_costly=True))
 
     is_real = settings.real_time and isinstance(nodes, Processes)
     in_virtual_time, in_real_time = (LogRun, RealTimeLogRun) if settings.level == LOG else (Run, RealTimeRun)
@@ -182,7 +186,7 @@ def play(
         # If a node has ended the run early, what is missing at the end is no violation.
         if bad and not (check_result.violations and not check_result.violations[0].unless):
             check_result = _nothing_checked(settings, run.features)
-        failure = _violation(run, check_result) or bad or _stuck(run)
+        failure = _violation(run, check_result, is_unfinished=bool(bad or run.stuck)) or bad or _stuck(run)
         exercised = [*check_result.with_status(Status.HELD), *_exercised_rules(run)]
     if failure and bad and bad.is_costly:
         failure = attrs.evolve(failure, is_costly=True)
@@ -275,14 +279,14 @@ def step_of(event: int, steps: list[Step]) -> int:
     return max((number for number, step in enumerate(steps) if step.first_event <= event), default=-1)
 
 
-def _violation(run: Run, check_result: CheckResult) -> Failure | None:
+def _violation(run: Run, check_result: CheckResult, *, is_unfinished: bool) -> Failure | None:
     for violation in check_result.violations:
         step = step_of(violation.line - FIRST_EVENT_LINE, run.steps)
         return Failure(kind="safety", rule=violation.guarantee, sentence=violation.sentence, step=step)
     for breach in run.application.breaches:
         return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence, step=run.steps_without_breach)
     is_ordered = run.settings.profile == PRIMARY and "WeakTotalOrder" in run.settings.guarantees(run.features)
-    if run.stuck and is_ordered and (found := run.application.diverging_orders()):
+    if is_unfinished and is_ordered and (found := run.application.diverging_orders()):
         event, breach = found
         return Failure(kind="safety", rule=breach.rule, sentence=breach.sentence, step=step_of(event, run.steps))
     return None

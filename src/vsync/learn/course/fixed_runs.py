@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
@@ -13,7 +12,7 @@ from vsync.conform.given_runs import first_run
 from vsync.conform.moves import Scenario, Wait
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import HARNESS
-from vsync.conform.results import RunResult, TooLong, play
+from vsync.conform.results import RunResult, play
 from vsync.conform.slicing import sliced
 from vsync.learn.course.stages import Search
 
@@ -47,11 +46,10 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
                 shrinks = test.runs and len(run.made) > FEW_MOVES
                 return sliced(_shrunk(nodes, run) if shrinks else run), ""
         for extreme in test.extreme:
-            with contextlib.suppress(TooLong):
-                run = play(nodes, test.settings, extreme.scenario, steps_max=EXTREME_STEPS_MAX)
-                is_wasteful = nodes.was_only_wasteful or is_too_busy(run)
-                if run.failure and not (run.failure.kind == "protocol" and is_wasteful):
-                    return sliced(run), extreme.hint
+            run = play(nodes, test.settings, extreme.scenario, busy_steps=EXTREME_STEPS_MAX)
+            is_wasteful = nodes.was_only_wasteful or is_too_busy(run)
+            if run.failure and not (run.failure.kind == "protocol" and is_wasteful):
+                return sliced(run), extreme.hint
     return None
 
 
