@@ -154,7 +154,7 @@ class LessonRun:
             raise InputError(f"the move {move!r} is not possible now: choose from {', '.join(self.offers())}")
         self.made.append(move)
         self.actions, self.is_livelocked = [], False
-        match move.replace(">", " ").split():
+        match move.split():
             case [who, verb, text] if verb in SENDS:
                 self._sent.append(text)
                 self.world.make(
@@ -169,7 +169,8 @@ class LessonRun:
             case [who, "suspects" | "trusts" as verb, other]:
                 kind = moves.Suspect if verb == "suspects" else moves.Trust
                 self.world.make(kind(site=self.named[who], suspected=self.named[other]))
-            case [verb, source, to, *place]:
+            case ["arrive" | "lose" | "hold" | "release" as verb, ends, *place]:
+                source, to = ends.split(">")
                 self._move_packet(verb, (self.named[source], self.named[to]), int(place[0]) if place else 1)
             case [verb, who]:
                 self._change(verb, who)

@@ -88,3 +88,15 @@ def test_offline_a_lab_is_won_and_an_exercise_is_solved(vsync, tmp_path):
         student.page = student.page.context.browser.new_page()
         student.page.goto(f"{address}#free?moves=settle")
         student.sees("is not the file that was exported", "#notice")
+
+
+def test_an_export_replaces_only_an_earlier_export(vsync, tmp_path):
+    """The website of a course may well have a `course.js` of its own."""
+    site = tmp_path / "site"
+    for title in ("First", "Second"):
+        (tmp_path / "lesson.md").write_text(f"# {title}\n## Step\n")
+        assert vsync("learn", "--lessons", tmp_path, "--export", site) == 0
+    for name in ("index.html", "course.js"):
+        (site / name).write_text("mine")
+    assert vsync("learn", "--lessons", tmp_path, "--export", site) == 2
+    assert (site / "index.html").read_text() == "mine"

@@ -43,3 +43,8 @@ def test_a_teacher_copies_and_changes_the_lessons(vsync):
 def test_stars_in_code_make_nothing_bold():
     Path("lesson.md").write_text("# Title\n## Step\n`2**n` is **below `3**n`**\n")
     assert steps_of(Lesson.of(Path()))[0]["prose"] == "<p><code>2**n</code> is <b>below <code>3**n</code></b></p>"
+
+
+def test_the_text_of_a_message_may_have_the_sign_of_a_link(vsync, tmp_path):
+    (tmp_path / "lesson.md").write_text("# Title\n## Step\n> do: A multicasts x->1, arrive A>B, B writes x->2\n")
+    assert vsync("learn", "--lessons", tmp_path, "--check") == 0

@@ -22,7 +22,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.learn.checking import faults_of
 from vsync.learn.exercises import EXERCISES
-from vsync.learn.export import exported
+from vsync.learn.export import exported, is_export
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.pages import slides_of, steps_of
 from vsync.learn.rules import RECORDED
@@ -99,7 +99,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         }
         return _write_files(top, recorded, terminal, replacing=True)
     if arguments.export:
-        exported_before = (arguments.export / "course.js").is_file()
+        exported_before = is_export(arguments.export)
         return _write_files(arguments.export, exported(lessons, arguments.pyodide), terminal, replacing=exported_before)
     if arguments.slides:
         slides = {name: text.encode() for lesson in lessons for name, text in slides_of(lesson)}

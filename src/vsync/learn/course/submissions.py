@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 import shutil
+import stat
 import sys
 import tarfile
 import tempfile
@@ -144,8 +145,13 @@ def _only_look_like_canvas(paths: list[Path]) -> bool:
 
 def _is_whole_program(path: Path) -> bool:
     """Whether a file could be graded by itself, unlike a report, an untouched starter or a module of a program."""
-    if path.is_dir() or is_archive(path):
+    if path.is_dir():
         return True
+    if is_archive(path):
+        try:
+            return _has_code(path) or any(_ARCHIVE.search(parts[-1].lower()) for parts, _, _ in _members(path))
+        except Exception:  # a damaged archive gets a row of its own, which says so
+            return True
     try:
         is_own_source = _is_source(path) and not _is_starter(path)
         return is_own_source and any(word in path.read_bytes() for word in (_NODE_WORD, _STORE_WORD))
@@ -390,9 +396,10 @@ def _members(archive: Path) -> Iterator[tuple[list[str], IO[bytes], int]]:
 def _zip_members(path: Path) -> Iterator[tuple[str, IO[bytes], int]]:
     with zipfile.ZipFile(path) as archive:
         for member in archive.infolist():
-            if not member.filename.endswith(("/", "\\")):
+            mode = member.external_attr >> 16
+            if not member.filename.endswith(("/", "\\")) and not stat.S_ISLNK(mode):
                 with archive.open(member) as file:
-                    yield _zip_name(member), file, member.external_attr >> 16
+                    yield _zip_name(member), file, mode
 
 
 def _zip_name(member: zipfile.ZipInfo) -> str:

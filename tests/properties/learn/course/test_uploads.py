@@ -1,6 +1,8 @@
 """The grader finds a student's program among whatever else was uploaded, and under the names that platforms give."""
 
 import shutil
+import stat
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -54,3 +56,20 @@ def test_the_archive_of_a_class_may_have_a_single_store():
     write("class/ada/store.py", "class/ada/README.md")
     archive = Path(shutil.make_archive("all", "zip", "class"))
     assert [*submissions_in(unpack_class(archive, Path("extracted")))] == ["ada"]
+
+
+def test_a_zipped_report_on_canvas_is_no_second_submission():
+    write("code/node.py", "report/answers.pdf")
+    for number, name in enumerate(("code", "report")):
+        shutil.make_archive(f"class/ada_1_{number}_{name}", "zip", name)
+    assert graded_file() == "node.py in ada_1_0_code.zip"
+
+
+def test_a_link_in_a_zip_file_is_left_out_as_in_a_folder():
+    Path("class").mkdir()
+    link = zipfile.ZipInfo("node.py")
+    link.external_attr = (stat.S_IFLNK | 0o777) << 16
+    with zipfile.ZipFile("class/ada.zip", "w") as archive:
+        archive.writestr("mine.py", "init_ok")
+        archive.writestr(link, "mine.py")
+    assert graded_file() == "mine.py in ada.zip"
