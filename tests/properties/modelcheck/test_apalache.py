@@ -21,6 +21,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicResult,
     load_symbolic_models,
     run_symbolic_models,
+    summary,
     write_counterexample,
 )
 from vsync.modelcheck.catalog.models import load_models
@@ -482,3 +483,19 @@ def test_a_wrong_key_of_a_model_is_named(tmp_path: Path, old: str, new: str, wor
     (path := tmp_path / "apalache.toml").write_text(listed.replace(old, new, 1), encoding="utf-8")
     with pytest.raises(InputError, match=f"APAgreement: .*{words}"):
         load_symbolic_models(path)
+
+
+@pytest.mark.java
+def test_a_deadlock_is_not_called_a_violation_of_the_invariant(fake) -> None:
+    """Apalache has not found that false."""
+    fake(VIOLATED.replace("is: Error", "is: Deadlock"))
+    assert summary(run_symbolic_models(models("Bounded"))[0]) == "reaches a deadlock (bounded)"
+
+
+@pytest.mark.java
+def test_a_log_of_other_entries_is_no_history(fake, tmp_path: Path) -> None:
+    """The counterexample is written all the same."""
+    (itf := tmp_path / "raft.json").write_text('{"vars": ["log"], "states": [{"log": {"#map": [["a", [7]]]}}]}')
+    fake(VIOLATED.replace(str(ITF), str(itf)))
+    [result] = run_symbolic_models(models("Bounded_Bug"))
+    assert write_counterexample(result, tmp_path) == tmp_path / "Bounded_Bug.itf.json"

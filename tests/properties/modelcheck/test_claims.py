@@ -279,3 +279,46 @@ def test_the_steps_that_each_folder_claims_are_read(tmp_path: Path) -> None:
         (tmp_path / name).mkdir()
         (tmp_path / name / "steps.toml").write_text(f'[[steps]]\nmodels = {{ {name} = "Light" }}\nactions = ["Next"]')
     assert claimed_steps([tmp_path / "A", tmp_path / "B"]).keys() == {"A", "B"}
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("invariant", [pytest.param("", marks=pytest.mark.long), "INVARIANT BelowThree"])
+def test_the_violated_property_is_told_from_one_that_holds(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, invariant: str
+) -> None:
+    """Checked alone, the one that holds has infinitely many states, or runs into the violation of an invariant."""
+    counter = r"""INSTANCE Naturals
+Counts == i = 0 /\ [][i' = i + 1]_i
+BelowTwo == i < 2
+BelowThree == i < 3
+Right == [](i >= 0)
+Wrong == []BelowTwo"""
+    files = light(tmp_path, f"Counts {invariant} PROPERTIES Right Wrong", counter)
+    monkeypatch.setattr("vsync.modelcheck.tlc.tlc.CANDIDATE_SECONDS_MIN", 20)
+    result = run_tlc(*files, brief=True)
+    assert (result.violated, len(result.counterexample)) == ("Wrong", 3)
+
+
+@pytest.mark.java
+@pytest.mark.sockets
+def test_each_mode_keeps_what_a_model_prints(tmp_path: Path) -> None:
+    """That includes the assumptions, which a run of their own checks, and the steps of distributed workers."""
+    files = light(tmp_path, "Loud", "ASSUME PrintT(1)\nLoud == i = 2 /\\ [][i = 2 /\\ PrintT(i) /\\ i' = 3]_i")
+    assert set(run_tlc(*files, random=RUNS, brief=True).printed) == {"1", "2"}
+    assert run_distributed(*files, workers=1, brief=True).printed == ("1", "2")
+
+
+@pytest.mark.java
+@pytest.mark.sockets
+def test_the_distributed_mode_reports_a_failed_assertion(tmp_path: Path) -> None:
+    """It is an error of the model, on which both modes agree."""
+    files = light(tmp_path, "Fails", 'Fails == i = "green" /\\ [][Next /\\ Assert(NotRedInv, "too red")]_i')
+    assert "too red" in run_distributed(*files, workers=1, brief=True).message
+
+
+@pytest.mark.java
+def test_liveness_under_a_view_gets_a_warning(tmp_path: Path) -> None:
+    """The light stays red, but the view takes red for green, so TLC sees a cycle."""
+    files = light(tmp_path, "Spec VIEW NotAmberInv PROPERTY Returns", 'Returns == []<>(i = "amber")')
+    (warning,) = run_tlc(*files, brief=True).warnings
+    assert "VIEW" in warning

@@ -265,8 +265,9 @@ def test_a_comment_may_quote_variables_and_tell_cases(tmp_path: Path) -> None:
     chooser = Call(module="Jugs", name="Next", arguments=[], names={}, within=[])
     told = teller.step(Taken(label="Does", calls=(does,), chosen_by=(chooser,)), before, after, ())
     assert told == ["Jug 2 goes from 2 to 3 litres.", "Now the first jug has 0."]
-    assert teller.beginning(before) == "At first, the jugs have <<1, 2>>."
-    assert teller.beginning({}) == ""
+    used = teller.modules["Jugs"].definitions.values()
+    assert teller.beginning(before, used) == "At first, the jugs have <<1, 2>>."
+    assert teller.beginning({}, used) == ""
 
 
 def test_a_cycle_is_told_as_one(tmp_path: Path) -> None:
@@ -391,3 +392,21 @@ def test_a_step_of_only_the_script_is_told_as_such() -> None:
 
 def test_ordinals_are_english() -> None:
     assert [filled("n-th", {"n": n}) for n in ("1", "2", "4", "12", "23")] == ["1st", "2nd", "4th", "12th", "23rd"]
+
+
+@pytest.mark.java
+def test_the_first_state_is_told_by_the_predicate_that_the_model_uses(vsync: CommandLine, tmp_path: Path) -> None:
+    """A module may have several."""
+    both = "(* At first, all is full. *)\nFullInit == level = 9\n\n(* At first, all is dry. *)\nInit =="
+    (tmp_path / "Tanks.tla").write_text(TANKS.replace("Init ==", both))
+    (tmp_path / "Tanks.cfg").write_text("CONSTANT Tank = {a}\nSPECIFICATION Spec\nINVARIANT Safe\n")
+    assert vsync("models", tmp_path / "Tanks.cfg", "--cores", "1") == 1
+    assert "At first, all is dry." in vsync.out
+
+
+def test_a_packet_of_another_specification_keeps_its_fields_and_is_not_called_lost() -> None:
+    """There, the receiver need not be the first argument of an action."""
+    packet = '[type |-> "data", view |-> 7, messages |-> <<4>>, job |-> [id |-> 0, size |-> 3]]'
+    before, after = (read_state(f"chan = (p :> (q :> <<{packets}>>))") for packets in (packet, ""))
+    [told] = StepTeller({}, ValueWords(Names({}))).step(Taken(label="Recv(p, q)"), before, after, ())
+    assert told == "Data (for view 7, job [id: 0, size: 3], messages <<4>>) from p to q leaves its channel."

@@ -402,6 +402,8 @@ def summary(result: SymbolicResult) -> str:
         return "not run"
     if not result.has_verdict:
         return "failed"
+    if result.refuted is not None and result.refuted.verdict is ApalacheVerdict.DEADLOCK:
+        return f"reaches a deadlock ({result.refuted.question.name})"
     if result.refuted is not None and result.model.planted:
         return f"finds {len(planted_found(result.refuted))} of {len(result.model.planted)} planted mistakes"
     if result.refuted is not None:

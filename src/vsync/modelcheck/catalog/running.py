@@ -316,7 +316,7 @@ class _Runner:
             refuse_other_theorem(model, {module.path.stem: module for module in modules})
         digest = premise_digests([model], library).get(model.name)
         due = () if digest == model.witnessed else model.claimed
-        # what a distributed run prints stays with its workers, so it cannot show what is reached
+        # a distributed run has no watches, so it cannot show what is reached
         distributed = distributed and not due and _has_reached(model, library)
         is_watched = self.watches and model.verdict == "holds" and not distributed
         events = basic_events(model, library) if is_watched else ()

@@ -10,7 +10,7 @@ Spec: any; packets are those in a variable of the shape that Network describes.
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from typing import Any, Final
@@ -22,7 +22,8 @@ from vsync.errors import InputError
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.behaviours import named
 from vsync.modelcheck.tla.comments import choices_in, filled, sentence_for_case, sentence_for_step, sentences_on
-from vsync.modelcheck.tla.tla_source import Module
+from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.tla_source import Definition, Module
 from vsync.modelcheck.tla.values import Function, read_value
 from vsync.modelcheck.tlc.steps import Taken
 
@@ -51,10 +52,12 @@ class StepTeller:
         """Returns the sentences for some service events."""
         return [f"{each}." for each in merged(sentence_of(event, self.words.names) for event in events)]
 
-    def beginning(self, state: State) -> str:
-        """Returns the sentence on an initial predicate that begins with "At first,"; empty if there is none."""
+    def beginning(self, state: State, used: Collection[Definition]) -> str:
+        """Returns the sentence on a `used` initial predicate that begins with "At first,"; empty if there is none."""
         for module in self.modules.values():
-            for predicate in (each for name, each in module.definitions.items() if name.endswith("Init")):
+            for predicate in (
+                each for name, each in module.definitions.items() if name.endswith("Init") and each in used
+            ):
                 for sentence in sentences_on(predicate, module):
                     if sentence.startswith("At first, ") and "`" not in (told := self._filled(sentence, {}, state, {})):
                         return told
@@ -74,7 +77,10 @@ class StepTeller:
         # A crash drops all packets to the process. They are not worth a sentence.
         gone = [each for each in (earlier - later).elements() if each[1] not in crashed]
         arrivals = [f"{to} receives {self.words.of_packet(what)} from {by}." for by, to, what in gone if to in own]
-        losses = [f"{self.words.of_packet(what)} from {by} to {to} is lost." for by, to, what in gone if to not in own]
+        # Only in the bundled modules is the receiver of a packet known to be the first argument of the action.
+        is_loss = action.startswith(("Lose", _FAULT)) or self.modules.keys() & bundled_modules().keys()
+        fate = "is lost" if is_loss else "leaves its channel"
+        losses = [f"{self.words.of_packet(what)} from {by} to {to} {fate}." for by, to, what in gone if to not in own]
         is_event = any(action.lower().startswith(each["event"]) and actor in ("", each["process"]) for each in events)
         copies = Counter({each: 1 for each in later - earlier if each in earlier and each[0] not in own})
         doubled = [f"{self.words.of_packet(what)} from {by} to {to} is duplicated." for by, to, what in copies]

@@ -118,7 +118,7 @@ class Counterexample:
         is_plain = 0 < len("".join(variables)) <= FIRST_VARIABLES_MAX and not re.search(r"<<|\[", beginning)
         if not self.events[0] and not is_plain:
             beginning = "the model is in its initial state."
-        commented = "" if self.events[0] else teller.beginning(self.states[0])
+        commented = "" if self.events[0] else teller.beginning(self.states[0], evaluation.specifying)
         steps = [self._step(1, FIRST, variables, commented or f"At first, {beginning}")]
         for index, taken in enumerate(evaluation.steps, 1):
             steps.append(self._taken(teller, taken, index - 1, index, self.events[index]))

@@ -122,17 +122,19 @@ class ValueWords:
         """Yields what a packet says. Empty fields, and timestamps that only a protocol can read, are left out."""
         kind, rest = packet.get("type"), {key: part for key, part in packet.items() if not is_empty(part)}
         rest.pop("type", None)
-        view, messages = rest.pop("view", None), rest.pop("messages", frozenset())
-        time = rest.pop("time", None) if "messages" in packet else None
+        is_of_flush = isinstance(packet.get("messages"), frozenset)  # other packets may have fields of the same names
+        view = rest.pop("view", None)
+        messages = rest.pop("messages", None) if is_of_flush else None
+        time = rest.pop("time", None) if is_of_flush else None
         if kind in _OF_EPOCHS and isinstance(time, tuple):
             yield f"for epoch {time[0]}"
         elif isinstance(time, tuple) and _is_identifier(time[0]):
             yield f"{self.of(time[1])} for {self.message(time[0])}" if time[1] else f"for {self.message(time[0])}"
-        elif view is not None and kind != "data":
+        elif view is not None and not (is_of_flush and kind == "data"):
             yield f"for view {view}" if isinstance(view, int) else f"for {self.of(view)}"
-        if messages and isinstance(messages, frozenset):
+        if messages:
             yield f"with {listed(sorted(map(self.of, messages)))}"
-        elif kind in _CARRIERS:
+        elif is_of_flush and kind in _CARRIERS:
             yield "with no messages"
         yield from self._of_site_views(rest) if "ballot" in packet and "views" in packet else self._fields(rest)
 

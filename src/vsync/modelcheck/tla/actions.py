@@ -62,6 +62,15 @@ class Actions:
             waiting += [each for each in self.used_by(definition) if each not in waiting]
         return specification
 
+    def behind(self, formula: str) -> frozenset[Definition]:
+        """Returns all definitions that a formula of the root module evaluates, directly or not."""
+        found = set(self.named_in(self._root, formula))
+        for definition in (waiting := list(found)):
+            new = set(self.named_in(definition.module, definition.body)) - found
+            found |= new
+            waiting += new
+        return frozenset(found)
+
     def reached(self, formula: str) -> list[Definition]:
         """Returns the actions and dispatchers that a formula of the root module uses, directly or not."""
         root = Definition(module=self._root, name="", parameters=(), body=formula, start=0)

@@ -169,7 +169,7 @@ def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
     """Returns the events of each process so far, if the state has them."""
     for variable in ("log", "history"):
         seen = state.get(variable)
-        if isinstance(seen, Function):
+        if isinstance(seen, Function) and all(own == () or _is_history(own) for own in seen.values()):
             return seen
         # If the processes are 1..n, TLC prints the function as a sequence.
         if isinstance(seen, tuple) and any(map(_is_history, seen)):
@@ -179,6 +179,8 @@ def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
 
 def _is_history(value: Any) -> bool:
     first = value[0] if isinstance(value, tuple) and value else None
+    if isinstance(first, Function):
+        first = first.get("entry", first)  # VSGroups wraps each event
     return isinstance(first, Function) and {"event", "view", "message"} <= first.keys()
 
 

@@ -206,5 +206,6 @@ def _of_all(value: Any) -> str:
 def is_empty(value: Any) -> bool:
     """Whether a value is empty, or has only empty parts."""
     if isinstance(value, Function):
-        return value.get("id") == 0 or all(map(is_empty, value.values()))
+        is_no_view = value.get("id") == 0 and "members" in value
+        return is_no_view or all(map(is_empty, value.values()))
     return value in EMPTY

@@ -9,6 +9,7 @@ import attrs
 
 from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
+from vsync.modelcheck.tlc.reached import without_reports
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict, checks_temporal_properties
 
 _TEMPORAL: Final = re.compile(r"\[\]|(?<!<)<>(?!>)|~>|-\+->|\b[WS]F_|[□◇↝⇝⇸]")
@@ -39,17 +40,23 @@ def with_caveats(
                 "Liveness may hold only because a constraint cuts off the runs that violate it. "
                 "Bound the model by conditions in its actions instead."
             )
+        if "VIEW" in configuration.sections and not is_random:
+            warnings.append(
+                "Liveness may hold only because the VIEW merges different states. Check it without the VIEW."
+            )
     return attrs.evolve(result, initial_only=initial_only, warnings=(*result.warnings, *warnings))
 
 
-def with_start(runs: TlcResult, start: TlcResult) -> TlcResult:
-    """Returns the result of random runs, with the warnings that follow from the check of their initial states."""
+def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResult:
+    """Returns the result of random runs or a distributed search, with what the check of their start has said."""
     warnings = [*start.warnings, *runs.warnings]
-    if runs.verdict is TlcVerdict.HOLDS and runs.generated == start.generated:
+    printed_again = set(runs.printed)  # both have computed the initial states
+    printed = [value for value in without_reports(start.printed) if value not in printed_again]
+    if is_random and runs.verdict is TlcVerdict.HOLDS and runs.generated == start.generated:
         warnings.append(
             "No random run has taken a step. Look at the constraints, and at the conditions of the actions."
         )
-    return attrs.evolve(runs, warnings=tuple(dict.fromkeys(warnings)))
+    return attrs.evolve(runs, printed=(*printed, *runs.printed), warnings=tuple(dict.fromkeys(warnings)))
 
 
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:

@@ -8,7 +8,7 @@ In TLC 2.15, this mode
 
 - silently ignores temporal properties, so models with a property are checked in the ordinary mode;
 - evaluates no ASSUME, so the ordinary mode checks these first;
-- leaves the warnings about steps in the output of the workers;
+- leaves the warnings about steps, and what these print, in the output of the workers;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
   and name it;
 - fails with a null pointer if a worker registers just as the work ends, so such a check is made again;
@@ -32,6 +32,7 @@ import attrs
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.tlc.caveats import with_start
 from vsync.modelcheck.tlc.engine_process import outputs_in
 from vsync.modelcheck.tlc.tlc import (
     Progress,
@@ -43,7 +44,7 @@ from vsync.modelcheck.tlc.tlc import (
     run_tlc,
     scratch_for,
 )
-from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of, unframed_warnings
+from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of, with_worker
 
 SERVER: Final = "tlc2.tool.distributed.TLCServer"
 WORKER: Final = "tlc2.tool.distributed.TLCWorker"
@@ -99,13 +100,14 @@ def run_distributed(
         with exit_on_signals(), scratch_for(run) as scratch:
             done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
             listed = read_config(scratch / "model.cfg")
-            of_workers = "".join(outputs_in(path.parent)[0] for path in sorted(scratch.glob("worker*/stdout")))
+            of_workers = [outputs_in(path.parent)[0] for path in sorted(scratch.glob("worker*/stdout"))]
         if _NULL_POINTER not in done.stdout + done.stderr:
             break
     if _BEHAVIOUR not in done.stdout:
         result = result_of(done, listed, workers, time.monotonic() - began)
-        warnings = (*start.warnings, *result.warnings, *unframed_warnings(of_workers))
-        return attrs.evolve(result, warnings=tuple(dict.fromkeys(warnings)))
+        for output in of_workers:
+            result = with_worker(result, output)
+        return with_start(result, start, is_random=False)
     named = run_tlc(
         module,
         config,
@@ -116,7 +118,7 @@ def run_distributed(
         stop=stop,
         brief=brief,
     )
-    if not named.verdict.violated:
+    if named.verdict is TlcVerdict.HOLDS:
         raise EngineError(
             f"the two modes of TLC disagree on {module.stem}: the distributed one finds a violation, and the "
             f"ordinary one says: {named.verdict}; report this"

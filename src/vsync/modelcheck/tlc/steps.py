@@ -69,6 +69,7 @@ class Evaluation:
         modules: The modules of the model.
         forbidden: The steps that only a planted bug allows, by the numbers of the states to which they lead. None if
             there is no such bug, or if TLC cannot tell.
+        specifying: The definitions behind the SPECIFICATION or INIT of the model.
     """
 
     steps: tuple[Taken, ...]
@@ -76,6 +77,7 @@ class Evaluation:
     facts: tuple[Fact, ...] = ()
     modules: Mapping[str, Module]
     forbidden: tuple[int, ...] | None = None
+    specifying: frozenset[Definition] = frozenset()
 
 
 def evaluated(
@@ -87,8 +89,12 @@ def evaluated(
     """
     modules = modules_used(module, library)
     plain = [Taken(label=state.action) for state in tlc.counterexample[1:]]
+    specifying: frozenset[Definition] = frozenset()
     try:
-        actions = Actions(modules, module.stem, Configuration.read(config).replacements)
+        configuration = Configuration.read(config)
+        actions = Actions(modules, module.stem, configuration.replacements)
+        sections = configuration.sections
+        specifying = actions.behind(" ".join(sections.get("SPECIFICATION") or sections.get("INIT", ())))
         next_state = actions.next_of(specified_by(config))
         answer = _ask(module, config, tlc, next_state, library)
         actions.reached(next_state)
@@ -96,13 +102,14 @@ def evaluated(
     except EngineStopped:
         raise
     except (EngineError, InputError, OSError, RecursionError):
-        return Evaluation(steps=tuple(plain), modules=modules)
+        return Evaluation(steps=tuple(plain), modules=modules, specifying=specifying)
     return Evaluation(
         steps=tuple(found or named for named, found in zip(plain, taken, strict=False)),
         back=None if tlc.loops_to in (None, len(tlc.counterexample)) else taken[-1],
         facts=tuple(answer.facts),
         modules=modules,
         forbidden=_forbidden(module, correct, tlc, answer, library) if correct else None,
+        specifying=specifying,
     )
 
 

@@ -33,7 +33,7 @@ from pathlib import Path
 
 import attrs
 
-from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import Configuration, Listed, read_config, text_of, with_only_property
 from vsync.modelcheck.tlc.caveats import with_caveats, with_start
@@ -97,6 +97,8 @@ _FRUGAL_OPTIONS = (
     "-XX:MaxTenuringThreshold=0",  # what survives one collection is the parsed text, which need not be copied again
 )
 _FEW_STATES = ("-fpmem", "0.005")  # the share of the heap for the fingerprints of states
+CANDIDATE_SECONDS_MIN = 60
+"""The least time that the check of one property gets, when TLC has not said which of several is violated."""
 MODULES = ("java.se", "jdk.management", "jdk.unsupported")
 """The modules of Java that TLC may need."""
 _NOT_INSTALLED = {
@@ -229,7 +231,7 @@ def run_tlc(
             result = _check(run, 1, on_progress)
         result = _identify_property(run, result)
     if start:
-        result = with_start(result, start)
+        result = with_start(result, start, is_random=True)
     return with_caveats(result, module, configuration, library, is_random=random is not None)
 
 
@@ -331,17 +333,23 @@ def _identify_property(run: TlcRun, result: TlcResult) -> TlcResult:
     """Returns a result that names its violated property, if need be by checking each candidate alone."""
     if result.violated or len(result.candidates) < 2:
         return result
+    # A candidate that holds has TLC explore all states, and there may be infinitely many. The one that TLC has found
+    # violated needs about as much work as it did then.
+    seconds = max(CANDIDATE_SECONDS_MIN, 5 * result.seconds * result.workers)
     for candidate in result.candidates:
+        deadline = min(time.monotonic() + seconds, run.deadline or float("inf"))
         try:
-            again = _check(attrs.evolve(run, only_property=candidate), 1, None)
+            again = _check(attrs.evolve(run, only_property=candidate, deadline=deadline), 1, None)
+        except EngineTimeout:
+            continue
         except EngineStopped:
             raise
         except EngineError:  # the verdict stands, but the name of the property remains unknown
             return result
-        if again.verdict is result.verdict:
+        if again.verdict is result.verdict and again.violated == candidate:  # and not one of the invariants
             # Several may be violated, and the first counterexample may be that of another one.
             warnings = tuple(dict.fromkeys((*result.warnings, *again.warnings)))
-            return attrs.evolve(again, violated=candidate, candidates=result.candidates, warnings=warnings)
+            return attrs.evolve(again, candidates=result.candidates, warnings=warnings)
     return result
 
 
