@@ -20,6 +20,7 @@ def trace(logs: str, name: str = "t.jsonl", **header) -> str:
                 event = {"event": "multicast", "message": word[1:], "primitive": "abcast" if "^" in word else None}
             else:
                 special = {"gap": {"event": "mark", "label": "gap"}, "x": {"event": "crash"}}
+                special["leave"] = {"event": "leave"}
                 event = special.get(word, {"event": "deliver", "message": word})
             if names:
                 event["processes" if word == "gap" else "to"] = [*names]

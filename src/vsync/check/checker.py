@@ -283,7 +283,7 @@ class TraceChecker:
     def _result(self, ending: Ending) -> CheckResult:
         groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]
         for scope in (self._whole, *groups):
-            scope.kinds.update(dict.fromkeys(ending.recorded, 0))  # a guarantee needs only that they are recorded
+            scope.kinds.update(dict.fromkeys(ending.recorded_in(scope.name), 0))  # none of them need have happened
         scopes = (self._whole, *groups)
         findings = list(in_order([each for scope in scopes for each in scope.findings(self._excluded, ending)]))
         following = implied({(f.group, f.guarantee): f.violation for f in findings if f.violation is not None})

@@ -12,7 +12,8 @@ compares the complete logs on the messages that the others lack.
 
 A delivery without its multicast is first taken to be to the whole group. If something is violated then, the steps are
 repeated without that assumption. What is violated only with it is undecided. So is what would be legal with a gap at
-each skipped event that looks like a known one, unless the caller has allowed those.
+each skipped event that looks like a known one, unless the caller has allowed those; and what would be legal if a gap
+hid a leave.
 
 Custom guarantees take neither step: their functions get the events as they were recorded. If logs end early, they get
 each log up to its first delivery whose multicast is missing.
@@ -36,7 +37,7 @@ from vsync.check import gaps
 from vsync.check.checker import check_without, custom_finding
 from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import GUARANTEES
-from vsync.check.normalized import NEED_ALL_INSTALLS, NormalizedTrace
+from vsync.check.normalized import MOVE_IN_DOUBT, NEED_ALL_INSTALLS, NormalizedTrace
 from vsync.check.origins import located, origin_of
 from vsync.check.prefilter import COVERED, find_suspects
 from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
@@ -218,6 +219,7 @@ class FileCheck:
         first = _Pass(whole)
         if not whole.has_gaps:
             return first
+        first = _without_doubtful_moves(first)
         compact, shortened = self.compact, self.compact.until_gaps()
         # Without its multicast, a message to a list would be taken for one to the default group.
         to_lists = {m for m, by in enumerate(shortened.sender) if by == NOBODY and compact.routes[compact.route[m]].to}
@@ -352,13 +354,29 @@ class _Pass:
     def _of_prefilter(self, name: str, group: str) -> Finding:
         """Returns the finding for a guarantee about messages that no suspect violates."""
         found, excluded = self.suspects, self.normalized.excluded
-        kinds = self.normalized.compact.kinds if GUARANTEES[name].across_groups else found.kinds[group]
+        kinds = found.kinds[group]
+        if GUARANTEES[name].across_groups:
+            kinds = {*self.normalized.compact.kinds, *self.normalized.ending.recorded}
         doubt = found.inconclusive
         if not doubt and found.times[group, name] > KEPT_MAX:  # the checker has not seen all suspects
             doubt = "too many messages are in doubt"
         if doubt and name not in excluded and not lacking(name, kinds):
             excluded = {name: f"the trace is long, and {doubt}"}
         return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)
+
+
+def _without_doubtful_moves(assuming: _Pass) -> _Pass:
+    """Returns the pass without the violations that a lost leave or view may explain. Alone, they are undecided."""
+    normalized = assuming.normalized
+    violations = (finding.violation for finding in assuming.result.findings if finding.violation)
+    doubtful = [each.guarantee for each in violations if normalized.rests_on_doubtful_move(each)]
+    if not doubtful:
+        return assuming
+    normalized.excluded |= dict.fromkeys(doubtful, MOVE_IN_DOUBT)
+    careful = _Pass(normalized)
+    if careful.result.accepted:
+        careful.result = only_unless(assuming.result, "a gap hides a leave or a view")
+    return careful
 
 
 def _early_ends(reader: TraceReader, options: CheckOptions) -> list[EarlyEnd]:

@@ -45,17 +45,25 @@ def may_go_to_lists(compact: CompactTrace, header: Header, unsent: Iterable[int]
 
     Only the multicast has the list. The delivery of such a message looks like one in the default group.
     """
-    if not records_multicasts(compact, header):
+    has_lost_lines = ends_early or header.incomplete or compact.with_gaps
+    if not records_multicasts(compact, header) and (not has_lost_lines or _omits_multicasts(compact, header)):
         return set()
     # If all recorded multicasts go to groups, the default one among them, the system is taken to have no lists;
     # otherwise the messages of a member whose log is missing could never count as lost. But lines that are declared
     # lost may be just those with the lists.
-    has_lost_lines = ends_early or header.incomplete or compact.with_gaps
     used = {compact.routes[route] for route, by in zip(compact.route, compact.sender, strict=True) if by != NOBODY}
     uses_default_group = any(route.group == DEFAULT_GROUP for route in used)
     if uses_default_group and not has_lost_lines and not any(route.to for route in used):
         return set()
     return {m for m in unsent if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
+
+
+def _omits_multicasts(compact: CompactTrace, header: Header) -> bool:
+    """Says whether a trace without multicasts shows that its system logs none, so that they were not merely lost."""
+    if header.records:
+        return Multicasted.kind not in header.records
+    whole = (log for log in compact.logs.values() if not log.gaps)
+    return any(compact.reported_sender[m] == log.name for log in whole for m in log.delivered.messages)
 
 
 def records_multicasts(compact: CompactTrace, header: Header) -> bool:
@@ -135,6 +143,7 @@ class Hidden:
         self.numbered = numbered  # only the system's own numbers prove that no view lies between two others
         self.messages: set[int] = set()
         self.installs = False
+        self.moves: set[float] = set()  # the lines of installs that may follow a lost leave or another, lost view
 
     def look_at(self, spans: list[Span]) -> None:
         """Adds what is hidden in one group."""
@@ -160,6 +169,13 @@ class Hidden:
             within = [gap for gap in gaps if gap >= span.first]
             following = span.next.view.id if span.next and span.next.view.id else latest + 1
             has_no_view_between = self.numbered and span.view.id and following == span.view.id + 1
+            if within and span.view.id and isinstance(span.end, Installed):
+                # Only AgreementOnSuccessors keeps a member from leaving, and joining the very next view.
+                may_rejoin = self.is_partitionable and {*span.delivered}.isdisjoint(
+                    log.delivered.between(within[-1], span.last)
+                )
+                if may_rejoin or not has_no_view_between:
+                    self.moves.add(span.last)
             # If the gap may hide an install, the view of everything after it is unknown.
             if within and not has_no_view_between:
                 self.installs |= span.end is not None

@@ -18,10 +18,11 @@ import attrs
 from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
-from vsync.check.runs import LogFile, Run, folder_of, runs_among, surveyed
+from vsync.check.runs import LogFile, Run, folder_of, runs_among, surveyed, unconnected_note
 from vsync.errors import InputError
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
+    files_below,
     has_node_steps,
     is_file_or_broken_link,
     is_misnamed_trace,
@@ -79,7 +80,8 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
     file, result = results[ranks.index(min(ranks))]
     if len(results) == 1:
         return result
-    return attrs.evolve(result, notes=(f"Of {len(results)} traces, this is the result for {file}.", *result.notes))
+    notes = (f"Of {len(results)} traces, this is the result for {file}.", *result.notes, unconnected_note(runs))
+    return attrs.evolve(result, notes=tuple(filter(None, notes)))
 
 
 # ------------------------------------------------------------------------------------------------- files
@@ -111,8 +113,8 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
         found = histories_in(path)
         problem = "there are no files in this directory"
     elif path.is_dir():
-        logs = (each for each in path.rglob("*") if is_trace(each) or (with_steps and has_node_steps(each)))
-        found = without_copies(sorted(logs))
+        logs = (each for each in files_below(path) if is_trace(each) or (with_steps and has_node_steps(each)))
+        found = without_copies(logs)
         problem = "there are no traces (.jsonl) in this directory"
         if any(path.rglob("*.recording*")):
             problem += ". For its recordings, `vsync replay -o FILE` writes one"
@@ -135,7 +137,7 @@ def _matching(pattern: str) -> list[Path]:
 def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[CheckedTrace]:
     """Yield an error for each trace in these directories that was left out because of its name."""
     error = "its name does not end in .jsonl: rename it, or name the files instead of their directory"
-    for path in sorted({path for word in filter(os.path.isdir, words) for path in Path(word).rglob("*")}):
+    for path in sorted({path for word in filter(os.path.isdir, words) for path in files_below(Path(word))}):
         if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
             yield CheckedTrace(file=str(path), path=path, error=error)
 

@@ -28,8 +28,10 @@ import attrs
 from msgspec.structs import asdict, replace
 
 from vsync.check import gaps
+from vsync.check.guarantees.properties import Violation
 from vsync.check.profiles import PRIMARY, CheckPlan
 from vsync.check.results import Ending
+from vsync.check.survivors.causality import ORDERED_WITH
 from vsync.check.unused import members_without_log
 from vsync.check.wording import VIEW_UNKNOWN, listed
 from vsync.errors import InputError
@@ -51,12 +53,14 @@ from vsync.traces.format import (
 from vsync.traces.groups import AboutMessage
 from vsync.traces.joined import ENDING_EARLY
 from vsync.traces.record import Record
-from vsync.traces.spans import by_view, spans_of
+from vsync.traces.spans import Span, by_view, spans_of
 
 HIDDEN: Final = "view_unknown"
 """The field that marks an event of a minimised trace if, in the whole trace, a gap affects its message."""
 NEED_ALL_INSTALLS: Final = ("PrimaryComponentMembership", "AgreementOnSuccessors", "TransitionalSet", "FailureOrder")
 """The guarantees that an install may seem to break if another one is missing."""
+MOVE_IN_DOUBT: Final = "a gap in a log may hide a leave or a view"
+"""Why a guarantee is excluded if its violation rests on a move that may not have happened."""
 NAMED_MAX: Final = 5
 
 
@@ -120,6 +124,7 @@ class NormalizedTrace:
             hidden.messages.update(self._marked_as_hidden())
         hidden.messages.update(unaddressed)
         self.hidden_count, self._hides_installs = len(hidden.messages), hidden.installs
+        self._doubtful_moves = hidden.moves
         self._all_incomplete = header.incomplete is True
         self._reroute(hidden.messages, plan.one_order)
         self.routes = compact.routes
@@ -144,12 +149,34 @@ class NormalizedTrace:
         senders = self.compact.sender
         return [*filter(self.is_excused, range(len(senders)))] if NOBODY in senders else []
 
+    def rests_on_doubtful_move(self, violation: Violation) -> bool:
+        """Says whether a violation needs a process to have gone straight from one view to another, across a gap.
+
+        Suppose that q leaves view 1, and joins again in view 3. If the leave is lost, q seems to have survived view 1,
+        and so to be bound by the order of the others there.
+        """
+        if violation.guarantee in ("VirtualSynchrony", "WeakTotalOrder", "TransitionalSet"):
+            return not self._doubtful_moves.isdisjoint(violation.lines)
+        if violation.guarantee != "ABCASTOrder":
+            return False
+        # Here a delivery counts as soon as its process makes any later move.
+        moves = [*self._moves()]
+        for name in {move.process for move in moves if move.line in self._doubtful_moves}:
+            certain = [move.line for move in moves if move.process == name and move.line not in self._doubtful_moves]
+            delivered = self.compact.logs[name].delivered
+            if not {*violation.lines}.isdisjoint(delivered.lines[delivered.before(max(certain, default=0)) :]):
+                return True
+        return False
+
     def header_for_part(self, header: Header) -> Header:
         """Returns the header for a part of this trace. It declares what follows from gaps that the part lacks."""
         if not self._all_incomplete and self.excused():
             header = attrs.evolve(header, incomplete=tuple(sorted(self.incomplete)) or True)
+        unverifiable = [name for name, reason in self.excluded.items() if reason == MOVE_IN_DOUBT]
         if self._hides_installs:
-            header = attrs.evolve(header, without=tuple(dict.fromkeys((*(header.without or ()), *NEED_ALL_INSTALLS))))
+            unverifiable += NEED_ALL_INSTALLS
+        if unverifiable:
+            header = attrs.evolve(header, without=tuple(dict.fromkeys((*(header.without or ()), *unverifiable))))
         configuration = {key: value for key, value in header.configuration.items() if key != EARLY_ENDS}
         return attrs.evolve(header, complete=self.ending.complete or None, configuration=configuration, marks_end=None)
 
@@ -283,12 +310,25 @@ class NormalizedTrace:
                 senders = [s for s in own if s.end and s.sent and (any_sender or s.log.name in self.incomplete)]
                 delivered = {m for span in own for m in span.delivered} if senders else set()
                 for span in senders:
-                    for m in reversed(span.sent):
-                        if m in delivered:
-                            break
-                        waiting.add(m)
+                    waiting.update(self._still_deliverable(span, delivered, may_overtake=any_sender))
         self._take_out(waiting)
         return waiting
+
+    def _still_deliverable(self, span: Span, delivered: set[int], *, may_overtake: bool) -> Iterator[int]:
+        """Yields the undelivered multicasts of a span that no `delivered` one has to follow.
+
+        FIFO holds within a primitive. So with `may_overtake`, an ABCAST can wait while a later CBCAST is delivered.
+        """
+        overtaken = set[str]()
+        for m in reversed(span.sent):
+            primitive = self.routes[self.route[m]].primitive
+            if m not in delivered:
+                if primitive not in overtaken:
+                    yield m
+            elif not may_overtake:
+                return
+            elif "FIFO" not in self.ending.unpromised:
+                overtaken.update(ORDERED_WITH[primitive])
 
     def _take_out(self, queued: set[int]) -> None:
         """Removes these multicasts from their spans, so that no view answers for them."""

@@ -25,6 +25,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES, Violation
+from vsync.check.wording import VIEW_UNKNOWN
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -71,6 +72,10 @@ class Ending:
     def lossy(self) -> bool:
         """Whether a member may never get a message that others in its view deliver."""
         return "VirtualSynchrony" in self.unpromised
+
+    def recorded_in(self, group: str) -> frozenset[str]:
+        """Returns the `recorded` kinds for a group. That of the messages which gaps affect lacks views on purpose."""
+        return frozenset() if group.endswith(VIEW_UNKNOWN) else self.recorded
 
     def concerns(self, guarantee: str) -> bool:
         """Says whether a conflict with this guarantee counts, given what the system promises."""

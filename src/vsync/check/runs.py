@@ -6,7 +6,7 @@ has multicast. Checked together, two runs have two different views with the numb
 Logs whose headers name the same run belong together. Those that name none are put together in four steps:
 
 1. Logs that mention the same process are connected, as when a view in one has a member whose events are in another.
-2. A client is in no view, so its log is found by its messages: it has multicasts that the run lacks.
+2. A log that shares no view with the others, such as a client's, is found by the multicasts that they lack.
 3. A folder with connected logs is that of a cluster, so its other logs are those of nodes that never met these. Checked
    apart, the two sides of such a split brain would both pass.
 4. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
@@ -23,6 +23,7 @@ import attrs
 
 from vsync.check.unused import members_without_log
 from vsync.traces.compact import NOBODY, CompactTrace
+from vsync.traces.ends import end_of
 from vsync.traces.format import Delivered, Installed, Multicasted, open_trace
 from vsync.traces.groups import MessageKey, key_of
 from vsync.traces.joined import JOINED
@@ -51,6 +52,7 @@ class LogFile:
     groups: frozenset[str] = frozenset()
     """Those of which it has views."""
     has_deliveries: bool = False
+    may_lack_lines: bool = False
     has_unknown_senders: bool = False
     """Whether it has a message of which it has no multicast, and names no sender."""
 
@@ -86,6 +88,7 @@ def surveyed(log: LogFile) -> LogFile:
         mentioned=mentioned.difference(compact.logs),
         groups=frozenset(change.group for change in changes if isinstance(change, Installed)),
         has_deliveries=bool(compact.kinds[Delivered.kind]),
+        may_lack_lines=bool(reader.header.incomplete or compact.with_gaps or end_of(reader)),
         has_unknown_senders=(NOBODY, None) in zip(compact.sender, compact.reported_sender, strict=True),
     )
 
@@ -109,6 +112,17 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
     return sorted(runs, key=lambda run: (len(run) > 1, places[run[0]]))
 
 
+def unconnected_note(runs: Sequence[Run]) -> str:
+    """Returns a note on the runs without a name that might also be a single one, or "" if there are none."""
+    unnamed = [run for run in runs if not run[0].run and not run[0].stands_alone and any(log.processes for log in run)]
+    if len(unnamed) < 2 or not _may_be_one_run([log for run in unnamed for log in run]):
+        return ""
+    return (
+        f"No view connects these {len(unnamed)} runs, so they were checked apart. "
+        "If they are one, whose nodes have never met, --merge checks them as one trace."
+    )
+
+
 def folder_of(logs: Iterable[LogFile]) -> Path:
     """Returns the innermost folder that has all these logs."""
     return Path(*os.path.commonprefix([log.folder.parts for log in logs]))  # noqa: RUF071 (drives may differ)
@@ -118,6 +132,11 @@ def have_distinct_processes(logs: Iterable[LogFile]) -> bool:
     """Says whether no process has events in two of these files, other than in different parts of a rotated log."""
     writers = [writer for log in logs for writer in ([log.part] if log.part else log.processes)]
     return len(writers) == len(set(writers))
+
+
+def _may_be_one_run(logs: Sequence[LogFile]) -> bool:
+    """Says whether neither their processes nor their profiles show that these logs are of several runs."""
+    return have_distinct_processes(logs) and len({log.profile for log in logs if log.profile}) <= 1
 
 
 def _by_processes(logs: list[LogFile]) -> Iterator[Run]:
@@ -173,10 +192,17 @@ def _joined_by_messages(runs: list[Run]) -> list[Run]:
 
 
 def _has_multicasts_for(senders: Run, receivers: Run) -> bool:
-    """Says whether some logs multicast what others deliver, and share no group, process or multicast with them."""
-    groups = {group for log in receivers for group in log.groups}
-    if any(log.groups & groups for log in senders) or not have_distinct_processes(senders + receivers):
+    """Says whether some logs multicast what others deliver, and share no process or multicast with them."""
+    if not have_distinct_processes(senders + receivers):
         return False
+    groups = {group for log in receivers for group in log.groups}
+    if any(log.groups & groups for log in senders):
+        # These are no clients, and may be another run with the same names for its messages. So they count only if
+        # the receivers have no other reason to lack a multicast: they record their own, and have lost no log or line.
+        processes = {process for log in receivers for process in log.processes}
+        is_whole = all(log.mentioned <= processes and not log.may_lack_lines for log in receivers)
+        if not is_whole or not any(log.messages[0] for log in receivers) or not _may_be_one_run(senders + receivers):
+            return False
     sent = {message for log in senders for message in log.messages[0]}
     is_needed = False
     for log in receivers if sent else ():
@@ -197,8 +223,7 @@ def _joined_by_folders(runs: list[Run], folders: Iterable[Path]) -> list[Run]:
     for folder in folders:
         inside = [run for run in runs if any(log.folder.is_relative_to(folder) for log in run)]
         logs = [log for run in inside for log in run]
-        profiles = {log.profile for log in logs if log.profile}
-        if have_distinct_processes(logs) and len(profiles) <= 1:
+        if _may_be_one_run(logs):
             runs = [logs, *(run for run in runs if run not in inside)]
     return runs
 
@@ -210,15 +235,18 @@ def _with_idle_logs(runs: list[Run]) -> list[Run]:
     for run in runs:
         is_active = any(log.run or log.groups or log.has_deliveries for log in run)
         (kept if is_active else idle).append(run)
-    # A file that names no run and refers to no other log is a whole trace.
-    of_nodes = [(folder_of(run), run) for run in kept if len(run) > 1 or run[0].run or run[0].mentioned]
+    # A file that names no run and refers to no other log may be a whole trace. It comes second to the logs of nodes
+    # in its folder, and takes only logs that have events, such as a client's.
+    active = [(folder_of(run), bool(len(run) > 1 or run[0].run or run[0].mentioned), run) for run in kept]
     for logs in idle:
         lacks_header = logs[0].lacks_header
-        by_depth: dict[int, list[Run]] = {0: []}
-        for folder, run in of_nodes:
+        by_depth: dict[tuple[int, bool], list[Run]] = {(0, False): []}
+        for folder, is_of_nodes, run in active:
+            if not is_of_nodes and not (logs[0].processes and _may_be_one_run(run + logs)):
+                continue
             fits = lacks_header or (not run[0].run and have_distinct_processes(run + logs))
             if fits and folder_of(logs).is_relative_to(folder):
-                by_depth.setdefault(len(folder.parts), []).append(run)
+                by_depth.setdefault((len(folder.parts), is_of_nodes), []).append(run)
         nearest = by_depth[max(by_depth)]
         # A file that is cut off in its header may be the log that any of these runs lacks.
         if len(nearest) == 1 or (nearest and lacks_header):

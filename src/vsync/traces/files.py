@@ -79,6 +79,23 @@ def rereadable(path: Path | str) -> Iterator[Path]:
             raise
 
 
+def files_below(folder: Path) -> list[Path]:
+    """Returns the sorted files in and below a folder. It follows links, but enters no folder twice."""
+    files: list[Path] = []
+    seen = {*folder.resolve().parents}  # a link upwards would bring in everything beside the folder
+    tops = [folder]
+    for top in tops:  # links come last, so that a folder keeps its own name
+        for parent, folders, names in os.walk(top):
+            if Path(parent).resolve() in seen:
+                folders.clear()
+                continue
+            seen.add(Path(parent).resolve())
+            folders.sort()
+            tops += filter(Path.is_symlink, (Path(parent, name) for name in folders))
+            files += (Path(parent, name) for name in names)
+    return sorted(files)
+
+
 def is_trace(path: Path) -> bool:
     """Says whether a file has the name of a trace. A broken link counts, so that reading it fails."""
     return path.name.lower().endswith(SUFFIXES) and is_file_or_broken_link(path)

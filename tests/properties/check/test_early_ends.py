@@ -212,7 +212,8 @@ def test_a_merged_trace_marks_its_end_too(vsync) -> None:
         ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq", {"marks_end": False}, "violated: VirtualSynchrony"),
         ("p 1:pqr !a>p a m 2:pq | q 1:pqr 2:pq", {"marks_end": False}, "undecided: VirtualSynchrony"),
         ("p 1:pqr !a a m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "violated: VirtualSynchrony"),
-        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "violated: VirtualSynchrony"),  # it records no multicasts
+        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr", {"records": ["deliver"]}, "violated: VirtualSynchrony"),
+        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "undecided: VirtualSynchrony"),  # r may continue with !m>p
         # The system may deliver m in a later view, and p may have done so after its log ends.
         ("p 1:p !a a !m 2:p", {"without": ["SendingViewDelivery"]}, "holds"),
         ("p 1:p !a a !m 2:p x", {"without": ["SendingViewDelivery"]}, "violated: Atomicity"),

@@ -174,6 +174,34 @@ def test_a_node_that_never_met_the_others_in_its_folder_is_checked_with_them(in_
     assert split.verdict == check_file(trace("|".join(logs))).verdict
 
 
+@pytest.mark.parametrize("logs", [["p 1:pq !a a | q 1:pq a", "c !m>p"], ["p 1:p !m m", "q 2:q !n n m"]])
+def test_logs_without_a_common_view_are_joined_if_one_is_no_run_by_itself(in_a_folder, logs) -> None:
+    split = check_file(filed({log[0]: log for log in logs}, profile="fifo"))
+    assert split.holds
+    assert outcome(split) == outcome(check_file(trace("|".join(logs), profile="fifo")))
+
+
+@pytest.mark.parametrize("other", ["r 1:rs | s 1:rs", "r 1:rs m | s 1:rs m", "r 1:r gap m !n n"])
+def test_files_that_may_be_one_run_or_two_are_said_to_be_checked_apart(vsync, in_a_folder, other) -> None:
+    assert vsync("check", filed({"a": "p 1:pq !m m | q 1:pq m", "b": other}), "--allow", "gaps") == 0
+    assert "--merge" in vsync.out
+    assert "checked apart" in check_file(".").notes[-1]
+
+
+def test_a_linked_folder_is_checked_once(vsync, in_a_folder) -> None:
+    filed({"runs/1/t": "p 1:p", "elsewhere/t": "p 1:q", "unrelated/t": "p 1:p"})
+    for name, target in {"0": "1", "2": "../elsewhere", "loop": ".", "up": ".."}.items():
+        Path("runs", name).symlink_to(target)
+    assert vsync("check", "runs", "--json") == 1
+    assert [each["file"] for each in vsync.json["files"]] == ["runs/1/t.jsonl", "runs/2/t.jsonl"]
+
+
+@patch.dict(GUARANTEES)
+def test_a_custom_guarantee_that_yields_none_is_read_further(in_a_folder) -> None:
+    Path("sparse.py").write_text("def rule(events):\n    yield None\n    yield 'wrong', events[0]\n")
+    assert check_file(trace("p 1:p"), ["sparse:rule"]).violations
+
+
 def test_runs_of_different_profiles_may_share_a_folder(in_a_folder) -> None:
     filed({"p": "p 1:pq !m m", "q": "q 1:pq m"}, profile="fifo")
     assert check_file(filed({"r": "r 1:rs !m m", "s": "s 1:rs m"}, profile="primary")).holds

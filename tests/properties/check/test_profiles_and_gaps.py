@@ -153,6 +153,44 @@ def test_a_gap_may_hide_whatever_the_system_allows(logs: str, lost: str, header:
     assert check_file(trace(logs.format("gap"), **header), allow="gaps").holds
 
 
+EXPLAINED_BY_A_LOSS = [
+    ("p 1:pq ^a a b 2:p 3:pq 4:p | q 1:pq ^b b a {} 3:pq x", "leave", {}),
+    ("p 1:pqr 2:p 3:pqr 4:p | q 1:pqr ^b b a {0} 3:pqr x | r 1:pqr ^a a b {0} 3:pqr x", "leave", {}),
+    ("p 1:pq 2:pq | q 1:pq !a a {} 2:pq", "leave", {"profile": "partitionable"}),
+    ("p 1:pq ^a !b b 2:pq {0} | q 1:pq b 2:pq {0}", "a", {"profile": "same-view"}),
+    ("p 1:pq m 2:pq | q 1:pq 2:pq | c {}", "!m>p", {}),
+]
+
+
+@pytest.mark.parametrize(("logs", "lost", "header"), EXPLAINED_BY_A_LOSS)
+def test_what_a_lost_event_would_explain_is_not_violated(logs: str, lost: str, header: dict) -> None:
+    """That is a leave, the delivery of a message that has waited, or the only multicast."""
+    assert check_file(trace(logs.format(lost), **header)).holds
+    assert check_file(trace(logs.format(""), **header)).violations
+    assert not check_file(trace(logs.format("gap"), **header)).violations
+
+
+@pytest.mark.java
+def test_tlc_does_not_turn_what_a_lost_event_would_explain_into_a_violation(vsync) -> None:
+    for number, (logs, _, header) in enumerate(EXPLAINED_BY_A_LOSS):
+        trace(logs.format("gap"), f"{number}.jsonl", **header)
+    vsync("check", "--spec", "--json", ".")
+    assert {(each["disagreement"], each["error"]) for each in vsync.json["files"]} == {(None, None)}
+
+
+@pytest.mark.parametrize(
+    ("logs", "header"),
+    [
+        ("p 1:pq ^a a b 2:p 3:pq 4:pq | q 1:pq ^b b a gap 3:pq 4:pq", {}),
+        ("p 1:pq ^a a b 2:pq | q 1:pq ^b b a gap 2:pq", {}),
+        ("p 1:pq !a !b b 2:pq gap | q 1:pq b 2:pq gap", {"profile": "same-view"}),
+        ("p 1:pq m 2:pq | q 1:pq 2:pq | c gap", {"records": ["install", "deliver"]}),
+    ],
+)
+def test_what_no_lost_event_would_explain_is_violated(logs: str, header: dict) -> None:
+    assert check_file(trace(logs, **header)).violations
+
+
 def test_a_gap_in_another_view_hides_no_delivery_that_would_be_out_of_order() -> None:
     logs = "p 1:pq !z z 2:pq !a a !b b 3:pq | q 1:pq gap z 2:pq b 3:pq"
     assert check_file(trace(logs, profile="fifo")).verdict == "violated: ReliableFIFO"
@@ -175,3 +213,19 @@ def test_a_violation_that_depends_on_the_header_is_minimised(vsync, logs: str, h
     small = check_file("small.jsonl")
     assert small.verdict == check_file("t.jsonl").verdict
     assert small.counts.events <= 5
+
+
+@pytest.mark.parametrize("records", [None, ["install"]])
+def test_a_message_that_a_gap_affects_hides_no_conflict(records) -> None:
+    logs = "p 1:pqr !m m 2:pqr ^a a b | q 1:pqr m 2:pqr ^b b a | r 1:pqr gap 2:pqr"
+    assert check_file(trace(logs, records=records), allow="gaps").verdict == "undecided: WeakTotalOrder"
+
+
+@pytest.mark.parametrize("logs", ["p !m m", "p gap !m m", "p 1:p !m 2:p", "p 1:pq 2:pq | q 1:pq 2:pq"])
+def test_what_the_header_records_also_counts_in_a_long_trace(monkeypatch, logs: str) -> None:
+    path = trace(logs, records=["install", "deliver"])
+    short = check_file(path, require="VirtualSynchrony")
+    monkeypatch.setattr("vsync.check.file_check.UNFILTERED_MAX", 0)
+    monkeypatch.setattr("vsync.check.file_check.WHOLE_MAX", 0)
+    long = check_file(path, require="VirtualSynchrony")
+    assert (long.holds, long.first_events) == (short.holds, short.first_events)

@@ -65,7 +65,7 @@ def custom_violation(name: str, events: Sequence[ServiceEvent]) -> Violation | N
     checker = GUARANTEES[name]
     assert issubclass(checker, CustomGuarantee), "another guarantee has a checker"
     try:
-        found = next(iter(checker.function(tuple(events)) or ()), None)
+        found = next((each for each in checker.function(tuple(events)) or () if each is not None), None)
     except (Exception, SystemExit) as problem:
         raise InputError(f"{name}: the function raised {_describe(problem)}") from None
     if found is None:

@@ -49,6 +49,7 @@ class ViewDelivery:
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
         self.compact, self.found, self.causes, self.order = normalized.compact, found, causes, order
+        self.ending = normalized.ending
         self.is_gbcast = order.flags(GBCAST)
         self.is_ordered = order.flags(GBCAST, UNIFORM)  # within its view
         self.has_ordered = 1 in self.is_ordered
@@ -68,10 +69,12 @@ class ViewDelivery:
             if sample := next((getattr(span, name) for span in busy if getattr(span, name)), None):
                 self.found.kinds[group].add(kind)
                 self.found.samples[group].add(sample[0])
-        if not any(views):
+        recorded = self.ending.recorded_in(group)
+        self.found.kinds[group] |= recorded
+        if not any(views) and "install" not in recorded:
             return
         self.found.kinds[group].add("install")
-        if not busy:
+        if not busy and "deliver" not in recorded:
             return
         self.start, self.mark = self.mark + 1, self.mark + len(views)
         self.numbers = dict(enumerate(views, self.start))  # the number of each view, by its mark

@@ -21,7 +21,7 @@ from vsync.traces.compact import Log
 from vsync.traces.format import ABCAST, CBCAST, DEFAULT_GROUP, GBCAST, PRIMITIVES, UNIFORM
 from vsync.traces.spans import Span
 
-_ORDERED_WITH: Final = {
+ORDERED_WITH: Final = {
     CBCAST: (CBCAST, GBCAST),
     ABCAST: (ABCAST, UNIFORM, GBCAST),
     UNIFORM: (ABCAST, UNIFORM, GBCAST),
@@ -66,7 +66,7 @@ def _by_primitive(
     """Splits lacking messages into sets that must precede the same primitives, and returns a lack for each."""
     alike: defaultdict[tuple[str, ...], set[int]] = defaultdict(set)
     for m in causes:
-        alike[_ORDERED_WITH[PRIMITIVES[end.primitives[m]]]].add(m)
+        alike[ORDERED_WITH[PRIMITIVES[end.primitives[m]]]].add(m)
     return (_Lack(guarantee, group, log, own, primitives, effects) for primitives, own in alike.items())
 
 
@@ -79,7 +79,7 @@ def _skipped(end: End, last: LastView, span: Span, lacking: set[int], senders: l
         for m in dropwhile(lambda m: m not in lacking, sender.sent):
             primitive = PRIMITIVES[end.primitives[m]]
             if m in lacking:
-                skipped = dict.fromkeys(_ORDERED_WITH[primitive], m) | skipped
+                skipped = dict.fromkeys(ORDERED_WITH[primitive], m) | skipped
             elif primitive in skipped:
                 cause, sent = skipped[primitive], sender.log.sent
                 sentence: Words = [f"{sender.log.name} multicasts ", *mention(sent, cause)]

@@ -48,7 +48,7 @@ from rich.text import Text
 
 from vsync.check.many_files import CheckedTrace, check_merged, check_runs, find_logs, open_files, skipped_traces
 from vsync.check.profiles import CheckOptions
-from vsync.check.runs import LogFile, Run, have_distinct_processes, runs_among
+from vsync.check.runs import LogFile, Run, runs_among, unconnected_note
 from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
 from vsync.check.wording import listed
@@ -243,15 +243,10 @@ def _merge_advice(results: Sequence[FileResult], runs: Sequence[Run]) -> Iterato
         yield Text(f"{names} are logs of one run: --merge checks them as one trace.")
     one_process_each = all(each.check_result and each.check_result.counts.processes == 1 for each in results)
     is_amiss = any(each.check_result and (each.check_result.notes or each.exit) for each in results)
-    unnamed = [run for run in runs if not run[0].run and not run[0].stands_alone and not run[0].lacks_header]
-    their_logs = [log for run in unnamed for log in run]
     if not named and len(results) > 1 and one_process_each and is_amiss:
         yield Text("Each file has one process. If they are logs of one run, --merge checks them as one trace.")
-    elif 1 < len(unnamed) < len(their_logs) and have_distinct_processes(their_logs):
-        yield Text(
-            f"No view connects these {len(unnamed)} runs. If they are one, whose nodes have never met, "
-            "--merge checks them as one trace."
-        )
+    elif note := unconnected_note(runs):
+        yield Text(note)
 
 
 def _logs_by_run(logs: Sequence[LogFile]) -> list[list[str]]:
