@@ -20,6 +20,7 @@ from vsync.node.durability.holders import Listing
 from vsync.node.durability.joins import Fate
 from vsync.node.durability.machine import DurabilityMachine
 from vsync.node.supervision import data_guard
+from vsync.node.values.eras import clock_of
 from vsync.testing.nodes_machine import NodesMachine
 from vsync.tools.durability.coverage import Coverage
 from vsync_dev.machines.lifecycle_steps import RecordedSearch, steps_in, without_site_steps
@@ -185,3 +186,11 @@ def test_a_malformed_step_is_refused_with_its_line():
     step = {"action": "Durability!Apply", "node": "a:1", "arguments": {"count": "1"}, "variables": {"service": "kv"}}
     with pytest.raises(InputError, match="line 2 is not a step of Durability: a value has the wrong form"):
         check_protocol_with_tlc([[step]])
+
+
+def test_a_wall_clock_may_be_years_behind():
+    """A host without a clock battery starts in 1970, which is negative in the seconds of eras."""
+    run = steps_of(lambda state: None)
+    restart = next(line for line in run if line["action"] == "Durability!Restart")
+    restart["arguments"]["survey"]["clock"] = clock_of(0)
+    assert check_protocol_with_tlc([run])[0].accepted

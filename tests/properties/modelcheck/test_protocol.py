@@ -210,3 +210,12 @@ def test_a_missing_argument_is_named_with_its_line(tmp_path: Path) -> None:
         ]
         (tmp_path / "trace").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
         assert _missing_argument(tmp_path / "trace") == problem
+
+
+@pytest.mark.java
+def test_a_prefix_may_end_between_the_two_lines_of_a_crash() -> None:
+    """But a run that continues must have both."""
+    _, lines = read(traces_directory() / "good/site_views/joiners_ask_the_past.jsonl")
+    at = next(at for at, line in enumerate(lines) if line.get("action") == "SiteViews!Crash")
+    prefix, gap = check_protocol_with_tlc([lines[:at], lines[:at] + lines[at + 1 : at + 9]])
+    assert (prefix.accepted, prefix.unchecked, gap.accepted) == (True, 1, False)

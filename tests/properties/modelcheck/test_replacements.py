@@ -132,3 +132,33 @@ def test_the_report_has_the_warnings_of_tlc(vsync: Any, tmp_path: Path) -> None:
     assert vsync("check", "--model", "register", "--spec", tmp_path / "history", "--spec-directory", tmp_path) == 0
     report += unwrapped(vsync.out)
     assert [place for place in places if not re.search(place, report)] == [], report
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(
+    ("module", "name"), [("Groups", "Welcome"), ("VSProperties", "DeliveryIntegrity"), ("Store", "Call")]
+)
+def test_an_error_comes_with_all_that_tlc_has_said(module: str, name: str, vsync: Any, tmp_path: Path) -> None:
+    """Its line is that of the edited file, and the warning and the printed value before it are not lost."""
+    original = read_module(spec_file(f"{module}.tla"))
+    line = original.text.count("\n", 0, original.definitions[name].start) + 1
+    edit(tmp_path, module, name, "PrintT(6 * 7) /\\ [[count |-> 0] EXCEPT !.cuont = 1].cuont = 1")
+    file = tmp_path / f"{module}.tla"
+    file.write_text(file.read_text().replace("\nEXTENDS ", "\nEXTENDS TLC, "))
+    sequential("write a -", tmp_path / "history")
+    trace = traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl"
+    given = ("--model", "register", tmp_path / "history") if module == "Store" else (trace,)
+    assert vsync("check", "--spec", *given, "--spec-directory", tmp_path) == 2
+    error, _, warnings = unwrapped(vsync.out + vsync.err).partition("TLC warns")
+    assert "EXCEPT" in warnings
+    assert re.search(rf"to line {line}, col\w* \d+ (in|of module) {module}", error), error
+    assert "prints 42" in warnings
+
+
+@pytest.mark.java
+def test_an_error_does_not_hide_what_another_module_has_rejected(vsync: Any, tmp_path: Path) -> None:
+    edit(tmp_path, "TraceCbcast", "TraceNext", "[a |-> line].b = 1")
+    edit(tmp_path, "TraceSiteViews", "TraceNext", "line < 0 /\\ line' = line")
+    trace = traces_directory() / "good/cbcast/join_leave_crash.jsonl"
+    assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 2
+    assert "TraceSiteViews does not allow line" in unwrapped(vsync.out + vsync.err)

@@ -112,7 +112,7 @@ def _result(asked: _Question, whole: StoreVerdict, calls: StoreVerdict) -> SpecR
     elif disagreement and any(isinstance(each, Substep) for each in asked.lines):
         return _not_checked("it does not know the order of the dequeues within a drain")
     elif whole.gave_up and not disagreement:
-        return _not_checked(whole.gave_up)
+        return _not_checked("; ".join([whole.gave_up, *warnings_of_edits(whole)]))
     elif whole.gave_up:
         sentence = "TLC has not checked the watches"
     elif has_watches and len(asked.whole) > 1:

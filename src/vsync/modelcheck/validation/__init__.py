@@ -13,6 +13,7 @@ A trace has two kinds of events, and each has its own check. Both write the trac
   `by_value` spares TLC from evaluating expensive arguments again and again, and `pruning` from parsing what no step
   uses. `rejection` explains why a line is not allowed, and `mismatches` which message was skipped or changed.
   `omissions` says what a verdict leaves out, and `replacements` which edits of the specification TLC has not read.
+  `remarks` collects what TLC says beside a verdict.
 
 Begin with `agreement.check_by_spec`, which runs both checks, and compares TLC's verdict on the guarantees with that of
 the Python checker in `vsync.check`. If they differ, one of the two has a bug.

@@ -311,7 +311,8 @@ def _with_line_of_file(problem: InputError, numbers: Sequence[Sequence[int]]) ->
     """Returns the error of a writer, which counts the lines of the run, with the line number in its only file."""
     if not numbers:  # no writer has got the run
         return str(problem)
-    return re.sub(r"^line (\d+)", lambda found: f"line {numbers[0][int(found[1]) - 2]}", str(problem))
+    place = r"^((?:\w+ does not allow )?line )(\d+)"
+    return re.sub(place, lambda found: f"{found[1]}{numbers[0][int(found[2]) - 2]}", str(problem))
 
 
 def _at_line_of_file(check_result: ProtocolResult, numbers: Sequence[int]) -> ProtocolResult:

@@ -33,7 +33,7 @@ _ACTIONS: Final = ("Record",)
 _LETS: Final = {"Unsaid": re.compile(r"\s*LET said *== (.*)\n\s*\w+\(\w+\) *==")}
 #: The lines that a copy has more than its original: the head of an operator, and the end of its set.
 _ADDED: Final = re.compile(r"CHOOSE result_ \\in \{\($|_\} :$|^ \) : .*\} : TRUE")
-_PLACE: Final = re.compile(r"line (\d+)(, col \d+ to line )(\d+)(, col \d+ of module (\w+))")
+_PLACE: Final = re.compile(r"(?<=[Ll]ine )(\d+)(, col\w* \d+ to line )(\d+)(, col\w* \d+ (?:of module|in) (\w+))")
 
 
 def with_arguments_bound(module: Module) -> str:
@@ -73,6 +73,6 @@ def with_original_lines(message: str, copies: Path) -> str:
     def original(place: re.Match[str]) -> str:
         first, between, last, rest, module = place.groups()
         copy = copies / f"{module}.tla"
-        return f"line {line_in_original(copy, int(first))}{between}{line_in_original(copy, int(last))}{rest}"
+        return f"{line_in_original(copy, int(first))}{between}{line_in_original(copy, int(last))}{rest}"
 
     return _PLACE.sub(original, message)

@@ -22,6 +22,7 @@ import attrs
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync.modelcheck.validation.remarks import warnings_of, with_warnings
 from vsync.modelcheck.validation.replacements import edited, unread_edits
 
 MODULE: Final = "TraceStore"
@@ -304,5 +305,6 @@ def _search(traces: Sequence[KeyTrace], states_max: int) -> tuple[str, tuple[str
         is_brief = sum(len(trace.operations) for trace in traces) <= BRIEF_EVENTS_MAX
         result = run_tlc(module, config, library=module_folders(), brief=is_brief)
     if result.verdict is not TlcVerdict.HOLDS:
-        raise EngineError(f"TLC could not evaluate the histories: {result.verdict}: {result.message}")
-    return "\n".join(result.printed), result.warnings
+        problem = f"TLC could not evaluate the histories: {result.verdict}: {result.message}"
+        raise EngineError(with_warnings(problem, warnings_of(result)))
+    return "\n".join(result.printed), warnings_of(result)

@@ -170,7 +170,7 @@ def _recorded_traces(pieces: Sequence[Piece]) -> str:
     processes = _set(of_kind(names | scope, Kind.PROCESS))
     definitions, traces = _with_shared_values("<<" + ",\n  ".join(piece.text for piece in pieces) + ">>", "R")
     return (
-        "---- MODULE RecordedTraces ----\nEXTENDS Naturals, Sequences, TLC\n"
+        "---- MODULE RecordedTraces ----\nEXTENDS Integers, Sequences, TLC\n"
         'FirstInFirstOut == "fifo"\n'
         f"BeforeSites == {Kind.SITE.value}\nBeforeGroups == {Kind.GROUP.value}\n"
         f"RecordedProcesses == {_set(numbered or of_kind(scope, Kind.SITE))}\n"

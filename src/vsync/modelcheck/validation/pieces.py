@@ -27,6 +27,7 @@ from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
 from vsync.modelcheck.validation.by_value import with_original_lines
 from vsync.modelcheck.validation.piece_modules import Piece, Recorded, states_in, unended_in, write_modules
+from vsync.modelcheck.validation.remarks import warnings_of, with_warnings
 from vsync.modelcheck.validation.scope import fitted
 
 OnEvaluated = Callable[[Sequence[Evaluated]], None]
@@ -104,20 +105,22 @@ class Replayer:
                 if self.jvm is not None:
                     self.jvm.close()
                 return evolve(self, jvm=None, heap_mb=LARGE_HEAP_MB).run(pieces, telling=telling)
-            warnings = [with_original_lines(each, scratch) for each in result.warnings]
+            warnings = [with_original_lines(each, scratch) for each in warnings_of(result)]
+            message = with_original_lines(result.message, scratch)
         if self.jvm is not None and result.verdict in (TlcVerdict.PARSE_ERROR, TlcVerdict.CONFIG_ERROR):
             self.jvm.close()  # an edited module may have a layout that pruning misreads
             return evolve(self, jvm=None).run(pieces, telling=telling)
         for piece in pieces:
             piece.recorded.warnings.update(warnings)
-        warned = "".join(f"; TLC warns: {each}" for each in warnings)  # an error leaves no verdict to carry them
         if result.verdict is TlcVerdict.EVALUATION_ERROR:
-            raise InputError(
+            problem = (
                 f"a step of {module.removeprefix('Trace')} has an argument or variable that is missing or "
-                f"of the wrong type: {reason_of_failure(result.message)}{warned}"
+                f"of the wrong type, or the specification has a mistake: {reason_of_failure(message)}"
             )
+            raise InputError(with_warnings(problem, warnings))
         if result.verdict is not TlcVerdict.HOLDS:
-            raise EngineError(f"TLC could not replay the steps on {module}: {result.verdict}: {result.message}{warned}")
+            problem = f"TLC could not replay the steps on {module}: {result.verdict}: {message}"
+            raise EngineError(with_warnings(problem, warnings))
         if self.on_evaluated is not None:
             self.on_evaluated(result.evaluated)
         return result.printed

@@ -29,6 +29,7 @@ from typing import Final
 
 from attrs import evolve, field, frozen
 
+from vsync.errors import InputError
 from vsync.modelcheck.tla.tla_source import reading_once
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.validation.node_steps import is_recorded_step
@@ -152,7 +153,14 @@ def check_protocol_with_tlc(
 
     replayer = Replayer(timeout_seconds=timeout_seconds, stop=stop, on_evaluated=on_evaluated, on_accepted=on_accepted)
     of_writers = [[part for part in counted if part.writer is writer] for writer in writers]
-    _check_modules(replayer, [parts for parts in of_writers if parts], cores)
+    try:
+        _check_modules(replayer, [parts for parts in of_writers if parts], cores)
+    except InputError as error:
+        so_far = written[0].result()
+        if len(written) > 1 or so_far.accepted:
+            raise
+        # A forbidden step may be the reason why another module cannot be evaluated.
+        raise InputError(f"{so_far.module} does not allow line {so_far.line}: {so_far.reason}; and {error}") from error
     if explain:
         _explain(written, replayer)
     with reading_once():

@@ -29,6 +29,7 @@ from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 from vsync.modelcheck.validation.parts import Parts, whole_of
+from vsync.modelcheck.validation.remarks import warnings_of, with_warnings
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
@@ -174,13 +175,14 @@ def _results(
     """Yields the verdict on each sequence, for all formulas whose kinds of events it has."""
     for batch in _batches(sequences):
         result = _run_batch(batch, timeout_seconds, stop)
+        warnings = warnings_of(result)
         for sequence, verdict in zip(batch, _verdicts("\n".join(result.printed), batch), strict=True):
             lines = {key: sequence.events[index - 1].event.line for key, index in verdict.first_false.items()}
             conflicts = (key for key in verdict.in_conflict if sequence.ending.concerns(key[1]))
             yield TlcCheckResult(
                 first_events={key: line for key, line in lines.items() if sequence.can_check(*key)},
                 in_conflict=frozenset(key for key in conflicts if sequence.can_check(*key)),
-                warnings=result.warnings,
+                warnings=warnings,
             )
 
 
@@ -224,7 +226,8 @@ def _run_batch(batch: Sequence[_Sequence], timeout_seconds: float | None, stop: 
             brief=sum(len(sequence.events) for sequence in batch) <= BRIEF_EVENTS_MAX,
         )
     if result.verdict is not TlcVerdict.HOLDS:
-        raise EngineError(f"TLC could not evaluate {len(batch)} traces: {result.verdict}: {result.message}")
+        problem = f"TLC could not evaluate {len(batch)} traces: {result.verdict}: {result.message}"
+        raise EngineError(with_warnings(problem, warnings_of(result)))
     return result
 
 

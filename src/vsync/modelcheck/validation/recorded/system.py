@@ -147,6 +147,8 @@ def _with_effects_in_place(lines: list[Numbered]) -> list[Numbered]:
     chains: list[list[Numbered]] = []
     last: dict[str, list[Numbered]] = {}
     stops = {line["site"]: [(number, line)] for number, line in reversed(lines) if line["action"] in _STOPS}
+    if lines[-1][1]["action"] == "Flush!Crash" and lines[-1][1]["site"] not in stops:
+        lines = lines[:-1]  # a prefix ends between the two lines of a crash, and the second one is the step
     for number, line in lines:
         site, action = line["site"], line["action"]
         chain = last.get(site)

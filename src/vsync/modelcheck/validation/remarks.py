@@ -1,0 +1,23 @@
+"""Collects what TLC says beside a verdict, so that it reaches the user even if the run ends in an error."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from vsync.modelcheck.tlc.tlc import TlcResult
+
+#: What the Trace modules print for the verdict. Any other value comes from a PrintT in an edited specification.
+_REPORT: Final = re.compile(r'<<\s*"(accepted|passed|differs|breaks|state|ended|false|checked|conflicts?|gave up)",')
+
+
+def warnings_of(result: TlcResult) -> tuple[str, ...]:
+    """Returns TLC's warnings, and one for each different value that the specification has printed."""
+    printed = dict.fromkeys(" ".join(value.split()) for value in result.printed if not _REPORT.match(value))
+    return (*result.warnings, *(f"The specification prints {value}" for value in printed))
+
+
+def with_warnings(error: str, warnings: Iterable[str]) -> str:
+    """Returns the message of an error with the warnings before it, which often name its cause."""
+    return "; TLC warns: ".join([error, *warnings])
