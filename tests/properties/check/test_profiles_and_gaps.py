@@ -159,12 +159,13 @@ EXPLAINED_BY_A_LOSS = [
     ("p 1:pq 2:pq | q 1:pq !a a {} 2:pq", "leave", {"profile": "partitionable"}),
     ("p 1:pq ^a !b b 2:pq {0} | q 1:pq b 2:pq {0}", "a", {"profile": "same-view"}),
     ("p 1:pq m 2:pq | q 1:pq 2:pq | c {}", "!m>p", {}),
+    ("p 1:pq !m m 2:pq | q 1:pq {} 2:pq", "m", {"records": ["install"]}),
 ]
 
 
 @pytest.mark.parametrize(("logs", "lost", "header"), EXPLAINED_BY_A_LOSS)
 def test_what_a_lost_event_would_explain_is_not_violated(logs: str, lost: str, header: dict) -> None:
-    """That is a leave, the delivery of a message that has waited, or the only multicast."""
+    """That is a leave, a delivery, even of a message that has waited, or the only multicast."""
     assert check_file(trace(logs.format(lost), **header)).holds
     assert check_file(trace(logs.format(""), **header)).violations
     assert not check_file(trace(logs.format("gap"), **header)).violations

@@ -76,7 +76,7 @@ class _Sequence:
         """Whether the group, or all groups together, have the kinds of events that a guarantee needs."""
         across_groups = GUARANTEES[name].across_groups
         kinds = {each.event.kind for each in self.events if across_groups or group in each.groups}
-        return not lacking(name, kinds | self.ending.recorded)
+        return not lacking(name, kinds | self.ending.recorded_in(group))
 
 
 @attrs.define
