@@ -291,3 +291,19 @@ def test_a_gap_of_a_process_that_is_only_the_name_of_a_file_is_pointed_out(vsync
     Path(log).write_text(sent_at("1") + "dropped\n")
     assert vsync("import", "p.toml", log, "-o", "t.jsonl", "--allow", "gaps") == 0
     assert ("capture (?P<process>" in vsync.out) == warns
+
+
+@pytest.mark.parametrize("prefix", ["Jan  2 10:00:00 h rsyslogd[5]", "2026-01-02T10:00:00.1+00:00 h rsyslogd"])
+@pytest.mark.parametrize(
+    "notice",
+    [
+        "imjournal: 3 messages lost",
+        "imjournal from <h:app>: begin to drop messages",
+        "imuxsock[pid 7]: 3 messages lost",
+        "imuxsock lost 3 messages from pid 7",
+    ],
+)
+def test_lines_that_rsyslog_has_dropped_are_a_gap(prefix, notice):
+    """That holds for each of its inputs, and for both of its file formats."""
+    events = imported(HEAD + RULES, {"a.log": f"sent 1\n{prefix}: {notice} due to rate-limiting\nsent 5\n"})
+    assert [event.get("label") for event in events] == [None, "gap", None]

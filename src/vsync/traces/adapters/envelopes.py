@@ -47,9 +47,9 @@ _PREFIXED: Final = re.compile(
 )
 _HEADING: Final = re.compile(r"==> (.{1,4096}) <==")
 """How `tail` and `head` announce the next file."""
-_SUPPRESSED: Final = re.compile(
-    r"Suppressed \d+ messages from |imuxsock.{0,200} messages (?:lost )?due to rate-limiting"
-)
+_SUPPRESSED: Final = re.compile(r"Suppressed \d+ messages from ")
+_RATE_LIMITED: Final = re.compile(r"im(?:uxsock|journal|udp|p?tcp|file)\b.{0,300} due to rate-limiting")
+"""As an input of rsyslog says that it drops lines. The journal still has those."""
 _HIDDEN: Final = re.compile(r"\[[\d.]{1,12} ?[BKMG] blob data\]$")
 _REPEATED: Final = re.compile(r" ?message repeated (?P<times>\d{1,9}) times: \[ ?(?P<text>.*)\]")
 _LAST_REPEATED: Final = re.compile(
@@ -113,6 +113,12 @@ def _refuse_same_beginning(beginning: Sequence[LogLine], earlier: Sequence[LogLi
     if len(pairs) == len(earlier) and all(line._replace(origin=other.origin) == other for line, other in pairs):
         for line, other in pairs:
             _refuse_overlap(line, [other])
+
+
+def _reports_loss(line: str, prefix: re.Match[str] | None) -> bool:
+    """Whether a line, which may have a `prefix` of syslog, is a collector's notice that it has dropped others."""
+    start = prefix.end() if prefix else 0
+    return bool(_SUPPRESSED.match(line, start) or _RATE_LIMITED.match(line, start))
 
 
 def _without_colours(text: str) -> str:
@@ -207,12 +213,13 @@ class _Reader:
         elif (repeated := _LAST_REPEATED.fullmatch(text)) and repeated["host"] in self._last_of_host:
             again = self._last_of_host[repeated["host"]]._replace(origin=origin, time=repeated["time"])
             yield from [again] * min(int(repeated["times"]), REPEATS_MAX)
-        elif (syslog := _SYSLOG.match(text)) and (syslog["pid"] or (syslog["old"] and syslog["host"])):
+        elif _reports_loss(text, syslog := _SYSLOG.match(text)):
+            self._last_of_host.clear()
+            yield LogLine(origin, None, None)
+        elif syslog and (syslog["pid"] or (syslog["old"] and syslog["host"])):
             for line in self._of_syslog(origin, text, syslog):
                 self._last_of_host[syslog["host"]] = line
                 yield line
-        elif _SUPPRESSED.match(text):
-            yield LogLine(origin, None, None)
         else:
             self._last_of_host.clear()  # a repetition may be of this line, whose host is not known
             yield LogLine(origin, text, self._heading)
@@ -223,9 +230,6 @@ class _Reader:
         self._continued = (" " * prefix.end(), stream, time)
         if _HIDDEN.match(text):
             raise InputError(f"{origin}: journalctl has hidden this line as {text}: export the log with --all")
-        if _SUPPRESSED.match(text):
-            yield LogLine(origin, None, None)
-            return
         repeated = _REPEATED.fullmatch(text)
         text = repeated["text"] if repeated else text
         if prefix["tag"] == "vsync" and not prefix["pid"] and "vsync: " not in text:
