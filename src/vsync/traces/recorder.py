@@ -43,17 +43,18 @@ class Recorder:
         self.process = Path(path).stem if process is None else process
         first = encoded(header_fields(Header(**{"marks_end": True, **header})))
         self._reader = TraceReader(io.BytesIO(first), str(path))
-        self._lock, self._lines = threading.Lock(), 1
+        # A signal handler may record in the midst of another call. A plain lock would hang, and a buffered file raise.
+        self._lock, self._lines = threading.RLock(), 1
+        self._unwritten = b""
         self._owes_end_mark = bool(self._reader.header.marks_end)
         try:
             Path(path).parent.mkdir(parents=True, exist_ok=True)
-            self._file = open(path, "xb")  # noqa: SIM115
+            self._file = open(path, "xb", buffering=0)  # noqa: SIM115
         except OSError as problem:
             raise InputError(
                 f"{path}: cannot create the log ({problem.strerror}): use a new name for each start of a process"
             ) from problem
-        self._file.write(first)
-        self._file.flush()
+        self._append(first)
 
     def install(self, view: int | None, members: Iterable[Name], **fields: Any) -> None:
         """Records that the process installs a view.
@@ -131,7 +132,9 @@ class Recorder:
     def close(self) -> None:
         """Writes the end mark, and closes the file."""
         try:
-            self._mark_end(self.process)
+            with self._lock:
+                self._mark_end(self.process)
+                self._append(b"")  # whatever a full disk has left
         finally:
             self._file.close()
 
@@ -145,8 +148,18 @@ class Recorder:
         with self._lock:
             if self._owes_end_mark:
                 self._owes_end_mark = False
-                self._file.write(encoded(end_mark(process)))
-                self._file.flush()
+                self._append(encoded(end_mark(process)))
+
+    def _append(self, line: bytes) -> None:
+        """Writes a line. What a full disk does not take is kept for the next call, so that the log has no hole."""
+        rest, self._unwritten = self._unwritten + line, b""
+        try:
+            while rest:
+                rest = rest[self._file.write(rest) :]
+        except OSError as problem:
+            if problem.errno:  # otherwise it comes from a signal handler, and the line may have been written
+                self._unwritten = rest
+            raise
 
     def _write(self, event: str, **given: Any) -> None:
         fields = {"event": event, "process": self.process, "time": datetime.now(UTC).isoformat(timespec="milliseconds")}
@@ -157,6 +170,5 @@ class Recorder:
             raise InputError(f"a field of the event {event} is not JSON ({problem}): pass a string") from None
         with self._lock:
             self._reader.event(self._lines + 1, json.loads(line))
-            self._file.write(line)
-            self._file.flush()
+            self._append(line)
             self._lines += 1

@@ -38,10 +38,11 @@ class TraceWriter:
             self._stream: BinaryIO = sys.stdout.buffer
         else:
             target = self._target = Path(os.path.realpath(self._path))
-            if target.is_file() or not (self._path.exists() or target.is_symlink()):  # only a loop is still a link
+            is_new = not (self._path.exists() or target.is_symlink())  # only a loop is still a link
+            if is_new or (target.is_file() and not _descriptor_of_log(self._path)):
                 self._partial = target.with_name(f".{target.name}.{os.getpid()}.part")
             try:
-                self._stream = open(self._partial or self._path, "wb")
+                self._stream = _open_to_write(self._partial or self._path)
             except OSError as problem:
                 raise InputError(f"{self._path}: cannot write the trace: {problem.strerror}") from problem
         try:
@@ -106,7 +107,7 @@ def whole_file(path: Path) -> Iterator[Path]:
     import shutil  # only here: with what they import, these two take more than a megabyte
     import tempfile
 
-    special = path.exists() and not path.is_file()
+    special = (path.exists() and not path.is_file()) or bool(_descriptor_of_log(path))
     target = path if special else path.resolve()
     if not path.name or target.is_dir():
         raise InputError(f"{path}: this is a directory: name a file in it")
@@ -116,7 +117,7 @@ def whole_file(path: Path) -> Iterator[Path]:
     try:
         yield partial
         if special:
-            with partial.open("rb") as whole, target.open("wb") as place:
+            with partial.open("rb") as whole, _open_to_write(target) as place:
                 shutil.copyfileobj(whole, place)
         else:
             os.replace(partial, target)
@@ -124,6 +125,24 @@ def whole_file(path: Path) -> Iterator[Path]:
         raise InputError(f"{path}: cannot write the file ({problem.strerror}): name another") from problem
     finally:
         partial.unlink(missing_ok=True)
+
+
+def _descriptor_of_log(path: Path) -> int | None:
+    """Returns 1 or 2 if a path leads to a file that standard output or error goes to, and that has content.
+
+    With `>> ci.log`, /dev/stdout is a link to that log. Replacing or truncating it would destroy its earlier lines.
+    """
+    for descriptor in (1, 2):
+        with contextlib.suppress(OSError):
+            found = path.stat()
+            if found.st_size and os.path.samestat(found, os.fstat(descriptor)):
+                return descriptor
+    return None
+
+
+def _open_to_write(path: Path) -> BinaryIO:
+    descriptor = _descriptor_of_log(path)
+    return open(os.dup(descriptor) if descriptor else path, "wb")
 
 
 def encoded(fields: Mapping[str, Any]) -> bytes:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import gzip
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -100,3 +102,43 @@ def test_a_suggested_check_allows_what_this_one_has_allowed(vsync) -> None:
     recorded("a")
     assert vsync("check", "a.jsonl", "--allow", "missing-logs") == 0
     assert "vsync check --all a.jsonl --allow missing-logs" in vsync.out
+
+
+def test_a_signal_handler_may_record_while_it_interrupts_the_recorder() -> None:
+    """It runs in the thread that holds the recorder's lock, and must not wait for that."""
+    program = """
+import signal, sys, vsync
+for number in range(30):
+    try:
+        with vsync.Recorder(f"{number}.jsonl") as log:
+            signal.signal(signal.SIGALRM, lambda *_: (log.crash(), sys.exit()))
+            signal.setitimer(signal.ITIMER_REAL, 0.002)
+            while True:
+                log.mark("busy")
+    except SystemExit:
+        pass
+"""
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
+    for number in range(30):
+        with open_trace(f"{number}.jsonl") as reader:
+            assert [*reader][-1].kind == "crash"
+
+
+@pytest.mark.parametrize("stream", ["stdout", "stderr"])
+def test_a_file_for_standard_output_keeps_what_its_log_has(stream: str) -> None:
+    """With `>> ci.log`, /dev/stdout is a link to that log, which must not be replaced."""
+    Path("ci.log").write_text("earlier\n")
+    program = f"""
+import pathlib, sys
+from vsync.traces.format import Header
+from vsync.traces.writer import TraceWriter, write_whole
+write_whole(pathlib.Path("/dev/{stream}"), "report ")
+with TraceWriter("/dev/{stream}", Header()):
+    pass
+print("later", file=sys.{stream})
+"""
+    with open("ci.log", "ab") as log:
+        subprocess.run([sys.executable, "-c", program], check=True, **{stream: log})
+    earlier, report, trace, later = Path("ci.log").read_text().split()
+    assert (earlier, report, later) == ("earlier", "report", "later")
+    assert "vsync-trace" in trace
