@@ -30,7 +30,7 @@ from vsync.testing.failed_runs import report_failure
 from vsync.testing.failures import OwnFrames, asserted
 from vsync.testing.histories.verdict import evidence_optional
 from vsync.testing.machine_search import CURRENT, MachineSearch
-from vsync.testing.processes import task_errors
+from vsync.testing.processes.exceptions import task_errors
 from vsync.testing.programs import Draws as Draws
 from vsync.testing.stepping import SteppedCluster
 

@@ -11,27 +11,35 @@ A kill cancels the tasks of a process. But suppose that an exception is leaving 
 the end of the block waits for a partitioned network. The cancellation would replace the exception, and nobody would
 learn whether the program catches it. So that task is cancelled only when the exception has got as far as it goes.
 The same holds for a task that waits for that one, as in ``asyncio.gather``.
+
+The opposite happens too: a ``finally`` block calls the dead node, ``Excluded`` replaces the cancellation, and a retry
+loop catches that. Such a task is cancelled again when it comes round, this time outside its ``try`` block.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
-import inspect
 import math
+import sys
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 from functools import partial
 from heapq import heappop, heappush
 from itertools import count
-from types import FrameType
 from typing import Any, Final, cast
 
 from vsync.errors import InputError
 from vsync.node.client.journal import Recorder
-from vsync.node.values.events import Excluded
+from vsync.testing.waiting_tasks import (
+    LoopDetector,
+    awaited_by,
+    cancel_out_of_loop,
+    errors_leaving_blocks,
+    waits_in_application,
+)
 
 ITERATION_SECONDS: Final = 1e-5
 """How long an iteration of the loop takes, so that time passes even if no task ever waits for it."""
@@ -62,7 +70,8 @@ class VirtualProcess:
         self.on_error: Callable[[BaseException], bool] = lambda error: False
         self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
         self.disk: Any = None  # the ``VirtualDisk`` of its host
-        self._has_failed_task = False
+        self._has_failed_task = self._must_end = False
+        self._awaited: dict[tuple[object, object], list[Any]] = {}
         self._loop = loop
         self._context = contextvars.copy_context()
         self._context.run(PROCESS.set, self)
@@ -99,9 +108,19 @@ class VirtualProcess:
             self._loop.call_soon(self._cancel_unwound, UNWINDING_ITERATIONS_MAX, context=self._loop.kernel)
         for task in list(self.tasks):
             task.cancel()
+            self._watch(task, LoopDetector(task))
         if self.disk:
             self.disk.process_killed(self)
         self._update()
+
+    async def end_cleanups(self) -> None:
+        """Let no cleanup of this killed process wait any longer, because its successor needs its files."""
+        self._must_end = True
+        late = [*filter(waits_in_application, self.tasks)]
+        for task in late:
+            task.cancel()
+        if late:
+            await asyncio.sleep(UNWINDING_ITERATIONS_MAX * ITERATION_SECONDS)
 
     def block_until(self, when: float) -> None:
         """Run nothing more of this process before this time."""
@@ -128,12 +147,16 @@ class VirtualProcess:
             return future._exception is not None and self.raised_while_alive(future._exception) is not None
         if errors_leaving_blocks(future):
             return True
-        awaited = [each for each in _awaited_by(future) if each not in waiting]  # tasks may wait for each other
+        # Remembered for as long as this wait lasts, since a task that has just ended no longer shows whom it wakes.
+        wait = future, getattr(future, "_fut_waiter", None)
+        if not self._awaited.get(wait):
+            self._awaited[wait] = awaited_by(future, self.tasks)
+        awaited = [each for each in self._awaited[wait] if each not in waiting]  # tasks may wait for each other
         return any(self._carries_error(each, (*waiting, future)) for each in awaited)
 
     def _let_error_arrive_first(self, task: _Task) -> None:
         """``gather`` raises what its first child raises, which must not be the cancellation of a sibling."""
-        children = [child for child in _awaited_by(task) if not child.done()]
+        children = [child for child in awaited_by(task, self.tasks) if not child.done()]
         carrier = next(filter(self._carries_error, children), None)
         if carrier is None:
             return
@@ -155,6 +178,22 @@ class VirtualProcess:
                 task.cancel()
         if iterations_left and self.tasks:
             self._loop.call_soon(self._cancel_unwound, iterations_left - 1)
+
+    def _watch(self, task: Any, detector: LoopDetector) -> None:
+        """Look at a task of the killed process after each of its steps, so that it does not live on."""
+
+        def after_step(*_: object) -> None:
+            if task.done():
+                return
+            is_late = self._must_end and waits_in_application(task)
+            if not task.is_unwinding and (is_late or detector.has_come_round()):
+                cancel_out_of_loop(task)
+            self._watch(task, detector)
+
+        if task._fut_waiter:
+            task._fut_waiter.add_done_callback(after_step, context=self._loop.kernel)
+        else:
+            self._loop.call_soon(after_step, context=self._loop.kernel)
 
     def _task_ended(self, task: Any) -> None:
         del self.tasks[task]
@@ -194,37 +233,14 @@ def _is_application_timer(handle: Any) -> bool:
     if isinstance(callback, partial):
         callback = callback.func
     package = str(getattr(callback, "__module__", "")).partition(".")[0]
-    return isinstance(handle, asyncio.TimerHandle) and package not in ("asyncio", "vsync")
+    starts_task = getattr(callback, "__name__", "") in ("create_task", "ensure_future")
+    return isinstance(handle, asyncio.TimerHandle) and (starts_task or package not in ("asyncio", "vsync"))
 
 
-def frames_of(task: asyncio.Future[Any]) -> Iterator[FrameType]:
-    """Yield the frames in which a task waits, the outermost first. A plain future has none."""
-    coroutine: Any = task.get_coro() if isinstance(task, asyncio.Task) else None
-    while frame := getattr(coroutine, "cr_frame", None):
-        yield frame
-        coroutine = coroutine.cr_await
-
-
-def _awaited_by(future: Any) -> list[Any]:
-    """Return the futures for which this one waits: directly, or through ``gather``, ``wait`` or ``wait_for``."""
-    for frame in frames_of(future):
-        if frame.f_code is asyncio.wait.__code__:
-            return [*frame.f_locals["fs"]]
-        if frame.f_code is asyncio.wait_for.__code__ and asyncio.isfuture(frame.f_locals["fut"]):
-            return [frame.f_locals["fut"]]
-    waiter = getattr(future, "_fut_waiter", None)
-    return [*getattr(waiter or future, "_children", [waiter] if waiter else [])]
-
-
-def errors_leaving_blocks(task: asyncio.Future[Any]) -> list[BaseException]:
-    """Return the exceptions with which a task waits at the end of ``async with`` blocks, if they may be failures."""
-    arguments: list[object] = []
-    for frame in frames_of(task):
-        if frame.f_code.co_name == "__aexit__":
-            names, rest, _, values = inspect.getargvalues(frame)
-            arguments += [*map(values.get, names), *values.get(rest or "", ())]
-    errors = [each for each in arguments if isinstance(each, BaseException)]
-    return [each for each in errors if not isinstance(each, asyncio.CancelledError | Excluded)]
+def is_being_cancelled() -> bool:
+    """Return whether the current task is. Before Python 3.13, a ``TaskGroup`` whose child fails makes it seem so."""
+    task = asyncio.current_task()
+    return bool(task and task.cancelling() and not getattr(task, "was_woken_by_group", False))
 
 
 def block(seconds: float) -> None:
@@ -258,8 +274,10 @@ class _Future(asyncio.Future[Any]):
 class _Task(asyncio.Task[Any]):
     number: int
     is_unwinding = False  # its process is killed, and will cancel it in a moment
+    was_woken_by_group = False  # its latest cancellation came from its own ``TaskGroup``, which lets none of those out
 
     def cancel(self, msg: Any = None) -> bool:
+        self.was_woken_by_group = sys._getframe(1).f_code.co_qualname == "TaskGroup._on_task_done"
         return self.is_unwinding or super().cancel(msg)
 
     def __hash__(self) -> int:

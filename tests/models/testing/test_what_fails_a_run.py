@@ -1,10 +1,11 @@
 """A simulation swallows no failure of the application, and invents none."""
 
 import asyncio
+import contextlib
 
 import pytest
 
-from vsync import InputError, tools
+from vsync import Excluded, InputError, tools
 from vsync.testing import COUNTER, History, SteppedCluster, check_linearizable, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
@@ -68,6 +69,23 @@ async def in_wait(node, error) -> None:
     tasks[1].result()
 
 
+async def in_a_generator(node, error) -> None:
+    async def values():
+        yield await in_a_group(node, error)
+
+    async with contextlib.asynccontextmanager(values)():
+        pass
+
+
+async def in_shield(node, error) -> None:
+    await asyncio.shield(in_a_group(node, error))
+
+
+async def in_as_completed(node, error) -> None:
+    for each in asyncio.as_completed([asyncio.sleep(100), in_a_group(node, error)]):
+        await each
+
+
 async def as_a_cause(node, error) -> None:
     try:
         await in_a_group(node, ValueError())
@@ -103,6 +121,7 @@ def partition_and_kill(main, *, by_the_end: bool) -> None:
 
 PLACES = [(each, KeyError) for each in (in_a_group, in_a_service, in_a_child_task, beside_a_member)]
 PLACES += [(each, KeyError) for each in (in_gather, in_wait_for, in_wait, as_a_cause)]
+PLACES += [(each, KeyError) for each in (in_a_generator, in_shield, in_as_completed)]
 PLACES += [(with_a_lock, KeyError), (with_a_key, KeyError), (before_a_slow_cleanup, AssertionError)]
 
 
@@ -181,8 +200,14 @@ def test_a_stray_cancellation_fails_the_run() -> None:
         future.cancel()
         await future
 
-    with pytest.raises(RuntimeError, match="main raised CancelledError"):
-        simulate(stray, nodes=1)
+    async def after_a_failed_child(node) -> None:
+        with contextlib.suppress(ExceptionGroup):
+            await in_a_child_task(node, KeyError())
+        await stray()
+
+    for main in (stray, after_a_failed_child):
+        with pytest.raises(RuntimeError, match="main raised CancelledError"):
+            simulate(main, nodes=1)
     with pytest.raises(RuntimeError, match="faults raised CancelledError"):
         simulate(lambda node: node.ready(), nodes=1, faults=stray)
     with pytest.raises(RuntimeError, match="function raised CancelledError"), OneNode() as state:
@@ -236,10 +261,13 @@ def test_a_cleanup_that_waits_for_a_killed_task_does_not_fail_the_end_of_the_run
 @pytest.mark.parametrize("settings", [{}, {"record": "run"}])
 def test_the_timers_of_an_application_die_with_it(is_overdue: bool, settings) -> None:
     """Even one that has become due during a pause does."""
-    fired = []
+    fired, queue = [], asyncio.Queue()
+    late = queue.put(3)
 
     async def main(node) -> None:
         asyncio.get_running_loop().call_at(1, fired.append, node.number)
+        if node.number == 3:
+            asyncio.get_running_loop().call_at(1, asyncio.create_task, late)
 
     async def faults(cluster) -> None:
         await asyncio.sleep(0.5)
@@ -249,7 +277,84 @@ def test_the_timers_of_an_application_die_with_it(is_overdue: bool, settings) ->
         await asyncio.sleep(1)
 
     simulate(main, faults=faults, **settings)
+    late.close()
     assert sorted(fired) == [1, 2]
+    assert queue.empty()
+
+
+@pytest.mark.parametrize("backs_off", [False, True])
+def test_a_retry_loop_does_not_survive_a_kill(backs_off: bool) -> None:
+    """Its cleanup calls the dead node, so that ``Excluded`` replaces the cancellation."""
+    rounds = []
+
+    async def main(node) -> None:
+        keys = tools.Map(service := tools.Service(node, "s"), "keys")
+        tools.Recovery(service)
+        async with service:
+            for _ in range(50):
+                try:
+                    try:
+                        await asyncio.sleep(0.3)
+                        rounds.append(asyncio.get_running_loop().time())
+                    finally:
+                        await keys.put("busy", False)
+                except Excluded:
+                    if backs_off:
+                        await asyncio.sleep(1)
+
+    with SteppedCluster(main, nodes=1, directories=True) as stepped:
+        for _ in range(2):  # the second start needs the log that the first had open
+            stepped.step(lambda cluster: cluster.start(1))
+            stepped.wait(3)
+            assert rounds
+            rounds.clear()
+            stepped.step(lambda cluster: cluster.crash(1))
+            stepped.wait(3)
+            assert not rounds
+
+
+@pytest.mark.parametrize("seconds", [0, 0.1])
+@pytest.mark.parametrize("around", [lambda work: work, asyncio.gather])
+def test_a_slow_cleanup_does_not_lock_the_log_against_a_restart(seconds: float, around) -> None:
+    """A real process would not run it at all."""
+
+    async def serve(node) -> None:
+        tools.Recovery(service := tools.Service(node, "s"))
+        async with service:
+            try:
+                await asyncio.sleep(100)
+            finally:
+                await asyncio.sleep(10)
+
+    async def main(node) -> None:
+        await around(serve(node))
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.crash(1)
+        if seconds:
+            await asyncio.sleep(seconds)
+        cluster.start(1)
+
+    simulate(main, nodes=1, faults=faults, directories=True, seconds=4)
+
+
+def test_an_exception_that_the_test_is_handling_is_no_failure_of_a_run() -> None:
+    """Python makes it the context of each cancellation."""
+    try:
+        raise AssertionError("of an earlier run")
+    except AssertionError:
+        simulate(lambda node: asyncio.sleep(100), nodes=1, seconds=1)
+
+
+def test_main_can_skip_its_test() -> None:
+    """The test must not pass without its assertions."""
+
+    async def main(node) -> None:
+        pytest.skip("a library is missing")
+
+    with pytest.raises(pytest.skip.Exception):
+        simulate(main, nodes=1)
 
 
 def test_slow_shutdowns_do_not_time_out_the_step_of_a_machine() -> None:

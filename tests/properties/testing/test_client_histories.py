@@ -655,3 +655,12 @@ def test_a_read_may_return_the_initial_value_of_a_built_in_model_whatever_its_ty
     history = History()
     history.record("a", "read", result=initial)
     assert check_linearizable(history, Model(initial, REGISTER.step))
+
+
+@pytest.mark.parametrize(("count", "status"), [(1, "holds"), (2, "violated")])
+def test_a_model_may_return_a_dict_with_the_keys_that_were_recorded(count: int, status: str) -> None:
+    """The history has only their form in JSON."""
+    red = enum.Enum("Color", {"RED": "red"}).RED
+    history = History()
+    history.record(1, "read", result={red: count})
+    assert check_linearizable(history, Model({red: 1}, lambda state, *_: (state, state))).status == status

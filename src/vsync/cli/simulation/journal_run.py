@@ -29,7 +29,7 @@ from vsync.testing.journal_steps import Detail, JournalTeller, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
 from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
 from vsync.testing.players.reader import Observer, Reader
-from vsync.testing.processes import task_errors
+from vsync.testing.processes.exceptions import task_errors
 
 
 def step_as_json(step: ToldStep) -> dict[str, Any]:

@@ -9,6 +9,7 @@ importing its class, and the checkers can still tell it from a dict, or from ano
 from __future__ import annotations
 
 import base64
+import contextlib
 import enum
 import math
 from collections.abc import Hashable
@@ -108,6 +109,9 @@ def describes(result: Any, value: Any) -> bool:
     if isinstance(result, dict) and isinstance(form, dict):
         if isinstance(value, _Named):  # JSON leaves out private attributes
             form = {key: item for key, item in form.items() if key in result or not str(key).startswith("_")}
+        if any(isinstance(key, _Named) for key in form):  # the model may have the originals, such as enums
+            with contextlib.suppress(TypeError):
+                result = {_as_key(key): item for key, item in result.items()}
         keys = {key: key if key in result else str(key) for key in form}
         return len(keys) == len(result) == len(result.keys() & keys.values()) and all(
             describes(result[keys[key]], item) for key, item in form.items()

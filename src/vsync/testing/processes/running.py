@@ -1,17 +1,12 @@
-"""The processes of a simulated cluster: how they are started, paused and killed, and how their errors end the run."""
+"""The processes of a simulated cluster: how they are started, paused, stopped and killed."""
 
 from __future__ import annotations
 
-import ast
 import asyncio
-import linecache
-import re
 import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from itertools import count
 from pathlib import Path
-from traceback import format_exception, walk_tb
-from types import FrameType
 from typing import Any, Final, Literal, TypeVar
 
 from attrs import field, frozen
@@ -25,13 +20,18 @@ from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
 from vsync.node.storage.database import StorageError
-from vsync.node.values.events import Excluded
 from vsync.node.values.settings import Settings
-from vsync.testing.failures import is_pytest_failure, kinds
+from vsync.testing.failures import is_pytest_failure
 from vsync.testing.hosts import Hosts, address_of
-from vsync.testing.players.made_calls import is_application
+from vsync.testing.processes.exceptions import (
+    failure_behind,
+    hidden_by_stop,
+    is_failed_assertion,
+    task_errors,
+    unless_excluded,
+)
 from vsync.testing.virtual_disk import VirtualDisk
-from vsync.testing.virtual_loop import VirtualProcess, errors_leaving_blocks, frames_of
+from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
 
 Part = Literal["application", "daemon"]
@@ -59,13 +59,7 @@ class _Running:
 
     def failure_behind(self, error: BaseException, name: str) -> BaseException | None:
         """Return the failure, if any, behind the exception that ends the current task, which runs ``name``."""
-        if isinstance(error, asyncio.CancelledError):
-            task = asyncio.current_task()
-            if self.process.is_killed or self.stopping.is_set() or (task and task.cancelling()):
-                return _replaced_by(error, self.process)
-            return stray_cancellation(error, name)
-        failure = self.process.raised_while_alive(error)
-        return _unless_excluded(failure) if self.process.is_killed else failure
+        return failure_behind(error, name, self.process, is_stopping=self.stopping.is_set())
 
 
 class NodeProcesses(Hosts):
@@ -288,7 +282,8 @@ class NodeProcesses(Hosts):
             return
         task, only = self._main_tasks[number, part], part if self.has_daemons else None
         if not running.stopping.is_set():  # a second cancellation would cut the shutdown short
-            self._report_errors_in_flight(number, running.process, task)
+            for failure in hidden_by_stop(number, running.process, task):
+                self._fail(failure, number)
             running.stopping.set()
             running.process.run(asyncio.get_running_loop().call_soon, task.cancel)  # a paused process gets it later
         await asyncio.wait([task], timeout=SHUTDOWN_SECONDS_MAX)
@@ -299,17 +294,6 @@ class NodeProcesses(Hosts):
             Log(self._address(number)).warning(f"killing the {part}, which has not exited {late}")
             self._timeline.fault([number], "is", f"killed {late}", only=only)
         self._kill([number], only=only)
-
-    def _report_errors_in_flight(self, number: int, process: VirtualProcess, main: asyncio.Task[None]) -> None:
-        """SIGTERM replaces an exception that waits at the end of a block, and nobody learns whether it is caught."""
-        for task in process.tasks:
-            places = [(frame, frame.f_lineno) for frame in frames_of(task)]
-            for error in errors_leaving_blocks(task)[:1]:
-                if task is main and _is_failed_assertion(error) and not _may_catch_assertion(places):
-                    self._fail(error, number)
-                elif any(is_application(frame.f_code.co_filename) for frame, _ in walk_tb(error.__traceback__)):
-                    problem = f"stopping node {number} may hide this exception: make sure that your program catches it"
-                    warnings.warn(f"{problem}\n{''.join(format_exception(error))}", stacklevel=1)
 
     def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
         keys = self._parts(numbers, only)
@@ -371,7 +355,7 @@ class NodeProcesses(Hosts):
                 try:
                     result = await self._main(node)
                 except task_errors() as error:
-                    if (failure := _unless_excluded(running.failure_behind(error, "main"))) is not None:
+                    if (failure := unless_excluded(running.failure_behind(error, "main"))) is not None:
                         running.failures_of_main.append(failure)
                     raise
                 has_returned = True
@@ -382,6 +366,8 @@ class NodeProcesses(Hosts):
                 await asyncio.Event().wait()  # the others may need this node for their majority
 
         async def serve() -> None:
+            if self.has_directories and (predecessor := self._killed.get((number, "application"))):
+                await predecessor.end_cleanups()
             while not stopping.is_set():
                 self._were_paused.discard(number)
                 try:
@@ -419,7 +405,7 @@ class NodeProcesses(Hosts):
         def report(error: BaseException) -> None:
             process = running.process
             is_removed = process in self._killed_when_removed if process.is_killed else self._is_removed(number)
-            if is_removed and not _is_failed_assertion(error):
+            if is_removed and not is_failed_assertion(error):
                 return
             if isinstance(error, StorageError) and self._hosts.get(number) in self._damaged:
                 verb, rest = "refuses", "its damaged files, and exits"
@@ -446,64 +432,3 @@ class NodeProcesses(Hosts):
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
         running.process.on_error = report_pytest_failure
         self._main_tasks[number, part] = running.process.run(asyncio.create_task, report_errors())
-
-
-def task_errors() -> tuple[type[BaseException], ...]:
-    """Return the exceptions that may stand for a failure of the run, if they end a task."""
-    return (*kinds(), BaseExceptionGroup, asyncio.CancelledError)
-
-
-def stray_cancellation(error: asyncio.CancelledError, name: str) -> RuntimeError:
-    """Return the failure of a function that has died of the cancellation of something that it awaited."""
-    problem = f"{name} raised CancelledError, but was not cancelled: catch that where it awaits a cancelled task"
-    return RuntimeError(problem).with_traceback(error.__traceback__)
-
-
-def _is_failed_assertion(error: BaseException) -> bool:
-    return is_pytest_failure(error) or BaseExceptionGroup("", [error]).subgroup(AssertionError) is not None
-
-
-def _unless_excluded(error: BaseException | None) -> BaseException | None:
-    if isinstance(error, BaseExceptionGroup):
-        return error.split(Excluded)[1]
-    return None if isinstance(error, Excluded) else error
-
-
-def _replaced_by(cancellation: BaseException, process: VirtualProcess) -> BaseException | None:
-    """Return the exception whose cleanup this cancellation has interrupted, if nothing would have caught it."""
-    error = cancellation.__context__
-    if error is None or error.__traceback__ is None:
-        return None
-    _, *places = walk_tb(cancellation.__traceback__)  # the first is the simulator's own
-    # One that follows a cancellation may have failed only because of the crash.
-    if _is_failed_assertion(error) and not isinstance(error.__context__, asyncio.CancelledError):
-        return None if _may_catch_assertion(places) else error
-    if any(error is each for each in process.errors_in_flight):
-        for frame, line in places:
-            if _handlers_around(frame, line):
-                break
-            if frame is error.__traceback__.tb_frame:  # the frames below it belong to the cleanup
-                return _unless_excluded(error)
-    return None
-
-
-def _may_catch_assertion(places: Iterable[tuple[FrameType, int]]) -> bool:
-    own = [(frame, line) for frame, line in places if is_application(frame.f_code.co_filename)]
-    caught = " ".join(each for place in own for each in _handlers_around(*place))
-    return bool(re.search(r"\b(AssertionError|Exception|BaseException)\b", caught))
-
-
-def _handlers_around(frame: FrameType, line: int) -> list[str]:
-    """Return the text of each clause that may catch an exception at this line, or that may have caught one.
-
-    Only the source tells: at run time, an ``except`` block that waits looks just like a ``finally`` block.
-    """
-    source = "".join(linecache.getlines(frame.f_code.co_filename))
-    caught: list[str] = []
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.stmt) and frame.f_code.co_firstlineno <= node.lineno <= line <= (node.end_lineno or 0):
-            if isinstance(node, ast.Try | ast.TryStar):
-                caught += [ast.unparse(each.type) if each.type else "BaseException" for each in node.handlers]
-            elif isinstance(node, ast.With):  # as with ``suppress`` or ``pytest.raises``
-                caught += map(ast.unparse, node.items)
-    return caught if source else ["BaseException"]

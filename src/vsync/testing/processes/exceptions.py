@@ -1,0 +1,114 @@
+"""Decides which exception of a simulated process fails the run.
+
+A crash or a stop cancels the tasks of a process. What they raise because of that is no failure. But the cancellation
+may replace an exception that was already on its way out, and that is a failure unless the program would have caught it.
+"""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import linecache
+import re
+import sys
+import warnings
+from collections.abc import Iterable, Iterator
+from traceback import format_exception, walk_tb
+from types import FrameType
+
+from vsync.node.values.events import Excluded
+from vsync.testing.failures import is_pytest_failure, kinds
+from vsync.testing.players.made_calls import is_application
+from vsync.testing.virtual_loop import VirtualProcess, is_being_cancelled
+from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of
+
+
+def failure_behind(
+    error: BaseException, name: str, process: VirtualProcess, *, is_stopping: bool
+) -> BaseException | None:
+    """Return the failure, if any, behind the exception that ends the current task, which runs ``name``."""
+    if isinstance(error, asyncio.CancelledError):
+        if process.is_killed or is_stopping or is_being_cancelled():
+            return _replaced_by(error, process)
+        return stray_cancellation(error, name)
+    failure = process.raised_while_alive(error)
+    return unless_excluded(failure) if process.is_killed else failure
+
+
+def hidden_by_stop(number: int, process: VirtualProcess, main: asyncio.Task[None]) -> Iterator[BaseException]:
+    """Yield the failures that SIGTERM would replace at the end of a block. Warn of exceptions that might be caught."""
+    for task in process.tasks:
+        places = [(frame, frame.f_lineno) for frame in frames_of(task)]
+        for error in errors_leaving_blocks(task)[:1]:
+            if task is main and is_failed_assertion(error) and not _may_catch_assertion(places):
+                yield error
+            elif any(is_application(frame.f_code.co_filename) for frame, _ in walk_tb(error.__traceback__)):
+                problem = f"stopping node {number} may hide this exception: make sure that your program catches it"
+                warnings.warn(f"{problem}\n{''.join(format_exception(error))}", stacklevel=1)
+
+
+def task_errors() -> tuple[type[BaseException], ...]:
+    """Return the exceptions that may end the run, if they end a task."""
+    pytest = sys.modules.get("pytest")
+    skips = [pytest.skip.Exception] if pytest else []
+    return (*kinds(), *skips, BaseExceptionGroup, asyncio.CancelledError)
+
+
+def stray_cancellation(error: asyncio.CancelledError, name: str) -> RuntimeError:
+    """Return the failure of a function that has died of the cancellation of something that it awaited."""
+    problem = f"{name} raised CancelledError, but was not cancelled: catch that where it awaits a cancelled task"
+    return RuntimeError(problem).with_traceback(error.__traceback__)
+
+
+def is_failed_assertion(error: BaseException) -> bool:
+    """Return whether this comes from ``assert`` or ``pytest.fail``, or is a group with such an exception."""
+    return is_pytest_failure(error) or BaseExceptionGroup("", [error]).subgroup(AssertionError) is not None
+
+
+def unless_excluded(error: BaseException | None) -> BaseException | None:
+    """Return what is left of an exception without ``Excluded``, which only restarts ``main``."""
+    if isinstance(error, BaseExceptionGroup):
+        return error.split(Excluded)[1]
+    return None if isinstance(error, Excluded) else error
+
+
+def _replaced_by(cancellation: BaseException, process: VirtualProcess) -> BaseException | None:
+    """Return the exception whose cleanup this cancellation has interrupted, if nothing would have caught it."""
+    error = cancellation.__context__
+    if error is None or error.__traceback__ is None:
+        return None
+    _, *places = walk_tb(cancellation.__traceback__)  # the first is the simulator's own
+    if not any(frame is error.__traceback__.tb_frame for frame, _ in places):
+        return None  # the whole simulation runs in the ``except`` block of this exception
+    # One that follows a cancellation may have failed only because of the crash.
+    if is_failed_assertion(error) and not isinstance(error.__context__, asyncio.CancelledError):
+        return None if _may_catch_assertion(places) else error
+    if any(error is each for each in process.errors_in_flight):
+        for frame, line in places:
+            if _handlers_around(frame, line):
+                break
+            if frame is error.__traceback__.tb_frame:  # the frames below it belong to the cleanup
+                return unless_excluded(error)
+    return None
+
+
+def _may_catch_assertion(places: Iterable[tuple[FrameType, int]]) -> bool:
+    own = [(frame, line) for frame, line in places if is_application(frame.f_code.co_filename)]
+    caught = " ".join(each for place in own for each in _handlers_around(*place))
+    return bool(re.search(r"\b(AssertionError|Exception|BaseException)\b", caught))
+
+
+def _handlers_around(frame: FrameType, line: int) -> list[str]:
+    """Return the text of each clause that may catch an exception at this line, or that may have caught one.
+
+    Only the source tells: at run time, an ``except`` block that waits looks just like a ``finally`` block.
+    """
+    source = "".join(linecache.getlines(frame.f_code.co_filename))
+    caught: list[str] = []
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.stmt) and frame.f_code.co_firstlineno <= node.lineno <= line <= (node.end_lineno or 0):
+            if isinstance(node, ast.Try | ast.TryStar):
+                caught += [ast.unparse(each.type) if each.type else "BaseException" for each in node.handlers]
+            elif isinstance(node, ast.With):  # as with ``suppress`` or ``pytest.raises``
+                caught += map(ast.unparse, node.items)
+    return caught if source else ["BaseException"]
