@@ -63,6 +63,7 @@ class FailedRun:
         traces: One for each bootstrap of the cluster, the latest last.
         journals: The content of each journal, by the name of its file, if they were written.
         entries: The same journals, decoded.
+        own_journal: The setting ``journal``, if the user has given one. The run then has no ``journals`` to save.
         steps: The steps that a search has drawn for it, in words.
         how_to_repeat: The instructions for making this run again.
     """
@@ -72,6 +73,7 @@ class FailedRun:
     traces: Sequence[bytes]
     journals: Mapping[str, bytes] = field(factory=dict)
     entries: Sequence[Sequence[Entry]] = ()
+    own_journal: str = ""
     steps: Sequence[str] = ()
     how_to_repeat: str = ""
 
@@ -237,15 +239,30 @@ def _what_to_run(run: FailedRun, divergence: Divergence | None, main: str, trace
         commands = divergence_commands(divergence, str(journals), main)
         lines += [f"This {effect}: {command}" for command, effect in commands.items()]
     elif divergence:
-        command, *_ = divergence_commands(divergence, "journals", main)
-        lines.append('To reach your code, create an empty folder journals, and add journal="journals/app.journal".')
-        lines.append(f"Then this names the lines that sent the messages: {command}")
+        lines += _without_saved_journals(run, divergence, main)
     if run.journals:
         lines.append("The next command shows all steps. Add --only KEY for fewer, or --page run.html for a picture.")
         lines.append(f"To replay its calls: vsync replay {quoted(journals)} --step --bodies")
     else:
         lines.append(f"The trace is in {trace}: see vsync show {quoted(trace)} -o page.html")
     return "\n".join(lines)
+
+
+def _without_saved_journals(run: FailedRun, divergence: Divergence, main: str) -> list[str]:
+    """Return the lines that say how to get from a divergence to the code, if the report has saved no journals."""
+    cause = run.error._cause if isinstance(run.error, ReplicasDiffer) else None
+    if cause and cause.update is None:  # a replay compares states only in the journals that a search has saved
+        without = " without journal=" if run.own_journal else ""
+        return [f"To reach your code, repeat this run{without}. The search then saves its journals."]
+    folder = os.path.dirname(run.own_journal)
+    command, *_ = divergence_commands(divergence, folder or "journals", main)
+    if folder:
+        return [f"This names the lines that sent the messages: {command}"]
+    remedy = "move the journals of this run there" if run.own_journal else 'add journal="journals/app.journal"'
+    return [
+        f"To reach your code, create an empty folder journals, and {remedy}.",
+        f"Then this names the lines that sent the messages: {command}",
+    ]
 
 
 def _report_text(run: FailedRun, told: Sequence[ToldStep], divergence: Divergence | None, command: str) -> str:

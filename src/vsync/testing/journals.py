@@ -76,6 +76,7 @@ class JournalReplay(Generic[T]):
         player: After ``run``, it says whether and when the replay departed from the recorded run.
         result: What ``main`` has returned, if it ``has_returned``.
         last_error: What ``main`` has raised last, even if that was only when the replay shut it down.
+        unhandled_errors: What its other tasks and its callbacks have raised, and nobody has caught.
     """
 
     player: ExactPlayer
@@ -84,6 +85,7 @@ class JournalReplay(Generic[T]):
         self.path, self.reader = path, Reader(path)
         self.result: T | None = None
         self.last_error: BaseException | None = None
+        self.unhandled_errors: list[BaseException] = []
         self.has_returned = self.is_stopped = False
         self._main = main
         self._uses_disk = may_use_disk and self.reader.opened is None
@@ -94,6 +96,7 @@ class JournalReplay(Generic[T]):
             tempfile.TemporaryDirectory(prefix="vsync-replay-") as scratch,
             asyncio.Runner(loop_factory=VirtualLoop) as runner,
         ):
+            runner.get_loop().set_exception_handler(self._note_unhandled)
             end = runner.run(self._run(self._settings(scratch)))
         if end:
             raise end
@@ -131,6 +134,11 @@ class JournalReplay(Generic[T]):
         """End the replay after the application's current step."""
         self.is_stopped = self.player.is_over = True
         self._playing.cancel()
+
+    def _note_unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if "exception" in context:
+            self.unhandled_errors.append(context["exception"])
+        loop.default_exception_handler(context)
 
     def _settings(self, scratch: str) -> Settings:
         """Return the recorded settings, with an empty data directory: the application may keep its own files there."""

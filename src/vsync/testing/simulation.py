@@ -198,6 +198,7 @@ class Simulation:
             traces=traces,
             journals={path.name: data for path, data in journals.items()},
             entries=entries,
+            own_journal=str(self.cluster._settings.get("journal") or ""),
             how_to_repeat=how_to_repeat,
         )
 

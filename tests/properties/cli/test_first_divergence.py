@@ -4,6 +4,7 @@ import os
 import re
 import runpy
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -342,3 +343,81 @@ def test_a_script_replays_with_its_pickled_classes_unless_it_now_exits_early(vsy
     Path("fair.py").write_text(SCRIPT.replace("# end", end))
     assert vsync("replay", "fair.journal", "--main", "fair.py") == code
     assert ('in the journal: join("b")' in vsync.out) == bool(end)
+
+
+def test_each_of_several_saved_runs_has_its_replicas_compared(vsync):
+    (_, folder, *options), *_ = commands_in(report_of("plain"))
+    shutil.copytree(folder, "another")
+    assert vsync("replay", folder, "another", *options) == 1
+    assert vsync.out.count("still differ") == 2
+    Path("fair.py").write_text(PROGRAM.replace('= change["claim"]', '+= change["claim"]'))
+    assert vsync("replay", folder, "another", *options) == 0
+
+
+def test_the_report_knows_of_the_setting_journal(vsync):
+    """The states are compared only in the journals that a search saves itself, so it must not suggest others."""
+    Path("mine").mkdir()
+    report = report_of("results", simulate, journal="mine/app.journal")
+    assert "journal=" not in report
+    assert vsync(*commands_in(report)[0]) == 1
+    report = report_of("plain", schedule=[], journal="mine/app.journal")
+    assert "without journal=" in report
+    assert not commands_in(report)
+
+
+def test_a_stop_says_if_an_earlier_call_has_differed(vsync):
+    _, stop, _ = commands_in(report_of("plain"))
+    Path("fair.py").write_text(PROGRAM.replace('send("visit")', 'send("look")'))
+    assert vsync(*stop) == 0
+    assert 'cbcast("look")' in vsync.out
+
+
+BESIDE_MAIN = """
+import asyncio, pytest
+
+async def check():
+    pytest.fail("no")
+
+async def main(node):
+    async with node.join("fair"):
+        {}
+        await asyncio.sleep(30)
+"""
+
+
+@pytest.mark.parametrize("line", ["asyncio.create_task(check())", "kept = asyncio.create_task(check())"])
+def test_what_fails_a_search_in_another_task_fails_its_replay(vsync, line):
+    Path("fair.py").write_text(BESIDE_MAIN.format(line))
+    with pytest.raises(pytest.fail.Exception) as caught:
+        search(runpy.run_path("fair.py")["main"], seconds=1, schedule=[])
+    (words,) = commands_in("\n".join(caught.value.__notes__))
+    assert vsync(*words, "--main", "fair.py") == 1
+    Path("fair.py").write_text(BESIDE_MAIN.format(line).replace('pytest.fail("no")', "pass"))
+    assert vsync(*words, "--main", "fair.py") == 0
+
+
+NUMBERED = """
+from stalls import tickets
+
+async def main(node):
+    async with node.join("fair") as group:
+        await group.abcast(next(tickets.numbers))
+"""
+
+
+@pytest.mark.parametrize("folder", ["here", "installed"])
+def test_each_journal_finds_fresh_globals_in_the_package_of_the_program(vsync, monkeypatch, folder):
+    """One package has no `__init__.py`, and the other is outside the working directory."""
+    package = Path(folder, "stalls").resolve()
+    package.mkdir(parents=True)
+    (package / "tickets.py").write_text("numbers = iter(range(9))")
+    (package / "app.py").write_text(NUMBERED)
+    if folder == "installed":
+        (package / "__init__.py").touch()
+        Path("here").mkdir()
+    monkeypatch.chdir("here")
+    monkeypatch.syspath_prepend(package.parent)
+    simulate(runpy.run_path(str(package / "app.py"))["main"], nodes=1, journal="one.journal")
+    shutil.copy("one.journal", "two.journal")
+    del sys.modules["stalls"], sys.modules["stalls.tickets"]
+    assert vsync("replay", ".", "--main", "stalls.app") == 0

@@ -14,6 +14,7 @@ from vsync import tools
 from vsync.testing import simulate
 from vsync.testing.journals import JournalReplay
 from vsync.tools.members.upgrades import Upgrade, upgraded_view
+from vsync.tools.rpc.barriers import caught_up_everywhere
 
 
 @pytest.fixture(scope="module", params=sorted(FOLDER.glob("journals/*.tar.xz")), ids=lambda path: path.name)
@@ -124,3 +125,17 @@ def test_a_request_that_the_journal_never_names_is_answered_as_by_older_members(
 def test_a_changed_call_is_noticed_also_in_the_entries_and_groups_of_the_tools(stored, run, old, new, tmp_path):
     (tmp_path / "changed.py").write_text((stored / "3.11/program.py").read_text().replace(old, new))
     assert replayed(stored / "3.11" / run / "n.2.journal", tmp_path / "changed.py")[0]
+
+
+def test_a_barrier_that_only_comes_earlier_is_no_change_of_the_read(changed, monkeypatch):
+    async def late_barrier(*arguments):
+        await asyncio.sleep(0.0002)
+        await caught_up_everywhere(*arguments)
+
+    async def main(node, barrier=late_barrier):
+        monkeypatch.setattr("vsync.tools.data.replicated.caught_up_everywhere", barrier)
+        tools.Map(service := tools.Service(node, "shop"), "stock", int)
+        async with service:
+            await tools.Map(tools.Client(node, "shop"), "stock", int).get("apples", linearizable=True)
+
+    assert changed(main, barrier=caught_up_everywhere).reader.difference is None

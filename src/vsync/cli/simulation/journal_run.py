@@ -96,6 +96,9 @@ class JournalRun(Observer):
             failure = end if end.code else None
         except task_errors() as error:
             failure = error
+        if self._replicas and not (failure or self._replay.is_stopped):  # `pytest.fail` fails a run from any task
+            recorded = map(self._replicas.recorded_error_behind, self._replay.unhandled_errors)
+            failure = next(filter(None, recorded), None)
         if self._replicas and not (failure or self._replay.is_stopped or self._replay.has_returned):
             failure = self._replicas.recorded_error_behind(self._replay.last_error)
             if failure:
@@ -225,6 +228,8 @@ class JournalRun(Observer):
     def _conclude(self, failure: BaseException | None) -> str:
         replay, contents, show = self._replay, self._contents, self._terminal.show
         if self.has_quit or replay.is_stopped:
+            if replay.reader.difference:
+                show(Text(f"A call has differed before this stop: {replay.difference_text()}.", "yellow"))
             show(Text("Stopped."))
             return "stopped"
         if departure := self._departure():

@@ -59,9 +59,30 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
             raise InputError(f"--{option} does not apply to journals: leave it out, or replay the recordings")
     names = [arguments.file, *arguments.program]
     journals = sorted(map(contents_of, _journals_in(names)), key=lambda each: (each.node, each.began or 0))
-    steps = _Steps(_failure_of([each.path for each in journals]), arguments, terminal)
     if not arguments.main:
-        return _describe(journals, steps, arguments, terminal)
+        return _describe(journals, _Steps(_failure_of(journals), arguments, terminal), arguments, terminal)
+    folders: defaultdict[Path, list[Contents]] = defaultdict(list)
+    for each in journals:
+        folders[each.path.parent].append(each)
+    if len(folders) == 1 or arguments.until or not any(map(_failure_of, folders.values())):
+        return _replay_run(journals, names, arguments, terminal)
+    # A search saves each run in a folder, and only the replicas of one run can be compared.
+    if arguments.page:
+        raise InputError(f"--page is for one run, but there are {len(folders)}: name only one folder")
+    outcomes = []
+    for folder, of_run in sorted(folders.items()):
+        outcomes.append(_replay_run(of_run, [str(folder)], arguments, terminal))
+        terminal.show(Text())
+    worst = max(outcomes, key=lambda outcome: RESULTS.index(outcome.fields["result"]))
+    reports = [report for outcome in outcomes for report in outcome.fields["journals"]]
+    return Outcome(exit=worst.exit, fields={**worst.fields, "journals": reports})
+
+
+def _replay_run(
+    journals: list[Contents], names: list[str], arguments: argparse.Namespace, terminal: Terminal
+) -> Outcome:
+    """Run the program on the journals of one run. The commands that are suggested call it by these `names`."""
+    steps = _Steps(_failure_of(journals), arguments, terminal)
     runs = sorted({str(each.path.parent) for each in journals if each.path.with_name(FAILURE_TRACE).is_file()})
     if runs and not (steps.failure or arguments.until):
         terminal.say(f"The replicas are not compared. For that, name the folder of one run, as in {command(runs[0])}.")
@@ -120,12 +141,12 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     return Outcome(exit=code, fields=fields | {"result": result})
 
 
-def _failure_of(journals: list[Path]) -> Failure | None:
+def _failure_of(journals: list[Contents]) -> Failure | None:
     """Return the failure of a search, if these are all the journals that it has saved."""
-    trace = journals[0].with_name(FAILURE_TRACE)
+    trace = journals[0].path.with_name(FAILURE_TRACE)
     if not trace.is_file():
         return None
-    if {each.resolve() for each in _journals_in([str(trace.parent)])} != {each.resolve() for each in journals}:
+    if {each.resolve() for each in _journals_in([str(trace.parent)])} != {each.path.resolve() for each in journals}:
         return None
     with open_trace(trace) as reader:
         return failure_of(reader.header)

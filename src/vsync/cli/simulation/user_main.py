@@ -50,10 +50,21 @@ def imported_main(name: str, *, as_script: bool = False) -> Iterator[Main[Any]]:
             yield main
         finally:
             sys.modules["__main__"] = own_main
-            for each in set(sys.modules) - before:
-                file = getattr(sys.modules[each], "__file__", None) or ""
-                if file.startswith(tuple(folders)) and is_application(file) and "-packages" not in file:
-                    del sys.modules[each]
+            _forget(set(sys.modules) - before, tuple(folders), "" if is_file else source.partition(".")[0])
+
+
+def _forget(modules: set[str], folders: tuple[str, ...], package: str) -> None:
+    """Unload those of the modules that are the program's own: in its folders, or in its package wherever that is."""
+    for name in sorted(modules):
+        file = getattr(sys.modules[name], "__file__", None) or ""
+        is_nearby = file.startswith(folders) and "-packages" not in file
+        is_in_package = name.partition(".")[0] == package and file.endswith(".py")  # an extension loads only once
+        if (is_nearby or is_in_package) and is_application(file):
+            module = sys.modules.pop(name)
+            # A folder without `__init__.py` stays loaded, and `from folder import name` would find the module in it.
+            parent, _, attribute = name.rpartition(".")
+            if getattr(sys.modules.get(parent), attribute, None) is module:
+                delattr(sys.modules[parent], attribute)
 
 
 def _move_to_main(owner: object, module: str) -> None:
