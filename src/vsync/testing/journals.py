@@ -22,6 +22,7 @@ from vsync.testing.players.exact import ExactPlayer
 from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import REQUIRED_CALL_SECONDS
 from vsync.testing.players.tolerant import Diverged as Diverged
+from vsync.testing.processes.exceptions import is_failed_assertion
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.version import __version__
 
@@ -98,6 +99,8 @@ class JournalReplay(Generic[T]):
         ):
             runner.get_loop().set_exception_handler(self._note_unhandled)
             end = runner.run(self._run(self._settings(scratch)))
+        for error in filter(is_failed_assertion, self.unhandled_errors):  # as in a simulation
+            raise error
         if end:
             raise end
 

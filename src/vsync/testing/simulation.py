@@ -25,6 +25,7 @@ from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.failed_runs import FailedRun, report_failure
 from vsync.testing.failures import OwnFrames, kinds
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outages, inject
+from vsync.testing.processes.exceptions import is_failed_assertion
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
@@ -218,7 +219,14 @@ class Simulation:
 
     def _new_loop(self) -> VirtualLoop:
         self._loop = VirtualLoop()
+        self._loop.set_exception_handler(self._note_unhandled)
         return self._loop
+
+    def _note_unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        """asyncio only logs the error of a callback, or of a task that nobody awaits. An assertion has to count."""
+        if "exception" in context and is_failed_assertion(context["exception"]):
+            self.cluster._errors.append(context["exception"])
+        loop.default_exception_handler(context)
 
     def _close_loop(self) -> None:
         loop, self._loop = self._loop, None

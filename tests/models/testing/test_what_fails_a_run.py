@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 from vsync import Excluded, InputError, tools
-from vsync.testing import COUNTER, History, SteppedCluster, check_linearizable, search, simulate
+from vsync.testing import COUNTER, History, SteppedCluster, check_linearizable, replay, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
 
@@ -395,3 +395,22 @@ def test_search_takes_on_trace_as_simulate_does() -> None:
 
 async def idle(node) -> None:
     pass
+
+
+@pytest.mark.parametrize("where", ["a task", "a timer", "a task whose error is caught"])
+def test_a_failed_assertion_that_nobody_sees_fails_the_run_and_its_replay(where) -> None:
+    def check() -> None:
+        raise AssertionError("overdrawn")
+
+    async def audit() -> None:
+        check()
+
+    async def main(node) -> None:
+        work = asyncio.get_running_loop().call_later(0.1, check) if where == "a timer" else asyncio.create_task(audit())
+        await asyncio.sleep(0.5)
+        if "caught" in where:
+            await asyncio.gather(work, return_exceptions=True)
+
+    for run in (lambda: simulate(main, nodes=1, journal="journal"), lambda: replay(main, "journal")):
+        with contextlib.nullcontext() if "caught" in where else pytest.raises(AssertionError, match="overdrawn"):
+            run()
