@@ -15,9 +15,10 @@ from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models, refuse_unknown_constants, select
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import MODELS, update_results
+from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.theorems import refuse_other_theorem
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.modelcheck.catalog.verdicts import bounds_of
+from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of
 from vsync.modelcheck.tla.configurations import Listed, refuse_ignored
 
 GOOD = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
@@ -202,3 +203,63 @@ def test_the_run_to_a_failed_assertion_is_told_but_not_as_a_violation(vsync: Com
     for told in (vsync.out, (tmp_path / "A.txt").read_text()):
         assert "x = 7" in told
         assert "violate" not in told
+
+
+@pytest.mark.parametrize(
+    ("root", "inner", "given", "is_applied"),
+    [
+        ("EXTENDS Inner", "VARIABLE x\nLimit == 2", "= 5", True),
+        ("EXTENDS Inner", "LOCAL Limit == 2", "= 5", False),
+        ("I == INSTANCE Inner", "Limit == 2", "= 5", False),
+        ("I == INSTANCE Inner", "Limit == 2", "= [Inner] 5", True),
+        ("INSTANCE Inner", "Limit == 2", "= 5", True),
+        ("INSTANCE Inner", "VARIABLE x\nLimit == 2", "= 5", False),
+        ("INSTANCE Inner", "VARIABLE x\nLimit == 2", "<- Five", False),
+        ("INSTANCE Inner WITH Limit <- 2", "CONSTANT Limit", "= 5", False),
+        ("Top == LET Limit == 2 IN Limit", "", "= 5", False),
+    ],
+)
+def test_a_bound_is_refused_unless_tlc_applies_it(
+    spec: Path, root: str, inner: str, given: str, is_applied: bool
+) -> None:
+    """Otherwise the report would name a bound of 5 for a search up to 2."""
+    (spec / "Counter.tla").write_text(f"---- MODULE Counter ----\n{root}\n====\n")
+    (spec / "Inner.tla").write_text(f"---- MODULE Inner ----\n{inner}\nTop == Limit\n====\n")
+    (spec / "CounterSmall.cfg").write_text(GOOD.replace("= 2", given))
+    with nullcontext() if is_applied else pytest.raises(InputError, match="CONSTANTS sets Limit"):
+        refuse_unknown_constants(select(load_models(spec), ["CounterSmall"])[0], ())
+
+
+@pytest.mark.java
+def test_a_report_is_about_the_configuration_that_tlc_has_read(spec: Path) -> None:
+    """The author may edit the file before the report is printed."""
+    (result,) = run_models(select(load_models(spec), ["CounterSmall"]), cores=1)
+    (spec / "CounterSmall.cfg").write_text(GOOD.replace("2", "9") + "INVARIANT Other\n")
+    assert (formulas_of(result.model), bounds_of(result.model)) == (("Small",), ("Limit = 2",))
+
+
+def test_a_theorem_continues_after_an_empty_line(spec: Path) -> None:
+    model = with_theorems(spec, "Listed == []A\nTHEOREM Spec =>\n  /\\ []A\n\n  /\\ []C", 1)
+    with pytest.raises(InputError, match=r"claims \[\]C"):
+        refuse_other_theorem(model, model.sources.modules(model.module))
+
+
+def test_a_comment_in_a_table_sets_no_constant(spec: Path) -> None:
+    keys = 'module = "Counter"\nchecks = "Counter"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "more"'
+    with (spec / "models.toml").open("a") as listed:
+        listed.write(f"\n[More]\nbase = 'CounterSmall'\nCONSTANTS = 'Limit = 5 \\* was Limit = 2'\n{keys}\n")
+    assert bounds_of(select(load_models(spec), ["More"])[0]) == ("Limit = 5",)
+
+
+@pytest.mark.java
+def test_a_module_and_its_configuration_are_one_model(vsync: CommandLine, spec: Path) -> None:
+    (spec / "Counter.cfg").write_text(GOOD)
+    assert vsync("models", spec / "Counter.tla", spec / "Counter.cfg", "--export", spec / "exported") == 0
+    assert vsync.out.count("tlc2.TLC") == 1
+
+
+def test_no_model_has_the_name_of_a_twin(spec: Path) -> None:
+    """Both would get the result of the one that finishes last."""
+    (model,) = select(load_models(spec), ["CounterSmall"])
+    with pytest.raises(InputError, match="rename the model"):
+        including_twins([attrs.evolve(model, fix=(("2", "1"),)), attrs.evolve(model, name="CounterSmall_Twin")])

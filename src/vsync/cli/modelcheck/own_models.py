@@ -86,7 +86,7 @@ def _paired(paths: Sequence[Path]) -> list[tuple[Path, Path]]:
     # If each of the files stands for a whole model, as in `Ring.tla Star.cfg`, they are several models.
     have_modules = all(config.suffix == ".cfg" and _module_of(config) for config in configs)
     if not is_one_module or (modules[0].with_suffix(".cfg").is_file() and have_modules):
-        return list(map(_files_of, paths))
+        return list(dict.fromkeys(map(_files_of, paths)))
     for path in paths:
         if not path.is_file():
             raise InputError(f"{path} does not exist. Correct the name.")
@@ -136,7 +136,7 @@ def _model(module: Path, config: Path, directory: Path | None) -> Model:
         heap_mb=HEAP_MB,
         new_constants=Configuration.read(config).valued,
         sources=Sources.below(directory) if directory else Sources.beside(module),
-    )
+    ).with_snapshot()
 
 
 def _before_underscores(name: str) -> Iterator[str]:
@@ -159,7 +159,7 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
     with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
             model.module,
-            model.config,
+            model.checked_config,
             workers=arguments.cores or usable_cores(),
             heap_mb=model.heap_mb,
             library=library,

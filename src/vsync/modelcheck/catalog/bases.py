@@ -169,7 +169,7 @@ def _entries(name: str, keys: object, prefix: str) -> Iterator[tuple[str, list[s
 
 
 def _assignments(name: str, entry: str) -> dict[str, str]:
-    found = assignments_in(entry)
+    found = assignments_in(without_comments(entry))
     if not found or not re.match(r"\s*\w+(\(.*\))?\s*(=|<-)", entry) or {"= ", "<- "} & {*found.values()}:
         raise InputError(f"{name}: cannot read {entry!r} in CONSTANTS: write `Name = value` or `Name <- Definition`")
     return found

@@ -49,9 +49,8 @@ Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
 
 import difflib
-import re
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -66,8 +65,9 @@ from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, rea
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
+from vsync.modelcheck.tla.settable import declared_in, settable_names
 from vsync.modelcheck.tla.sources import Sources
-from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.modelcheck.tla.tla_source import modules_used, resolve
 from vsync.modelcheck.tlc.reached import Premise, kind_of
 from vsync.modelcheck.tlc.tlc import (
     RandomRuns,
@@ -130,6 +130,21 @@ class Model:
     listed_in: Path | None = None
     pinned_in: Path | None = None
     sources: Sources = attrs.field(factory=Sources, eq=False, repr=False)
+    _snapshot: GeneratedConfig | None = attrs.field(default=None, eq=False, repr=False)
+
+    def with_snapshot(self) -> "Model":
+        """Returns the model with a copy of its present `.cfg` file, for one check and the report on it.
+
+        The author may add an invariant to the file while TLC runs, and the report must not say that it holds.
+        """
+        if not isinstance(self._config, Path):
+            return self
+        return attrs.evolve(self, snapshot=GeneratedConfig(name=self.name, text=text_of(self._config)))
+
+    @property
+    def checked_config(self) -> Path:
+        """A file with `config_text`: the snapshot if there is one, or else `config`."""
+        return self._snapshot.path() if self._snapshot and isinstance(self._config, Path) else self.config
 
     @property
     def config(self) -> Path:
@@ -138,8 +153,10 @@ class Model:
 
     @property
     def config_text(self) -> str:
-        """The text of that file."""
-        return text_of(self._config) if isinstance(self._config, Path) else self._config.text
+        """The text of that file, or of its snapshot."""
+        if not isinstance(self._config, Path):
+            return self._config.text
+        return self._snapshot.text if self._snapshot else text_of(self._config)
 
     @property
     def configuration(self) -> Configuration:
@@ -230,26 +247,31 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
 
 
 def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if a model gives a value to a name that none of its modules declares or defines.
+    """Raises InputError if TLC would ignore what a model gives to a name.
 
-    TLC ignores such a value. After a spelling mistake it would check other bounds, and report that they hold.
+    After a spelling mistake, for example, it would check other bounds, and report that they hold.
     """
-    modules = modules_used(model.module, library).values() if model.new_constants else ()
-    words = {name for module in modules for name in _declared_in(module.plain)}
-    for name in (each.rpartition("!")[2] for each in model.new_constants):
-        if name not in words:
-            near = difflib.get_close_matches(name, words, n=1)
+    root, given = model.module.stem, model.configuration.constants
+    modules = modules_used(model.module, library)
+    settable = cache(partial(settable_names, modules))
+    # TLC itself refuses to replace a name that the module cannot see.
+    replaced = [key for key in given if given[key].startswith("<-") and "!" not in key and resolve(modules, root, key)]
+    for key in (*model.new_constants, *replaced):
+        scope, _, name = key.partition("(")[0].rpartition("!")
+        if name in settable(scope or root):
+            continue
+        owner = next((each for each, module in modules.items() if name in declared_in(module.plain)), None)
+        if owner is None:
+            near = difflib.get_close_matches(name, settable(scope or root), n=1)
             hint = f"did you mean {near[0]}?" if near else "correct or remove it"
-            raise InputError(f"CONSTANTS sets {name}, but {model.module.stem} has no such constant: {hint}")
-
-
-@lru_cache(maxsize=512)
-def _declared_in(text: str) -> frozenset[str]:
-    """Returns the constants and definitions in the text of a module. A parameter or a field cannot be given a value."""
-    constant = r"\w+(?:\s*\([\s_,]*\))?|_\s*\S+?\s*_"
-    declared = re.findall(rf"\bCONSTANTS?\s+((?:(?:{constant})\s*,\s*)*\w+)", text)
-    defined = re.findall(r"\b(\w+)\s*(?:[(\[][^=\n]*[)\]]\s*)?==", text)
-    return frozenset([*re.findall(r"\w+", " ".join(declared)), *defined])
+            raise InputError(f"CONSTANTS sets {name}, but {scope or root} has no such constant: {hint}")
+        if not any(other != key and other.endswith(f"!{name}") for other in given):
+            sign = "<-" if key in replaced else "="
+            is_defined = name in modules[owner].definitions
+            hint = (
+                f"write `{name} {sign} [{owner}] ...`" if is_defined else f"set it in `INSTANCE {owner} WITH` instead"
+            )
+            raise InputError(f"CONSTANTS sets {name}, but TLC would not apply that inside the module {owner}: {hint}")
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:

@@ -39,6 +39,7 @@ def run_on_cluster(
     watches: bool = False,
 ) -> list[ModelResult]:
     """Like `run_models`, on the workers of the Dask scheduler at this address. Raises EngineError if all are lost."""
+    models = [model.with_snapshot() for model in models]
     digests = model_digests(models, library)
     tasks = [_task(model, digests[model.name], library, watches) for model in models]
     by_name = {model.name: model for model in models}

@@ -64,7 +64,7 @@ class OwnResults:
             tlc = with_caveats(tlc, model.module, model.configuration, folders, is_random=False)
         files = tuple(module.path.resolve() for module in modules_of(model, self._library))
         return ModelResult(
-            model=model,
+            model=model.with_snapshot(),
             tlc=attrs.evolve(tlc, files=files),
             reasons=saved.reasons,
             distributed=saved.distributed,

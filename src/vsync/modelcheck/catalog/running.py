@@ -300,6 +300,7 @@ class _Runner:
         """Checks one model. If TLC fails, the result has the reason, unless TLC was stopped on purpose."""
         self.report(ModelStarted(model=model, workers=workers))
         try:
+            model = model.with_snapshot()
             result = self._check(model, workers, distributed=distributed)
         except (EngineError, InputError) as error:
             if self.stop.is_set():
@@ -325,7 +326,7 @@ class _Runner:
         confirmed = None if distributed else self._confirm(model, library, due, events)
         tlc = confirmed or (run_distributed if distributed else alone)(
             model.module,
-            model.config,
+            model.checked_config,
             workers=workers,
             deadlock=model.deadlock,
             heap_mb=model.heap_mb,
@@ -362,7 +363,8 @@ class _Runner:
         jvm = self.jvms.setdefault(threading.get_ident(), SharedJvm())
         check = partial(run_tlc, deadlock=model.deadlock, library=library, reaches=model.reaches, stop=self.stop)
         try:
-            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, premises=(*premises, *events), jvm=jvm)
+            watched = (*premises, *events)
+            tlc = check(model.module, model.checked_config, heap_mb=HEAP_MB, brief=True, premises=watched, jvm=jvm)
         except EngineError:
             if self.stop.is_set():
                 raise

@@ -18,12 +18,14 @@ from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, resolve
 _BRACKETED: Final = re.compile(r"[(\[{][^()\[\]{}]*[)\]}]|<<(?:(?!<<).)*?>>", re.DOTALL)
 _OPEN_ENDED: Final = re.compile(r"\\(?:AA?|EE?|forall|exists)\b|\b(?:IF|CASE|LET|CHOOSE)\b")
 """What begins a formula that extends as far to the right as it can."""
+_CONTINUED: Final = re.compile(r"\n\s*(?=/\\|\\/|\\l(?:and|or)\b|=>|~>)")
+"""The line breaks before an infix operator. A theorem continues there, even after an empty line."""
 _WEAKER_THAN_AND: Final = re.compile(r"=>|~>|-\+->|\\/|\\(?:lor|equiv)\b")
 
 
 def theorems_in(module: Module) -> list[str]:
     """Returns the text of each unnamed theorem of a module, on one line."""
-    return [" ".join(text.split()) for text in UNNAMED_THEOREM.findall(module.plain)]
+    return [" ".join(text.split()) for text in UNNAMED_THEOREM.findall(_CONTINUED.sub(" ", module.plain))]
 
 
 def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:

@@ -51,7 +51,11 @@ def without_bug(model: Model) -> Path | None:
 
 
 def including_twins(models: Sequence[Model]) -> tuple[Model, ...]:
-    """Returns the models, each with a `fix` followed by its twin."""
+    """Returns the models, each with a `fix` followed by its twin. Raises InputError if a twin's name is taken."""
+    stored = {model.name for model in models if model.kind != TWIN}
+    for bug in models:
+        if bug.fix and f"{bug.name}{SUFFIX}" in stored:  # results are kept by name, so one would replace the other
+            raise InputError(f"{bug.name}{SUFFIX} is also the name of the twin of {bug.name}: rename the model")
     return tuple(each for model in models for each in ((model, _twin(model)) if model.fix else (model,)))
 
 

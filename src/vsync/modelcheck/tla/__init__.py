@@ -9,6 +9,7 @@ For the input:
 - `sources` decides which file of a module is read: the author's, or the bundled one.
 - `older_copies` tells an author's edits from what vsync has changed since the copy was made.
 - `configurations` reads and writes `.cfg` files: constants, replaced definitions, and the formulas to check.
+- `settable` finds the names that such a file can set, since TLC ignores the others.
 - `pruned` removes the definitions that a model does not use, which Apalache would reject.
 
 For the output:

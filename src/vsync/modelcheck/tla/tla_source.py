@@ -113,10 +113,10 @@ def up_to_end(plain: str) -> str:
 def hides_a_unit(formula: str) -> bool:
     """Whether the body of a definition or a theorem runs on into another unit, such as an indented ASSUME."""
     claim = re.sub(r"^\s*(?:INSTANCE|THEOREM\s+ASSUME\b.*?\bPROVE)\b", "", formula, flags=re.DOTALL)
-    return _FURTHER_UNIT.search(_without_lets(claim)) is not None
+    return _FURTHER_UNIT.search(without_lets(claim)) is not None
 
 
-def _without_lets(plain: str) -> str:
+def without_lets(plain: str) -> str:
     """Returns the text with spaces between each LET and its IN, so that only the module's own definitions remain."""
     opened = []
     for token in _LET_PARTS.finditer(plain):
@@ -185,7 +185,7 @@ def outline(path: Path, text: str) -> Module:
 
 
 def _definitions(module: str, plain: str) -> Iterator[Definition]:
-    units = list(_UNIT.finditer(_without_lets(up_to_end(plain))))
+    units = list(_UNIT.finditer(without_lets(up_to_end(plain))))
     for unit, following in zip(units, [*units[1:], None], strict=False):
         if unit["name"]:
             parameters = tuple(word.strip() for word in (unit["parameters"] or "").split(",") if word.strip())

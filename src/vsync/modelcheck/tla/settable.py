@@ -1,0 +1,57 @@
+"""Finds the names that a TLC configuration can set. TLC ignores a value for any other name, and does not say so.
+
+`Limit = 5` applies to the module that TLC runs, and to those that it extends. A module that is only instantiated keeps
+its own `Limit`, unless the configuration names that module: `Limit = [Counter] 5`.
+"""
+
+import re
+from collections.abc import Mapping
+from functools import lru_cache
+
+from vsync.modelcheck.tla.tla_source import Module, resolve, up_to_end, without_lets
+
+
+def settable_names(modules: Mapping[str, Module], root: str) -> set[str]:
+    """Returns the names whose value in a configuration applies wherever the module `root` uses them."""
+    extended = _extended(modules, root)
+    names: set[str] = set()
+    for name, module in modules.items():
+        declared = declared_in(module.plain)
+        if name == root:
+            names |= declared
+        elif name in extended:
+            names |= declared - set(re.findall(r"\bLOCAL\s+(\w+)", module.plain))
+        else:
+            names |= {each for each in declared if _is_shared(modules, root, name, each)}
+    return names
+
+
+@lru_cache(maxsize=512)
+def declared_in(plain: str) -> frozenset[str]:
+    """Returns the constants and definitions in the text of a module, without those of a LET."""
+    text = without_lets(up_to_end(plain))
+    constant = r"\w+(?:\s*\([\s_,]*\))?|_\s*\S+?\s*_"
+    declared = re.findall(rf"\bCONSTANTS?\s+((?:(?:{constant})\s*,\s*)*\w+)", text)
+    defined = re.findall(r"\b(\w+)\s*(?:[(\[][^=\n]*[)\]]\s*)?==(?!=)", text)
+    return frozenset([*re.findall(r"\w+", " ".join(declared)), *defined])
+
+
+def _is_shared(modules: Mapping[str, Module], root: str, owner: str, name: str) -> bool:
+    """Whether a value applies to all uses of a definition that `root` has through an INSTANCE without a name.
+
+    If its `owner` has constants or variables, `root` gets a copy, and the instantiated modules use the original.
+    """
+    definition = resolve(modules, root, name)
+    if definition is None or definition.module != owner:
+        return False
+    if not any(re.search(r"\b(?:CONSTANT|VARIABLE)S?\b", modules[each].plain) for each in _extended(modules, owner)):
+        return True
+    users = [module for each, module in modules.items() if owner in _extended(modules, each)]
+    return sum(len(re.findall(rf"\b{name}\b", module.plain)) for module in users) == 1
+
+
+def _extended(modules: Mapping[str, Module], root: str) -> list[str]:
+    extended = [root] if root in modules else []
+    for name in extended:
+        extended += [other for other in modules[name].extends if other in modules and other not in extended]
+    return extended
