@@ -67,6 +67,27 @@ def test_members_stop_restarting_while_their_clients_cannot_finish(monkeypatch):
     assert workload.stalled() == []
 
 
+def test_a_node_keeps_its_role_if_it_restarts_in_a_larger_cluster():
+    """Otherwise the service has no member once the added nodes are gone, and a correct run fails."""
+    workload = WORKLOADS["register"](Random(0), History())
+    workload.variant["members"] = 1
+
+    async def faults(cluster):
+        await cluster.ready()
+        added = await cluster.add()
+        with workload.fault("crash", 3, added):
+            await cluster.ready()
+            cluster.crash(3)
+            cluster.start(3)
+            await asyncio.sleep(2)
+            await cluster.remove(added)
+        await workload.recovery(10)
+        cluster.crash(*cluster.numbers)
+
+    simulate(workload.main, faults=faults, directories=True)
+    assert workload.stalled() == []
+
+
 def test_a_seed_gives_one_history():
     """A workload draws from its own seed only."""
     assert [*map(str, run("register", 1).history)] == [*map(str, run("register", 1).history)]

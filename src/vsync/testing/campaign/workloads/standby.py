@@ -26,7 +26,7 @@ class Standby(Workload):
         return {"members": chance.choice((1, 2, 2))}
 
     async def run(self, session: Session) -> None:
-        members = min(self.variant["members"], (len(session.node.cluster) - 1) // 2)
+        members = min(self.variant["members"], (self.size() - 1) // 2)
         if session.is_among_last(members):
             await self._serve(session, is_standby=False)
         while session.number == 1:

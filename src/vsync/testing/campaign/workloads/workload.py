@@ -187,8 +187,9 @@ class Session:
         self._workload.on_moment(self.number, name)
 
     def is_among_last(self, count: int | None) -> bool:
-        """Whether this is one of the last ``count`` nodes; with None, every node is."""
-        return count is None or self.number > len(self.node.cluster) - count
+        """Whether this is one of the last ``count`` nodes that the cluster began with; with None, every node is."""
+        size = self._workload.size()  # a role that moved to an added node would be removed with it
+        return count is None or size - count < self.number <= size
 
     def detach(self, work: Coroutine[Any, Any, object]) -> None:
         """Run work in a task that may continue after the session, as a web server runs its handlers."""
