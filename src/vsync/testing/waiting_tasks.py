@@ -79,7 +79,7 @@ def cancel_out_of_loop(task: Any) -> None:
     task.cancel()
 
 
-def _step_out_of_loop(task: asyncio.Task[Any], wake_up: Callable[[object], object], waiter: object) -> None:
+def _step_out_of_loop(task: Any, wake_up: Callable[[object], object], waiter: object) -> None:
     """Make a step of the task under a trace function, which can raise an exception at any line, as a debugger does."""
     lines = {frame: frame.f_lineno for frame in frames_of(task) if _is_own(frame)}
     handled_outside, earlier_trace = sys.exception(), sys.gettrace()
