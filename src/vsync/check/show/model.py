@@ -286,7 +286,8 @@ class Model:
 
 
 def _shows_life(item: Item) -> bool:
-    return isinstance(item, Installed | Multicasted | Delivered) or getattr(item, "label", "") in ("starts", "is ready")
+    is_start = getattr(item, "label", "") in ("starts", "is ready")
+    return is_start or isinstance(item, JoinAsked | Installed | Multicasted | Delivered)
 
 
 def _with_facts(state: ProcessState, facts: dict[str, str]) -> ProcessState:

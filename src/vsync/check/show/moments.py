@@ -12,7 +12,7 @@ Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Collection, Hashable, Sequence
 
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
@@ -46,10 +46,15 @@ def moments_by_line(events: Sequence[ServiceEvent], breaks: Sequence[int] = ()) 
     return found
 
 
-def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
-    """Returns the moment of each event in logical time, from 0, by the line of the event."""
+def moments(
+    record: Record, events: Sequence[ServiceEvent], restarts: Collection[tuple[int, int]] = ()
+) -> dict[int, int]:
+    """Returns the moment of each event in logical time, from 0, by the line of the event.
+
+    Each of the `restarts` is the last line of one incarnation and the first line of the next, which keep that order.
+    """
     # While the constraints form a cycle, they are given up in this order.
-    in_succession = True  # whether each view comes after the one with the number before
+    in_succession = True  # whether each view, and each incarnation, comes after the one before
     separate: set[tuple[str, int]] = set()  # by group and number: the views whose installs need not share a moment
     unconstrained: set[int] = set()  # the lines of the events that may come before their multicasts
     while True:
@@ -57,6 +62,8 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
         before = _before(record, events, nodes, unconstrained)
         if in_succession:
             _succeed(before, events, nodes)
+            for last, first in restarts:
+                before[nodes[first]].add(nodes[last])
         found, left = _levels(before)
         if not left:
             _delay(found, before, {nodes[event.line] for event in events if isinstance(event, (Multicasted, Stated))})

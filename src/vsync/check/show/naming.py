@@ -2,7 +2,8 @@
 
 import re
 from collections import Counter
-from itertools import count
+from collections.abc import Iterable
+from itertools import count, pairwise
 from typing import Any, Final, TypeVar
 
 import attrs
@@ -18,6 +19,7 @@ OF_NODES: Final = "vsync node"
 """The source of a trace of whole nodes, real or simulated."""
 NAME_CHARACTERS_MAX: Final = 24
 _ADDRESS: Final = re.compile(r"\bg?\d+\.\d+\.\d+(?::\d+(?:\+\d+)?)?")
+_PROCESS: Final = re.compile(r"(?P<site>\d+)\.(?P<incarnation>\d+)(?P<number>\.\d+|)")
 
 
 class MessageNames:
@@ -49,6 +51,19 @@ def names_in(header: Header, record: Record) -> Names:
         elif isinstance(event, Installed) and names.by_node and event.group not in names.known:
             names.known[event.group] = f"g{next(groups)}"
     return names
+
+
+def successors_among(processes: Iterable[str], names: Names) -> dict[str, str]:
+    """Returns for each process the one that takes over its name after a restart, such as 2.2.1 for 2.1.1."""
+    if not names.by_node:
+        return {}
+    addresses = [found for found in map(_PROCESS.fullmatch, processes) if found]
+    addresses.sort(key=lambda address: (address["site"], address["number"], int(address["incarnation"])))
+    return {
+        earlier.string: later.string
+        for earlier, later in pairwise(addresses)
+        if earlier.group("site", "number") == later.group("site", "number")
+    }
 
 
 def named(explanation: Explanation, names: Names) -> Explanation:

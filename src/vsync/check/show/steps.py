@@ -18,7 +18,7 @@ from vsync.check.narration.steps import ToldStep
 from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Move, Note, Packet
 from vsync.check.show.moments import moments, moments_by_line
-from vsync.check.show.naming import renamed
+from vsync.check.show.naming import renamed, successors_among
 from vsync.traces.format import Crashed, Delivered, Installed, Left, ServiceEvent, View
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
@@ -140,13 +140,15 @@ def steps_of_events(
     def step_with(line: int) -> int:
         return max(0, bisect_right(starts, line) - 1)
 
+    first_line = {event.process: event.line for event in reversed(events)}
+    last_line = {event.process: event.line for event in events}
+    restart_line = {name: first_line[later] for name, later in successors_among(first_line, names).items()}
     if told:
         moment = {event.line: step_with(event.line) for event in events}
     elif in_line_order:
         moment = moments_by_line(events, [each.begins for each in flushes])
     else:
-        moment = moments(record, events)
-    last_line = {event.process: event.line for event in events}
+        moment = moments(record, events, [(last_line[name], line) for name, line in restart_line.items()])
     at: defaultdict[int, list[Item]] = defaultdict(list)
     sendings: defaultdict[int, list[Item]] = defaultdict(list)
     for event in events:
@@ -163,7 +165,11 @@ def steps_of_events(
         at[moment[event.line]].append(shown)
     for name, install in _exclusions(events, group).items():
         end = max(moment[install.line], moment[last_line[name]] + 1)
-        at[min(end, len(told) - 1) if told else end].append(Exclusion(process=names.of(name), view=install.view.id))
+        exclusion = Exclusion(process=names.of(name), view=install.view.id)
+        if name in restart_line and moment[restart_line[name]] <= end:  # any later, it would end the next incarnation
+            at[moment[restart_line[name]]].insert(0, exclusion)
+        else:
+            at[min(end, len(told) - 1) if told else end].append(exclusion)
     for each, items in at.items():
         steps.setdefault(each, Step(items=[])).items = [*items, *sendings.get(each, ())]
     if flushes:

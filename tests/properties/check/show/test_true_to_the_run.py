@@ -195,6 +195,17 @@ def test_a_node_that_has_restarted_keeps_its_card(vsync, tmp_path: Path) -> None
     assert {"n1", "n7"} <= {*cards_at(playback)}
 
 
+@pytest.mark.parametrize("end", [[], [{"event": "crash", "process": "2.9.1"}]], ids=["killed", "crashed"])
+@pytest.mark.parametrize("backlog", ["", "xy"])
+def test_the_incarnations_of_a_node_follow_each_other(vsync, tmp_path: Path, end: list[dict], backlog: str) -> None:
+    """They share a card, so the end of the earlier one must not befall the later one."""
+    events = installs(1, ["1.1.1", "2.9.1"])
+    events += [{"event": "multicast", "process": "2.9.1", "message": m} for m in backlog]
+    events += [*end, *installs(2, ["1.1.1", "2.10.1"])]
+    playback, _ = page_of(vsync, trace_of(tmp_path, events, "vsync node"))
+    assert steps_that_say(playback, "n2", "view 2") == [playback["count"] - 1]
+
+
 def test_a_violation_that_follows_from_another_can_be_marked(vsync, tmp_path: Path) -> None:
     """Causal follows from FIFO here, but it is violated all the same."""
     events = installs(1, "AB") + [{"event": "multicast", "process": "A", "message": m} for m in "xy"]
