@@ -5,13 +5,15 @@ from typing import Any
 
 import pytest
 
-from vsync.modelcheck.tla.changes import describe_changes
+from vsync.check.narration import Names
+from vsync.modelcheck.stories.value_words import ValueWords
+from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.comments import sentences_on
 from vsync.modelcheck.tla.pruned import pruned
 from vsync.modelcheck.tla.tla_source import outline
 from vsync.modelcheck.tla.values import read_state, read_value
 from vsync.modelcheck.tlc.reached import reached_in
-from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcResult, TlcVerdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import reason_of_failure
 
 MODULE = r"""---- MODULE Own ----
@@ -23,6 +25,8 @@ Mistyped == x = 0 /\ [][x = "idle" /\ x' = 1]_x
 BelowFive == x = 0 /\ [][x' < 5]_x
 BelowTwo == x = 0 /\ [][x' < 2]_x
 NeverTwoInv == x # 2
+StaysSmall == <>[](x < 9)
+Asserts == x = 0 /\ [][x' = 1 /\ Assert(x = 0, "OutOfMemory")]_x
 ====
 """
 
@@ -47,7 +51,7 @@ def test_a_model_may_use_registers_while_it_is_watched(tmp_path: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize(("spec", "value"), [("Misapplies", "77"), ("Mistyped", '"idle"')])
+@pytest.mark.parametrize(("spec", "value"), [("Misapplies", "77"), ("Mistyped", '"idle"'), ("Asserts", "OutOfMemory")])
 def test_an_evaluation_error_names_the_wrong_value(tmp_path: Path, spec: str, value: str) -> None:
     """A mistake in a formula is no crash of TLC, and its message is passed on whole."""
     result = check(tmp_path, spec)
@@ -93,3 +97,26 @@ def test_comments_and_drafts_change_no_definition(tmp_path: Path, rest: str) -> 
     files["A"].write_text("---- MODULE A ----\nEXTENDS B\n====\n")
     files["B"].write_text(f"---- MODULE B ----\nInv == x < 3\n{rest}\n")
     assert outline(files["B"], pruned("A", files, ["Inv"])["B"]).definitions["Inv"].body == " x < 3"
+
+
+@pytest.mark.parametrize(
+    "record",
+    [
+        "[id |-> 1, members |-> 77]",
+        "[id |-> 0, members |-> {77}]",
+        "[id |-> <<a, 1>>, progress |-> 77]",
+        '[change |-> "put", value |-> 77]',
+    ],
+)
+def test_a_record_is_not_known_by_one_field_alone(record: str) -> None:
+    """A record that only resembles a view, a message or a change of a view is told with its fields."""
+    assert "77" in "".join(describe_initial(read_state(f"x = {record}")))
+    assert "77" in ValueWords(Names({})).of_text(record)
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("constraint", ["", "CONSTRAINT NeverTwoInv"])
+def test_only_a_model_with_a_constraint_is_warned_of_one(tmp_path: Path, constraint: str) -> None:
+    """The constraint with which vsync checks the start of random runs is not the model's."""
+    result = check(tmp_path, f"Counts PROPERTY StaysSmall {constraint}", random=RandomRuns(runs=1, steps=3, seed=1))
+    assert any("constraints during liveness" in warning for warning in result.warnings) == bool(constraint)

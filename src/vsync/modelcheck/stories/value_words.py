@@ -11,13 +11,15 @@ import attrs
 from vsync.check.narration import Names, listed, view_text
 from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import named
-from vsync.modelcheck.tla.changes import is_empty
+from vsync.modelcheck.tla.changes import is_empty, is_view
 from vsync.modelcheck.tla.values import Function, read_value
 
 _CARRIERS: Final = ("flush", "close", "handover")
 """The packets whose purpose is to carry messages. Of these it is worth saying that they have none."""
 _OF_EPOCHS: Final = ("close", "handover", "settle", "taken", "all settled")
 """The packets whose field `time` has the number of an epoch."""
+_OF_CHANGES: Final = frozenset({"change", "who", "process", "group", "by", "credentials"})
+"""The fields that a change of a view may have."""
 
 
 @attrs.frozen
@@ -95,13 +97,13 @@ class ValueWords:
         return self.names.of("-".join(map(self.of, identifier)))
 
     def _record(self, record: Function) -> str:
-        if isinstance(record.get("id"), int) and isinstance(record.get("members"), tuple):
+        if is_view(record):
             return self._view(record)
         if _is_identifier(record.get("id")) and "view" in record:
             return self.message(record["id"])
         if isinstance(record.get("type"), str):
             return self.of_packet(record)
-        if isinstance(record.get("change"), str):
+        if isinstance(record.get("change"), str) and record.keys() <= _OF_CHANGES:
             return self._change(record)
         fields = sorted(f"{self.of(key)}: {self.of(part)}" for key, part in record.items())
         return f"[{', '.join(fields)}]"

@@ -22,6 +22,8 @@ EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
 """The values that count as empty."""
 BOUNDS: Final = "spent"
 """The record with which some models limit their environment. It is not part of the system, and is left out."""
+_OF_MESSAGES: Final = frozenset({"view", "to", "from", "by"})
+"""A record with an identifier is a message, or about one, only if it also has one of these fields."""
 
 
 def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
@@ -170,10 +172,10 @@ def describe_text(text: str) -> str:
 
 def _record(value: Function) -> str:
     """Returns a description of a record or function: as a view, message or packet if it is one, else by its fields."""
-    people = value.get("sites") or value.get("members")
-    if "id" in value and "members" in value and isinstance(value["id"], int):
-        return f"view {value['id']} ({' '.join(map(describe, people or ()))})" if value["id"] else "no view"
-    if isinstance(value.get("id"), tuple) and len(value["id"]) == 2:
+    if is_view(value):
+        people = value.get("sites") or value["members"]
+        return f"view {value['id']} ({' '.join(map(describe, people))})" if value["id"] else "no view"
+    if isinstance(value.get("id"), tuple) and len(value["id"]) == 2 and value.keys() & _OF_MESSAGES:
         return _message(value["id"])
     fields = {key: describe(part) for key, part in value.items() if not is_empty(part)}
     kind = fields.pop("type", "")
@@ -203,9 +205,15 @@ def _of_all(value: Any) -> str:
     return describe(value)
 
 
+def is_view(record: Function) -> bool:
+    """Whether a record has the shape of a view. A user's model may give these fields other types."""
+    has_members = isinstance(record.get("members"), tuple) and isinstance(record.get("sites", ()), tuple | frozenset)
+    return isinstance(record.get("id"), int) and has_members
+
+
 def is_empty(value: Any) -> bool:
     """Whether a value is empty, or has only empty parts."""
     if isinstance(value, Function):
-        is_no_view = value.get("id") == 0 and "members" in value
+        is_no_view = is_view(value) and value["id"] == 0
         return is_no_view or all(map(is_empty, value.values()))
     return value in EMPTY

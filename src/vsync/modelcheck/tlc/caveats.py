@@ -59,6 +59,14 @@ def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResu
     return attrs.evolve(runs, printed=(*printed, *runs.printed), warnings=tuple(dict.fromkeys(warnings)))
 
 
+def without_constraint_warning(start: TlcResult, configuration: Configuration) -> TlcResult:
+    """Returns the check of a model's start without TLC's warning about the constraint that vsync has added."""
+    if configuration.constraints or configuration.action_constraints:
+        return start  # the warning is true of the model, and random runs do not repeat it
+    warnings = (each for each in start.warnings if not each.startswith("Declaring state or action constraints"))
+    return attrs.evolve(start, warnings=tuple(warnings))
+
+
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:
     """Whether a definition may use a temporal operator, directly or not. A name stands for it in all the modules."""
     seen, waiting = {name}, [name]

@@ -36,7 +36,7 @@ import attrs
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import Configuration, Listed, read_config, text_of, with_only_property
-from vsync.modelcheck.tlc.caveats import with_caveats, with_start
+from vsync.modelcheck.tlc.caveats import with_caveats, with_start, without_constraint_warning
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.newer_features import for_tlc
 from vsync.modelcheck.tlc.reached import NO_STATE, WATCH, Premise, premise_modules, watching
@@ -221,7 +221,7 @@ def run_tlc(
         premises=tuple(premises),
         jvm=jvm,
     )
-    start = check_start(run) if random else None
+    start = without_constraint_warning(check_start(run), configuration) if random else None
     if start and start.verdict is not TlcVerdict.HOLDS:
         return start
     with exit_on_signals():
