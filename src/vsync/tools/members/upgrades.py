@@ -37,6 +37,7 @@ class Upgrade(enum.Enum):
     AFTER_0_3 = CONFIRM + " 2"
     AFTER_0_4 = CONFIRM + " 3"
     AFTER_0_5 = CONFIRM + " 4"
+    AFTER_0_7 = CONFIRM + " 5"
 
 
 class NotUpgraded(Refused):
