@@ -11,10 +11,12 @@ from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
+from vsync.blocking.node_thread import awaited
 from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
+from vsync.tools.members.interface.life import Life
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.enclosing import until_lost
@@ -74,7 +76,7 @@ class Service(Client):
     def __enter__(self) -> Self:
         if self._member:
             raise Refused(f"this service has joined {self._name!r} already: make another one for a second member")
-        self._member = member = _Member(self._name, self._credentials, self._setups)
+        self._member = member = _Member(self._name, self._credentials, self._setups, self._stopped)
         holding = self._node._holding(member.running, self._timeout, self._stopped)
         try:
             _, self._is_over = self._block.enter_context(holding)
@@ -92,15 +94,19 @@ class Service(Client):
             self._block.__exit__(*error)
 
     def serve(self) -> None:
-        """Wait until ``stop`` is called or an error ends the member. Outside a ``with`` block, join and leave, too.
+        """Wait until ``stop`` is called and the running tasks have ended, or until an error ends the member.
+
+        Outside a ``with`` block, it joins and leaves, too.
 
         Raises:
             Excluded: This is a forked child of the member, which would wait without serving.
         """
         with contextlib.suppress(_StoppedEarly), contextlib.nullcontext() if self._member else self:
-            if self._member and self._member.is_inherited:
+            member = self._member
+            if member and member.is_inherited:
                 raise Excluded(f"a forked child is no member of {self._name!r}: fork before `with service`")
-            wait_for_any([self._stopped, self._is_over.outcome], None)
+            if member:  # else another thread has ended the block
+                wait_for_any([member.drained, self._is_over.outcome], None)
 
     def stop(self) -> None:
         """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this."""
@@ -124,7 +130,10 @@ class Service(Client):
 class _Member:
     """One ``with`` block of a service, which joins as often as it is excluded."""
 
-    def __init__(self, name: str, credentials: str, setups: Sequence[Setup]) -> None:
+    def __init__(self, name: str, credentials: str, setups: Sequence[Setup], stopped: Outcome[None]) -> None:
+        self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
+        self._stopped = stopped
+        self._life: Life | None = None  # that of its latest membership
         self._name, self._credentials, self._setups = name, credentials, setups
         self._process = this_process()
         self._tools: list[Any] = []
@@ -166,9 +175,11 @@ class _Member:
         """Join, and be a member for the duration of a block."""
         reason = "its block is over, or its node was closed"
         try:
-            async with in_background(lambda: served(self._serve, node.spawn())):
+            async with in_background(lambda: served(self._serve, node.spawn()), self._drain_when_stopped):
                 await self.joined()
                 yield
+                if self._life:
+                    await self._life.finish()
         except Exception as error:
             reason = f"{type(error).__name__}: {error}"
             raise
@@ -176,10 +187,21 @@ class _Member:
             self._ended = reason
             self._is_decided.set()
 
+    async def _drain_when_stopped(self) -> None:
+        with contextlib.suppress(_StoppedEarly):
+            await awaited(self._stopped)
+        if self._life:
+            self._life.stop()
+            await self._life.drain()
+        self.drained.set(None)
+
     async def _serve(self, node: asynchronous.Node) -> None:
         NodeSessions.of(node).restarts_put_keys = False
         service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
+        self._life = service._member.life
+        if self._stopped.is_done:
+            service.stop()
         async with service:
             self._is_decided.set()
             try:

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 from vsync.node import Refused
 from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import synchronous
-from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.service import Service
 from vsync.tools.members.session_calls import repeated
 from vsync.tools.members.states import AttributeState
@@ -182,7 +182,7 @@ class Sensors:
         service._member.rollout.guard("sensors", OWN + "reading", OWN + "close", RECORD)
         service._member.hooks.background.append(self._keep_closing)
         if keep:
-            coordinated(service, name=PAST)(self._asked)
+            add_query(service, PAST, self._asked)
             service.states[PAST] = AttributeState(self, "_past", list[Reading])
             service._member.rollout.guard(PAST, PAST)
 

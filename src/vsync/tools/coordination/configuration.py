@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from vsync.node import Refused
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.data.values import check_well_formed, decoded
-from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.service import Service
@@ -58,7 +58,7 @@ class Configuration(Generic[T]):
         if isinstance(service, Service):
             self._send = service._member.add_member_entry(self._own, self._changed, "gbcast")
             service.entry(self._changed, name=self._set, requires="gbcast", updates=True)
-            coordinated(service, name=self._get)(self._asked)
+            add_query(service, self._get, self._asked)
             service.states[state := f"configuration {name}"] = setting
             self._member = service._member
             self._member.share(ResultMemory)

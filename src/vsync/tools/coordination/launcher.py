@@ -8,8 +8,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
+import os
 import signal
 import traceback
+from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from types import EllipsisType
@@ -19,11 +21,15 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
+from vsync.node.values.events import T
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import Work
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.destinations import Destinations
+from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import EntryFailed
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -33,6 +39,9 @@ BACKOFF_SECONDS: Final = (0.1, 10)
 TERMINATE_SECONDS: Final = 5
 ENDED_MAX: Final = 1000
 """How many exit statuses a launcher remembers."""
+FULL: Final = "the launcher has reached its limit"
+STOPPING: Final = "the launcher is stopping"
+"""After an error that begins with one of these two, the program has not started, so another launcher can be tried."""
 
 
 @define
@@ -65,7 +74,8 @@ async def _without_exit(program: Work) -> None:
 class Launcher(Service):
     """A supervisor that starts registered programs at its node for ``launch``, and restarts some when they fail.
 
-    Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed.
+    Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
+    ``stop``, it leaves new programs to the other launchers, and ``serve`` waits up to 60 s for the launched ones.
 
     Args:
         node: An open node.
@@ -102,6 +112,8 @@ class Launcher(Service):
         self.entry(self._start, name="start", seconds=None)
         self.entry(self._start_with_arguments, name="run", seconds=None)
         self.entry(self._wait, name="wait", seconds=None)
+        self._member.life.drain_seconds = SECONDS  # a job may finish, but a server never does
+        self._member.entries.always_served |= {"start", "run", "wait"}  # ``_launch`` refuses, and says why
 
     def _known(self, name: str) -> str:
         if name not in self.programs:
@@ -114,18 +126,20 @@ class Launcher(Service):
     async def _start(self, request: Request[tuple[Address, str]]) -> None:
         launcher, name = request.body
         if launcher == self.me:
-            await self._launch(name, [], request.id, lambda: request._finish(self.node.address))
+            await self._launch(name, [], request, lambda: request._finish(self.node.address))
 
     async def _start_with_arguments(self, request: Request[tuple[str, list[str]]]) -> None:
         if not request._is_single:
             raise Refused("this request must go to one launcher: use start_program()")
-        await self._launch(*request.body, request.id, lambda: request._finish(request.id))
+        await self._launch(*request.body, request, lambda: request._finish(request.id))
 
-    async def _launch(self, name: str, arguments: list[str], id: str, on_start: Callable[[], None]) -> None:
+    async def _launch(self, name: str, arguments: list[str], request: Request, on_start: Callable[[], None]) -> None:
+        if not self._member.life.accepts(request):
+            raise Refused(f"{STOPPING}: start the program at another node")
         if self._launched >= self._limit:
-            raise Refused(f"the launcher has reached its limit of {self._limit} programs")
+            raise Refused(f"{FULL} of {self._limit} programs")
         self._launched += 1
-        self._runs[id] = run = _Run()
+        self._runs[request.id] = run = _Run()
         try:
             async with asyncio.timeout(None) as run.scope:
                 await self._run(self._known(name), arguments, run, on_start)
@@ -176,7 +190,9 @@ class Launcher(Service):
                 work: Work = partial(_without_exit, partial(program, node, *arguments))
             else:
                 words = [word for each in program for word in (arguments if each is ... else [each])]
-                run.child = child = await asyncio.create_subprocess_exec(*words, stdin=asyncio.subprocess.DEVNULL)
+                run.child = child = await asyncio.create_subprocess_exec(
+                    *words, stdin=asyncio.subprocess.DEVNULL, start_new_session=True
+                )
                 running.push_async_callback(_terminate, child)
                 work = partial(_wait_for, child)
             on_start()
@@ -197,9 +213,13 @@ async def launch(node: Node, program: str, *, at: str = "") -> str:
 
     Raises:
         Refused: The program is not registered there.
-        CallFailed: No launcher runs, it reached its limit or failed, or the program could not start.
+        CallFailed: No launcher runs, all are full or stopping, the chosen one failed, or the program could not start.
     """
-    return await Client(node, NAME).call("start", (await _least_loaded(node, program, at), program), returns=str)
+
+    async def start(member: Address) -> str:
+        return await Client(node, NAME).call("start", (member, program), returns=str)
+
+    return await _at_least_loaded(node, program, at, start)
 
 
 class Launched:
@@ -225,6 +245,8 @@ class Launched:
     async def stop(self) -> int:
         """End the program, and wait for that. A function is cancelled; a command gets SIGTERM, and SIGKILL after 5 s.
 
+        The signals go to the command's process group, and so also to the processes that it has started.
+
         Returns:
             Its exit status, as for ``wait``.
         """
@@ -247,8 +269,12 @@ async def start_program(node: Node, program: str, *arguments: str, at: str = "")
         Refused: The program is not registered there.
         CallFailed: As for ``launch``; or the program does not take these arguments.
     """
-    launcher = Destinations(node, [(NAME, member := await _least_loaded(node, program, at))])
-    return Launched(launcher, node.address_of(member), await launcher.call("run", (program, arguments), returns=str))
+
+    async def start(member: Address) -> Launched:
+        launcher, address = Destinations(node, [(NAME, member)]), node.address_of(member)
+        return Launched(launcher, address, await launcher.call("run", (program, arguments), returns=str))
+
+    return await _at_least_loaded(node, program, at, start)
 
 
 def _takes(program: Callable[..., object] | Sequence[object], arguments: list[str]) -> bool:
@@ -261,12 +287,30 @@ def _takes(program: Callable[..., object] | Sequence[object], arguments: list[st
     return True
 
 
-async def _least_loaded(node: Node, program: str, at: str) -> Address:
+class _Starting(Counter[Address]):
+    """How many starts one process has in flight at each launcher. The loads that it has read may lack them."""
+
+
+async def _at_least_loaded(node: Node, program: str, at: str, start: Callable[[Address], Awaitable[T]]) -> T:
+    """Try the launchers that have a program, from the least loaded on, until one has room for it."""
+    starting = Caller.of(await node._running()).share(_Starting)
     replies = await Client(node, NAME).ask("load", program, returns=int)
-    loads = [each for each in replies if at in ("", node.address_of(each.sender))]
+    loads = {sender: load for load, sender in replies if at in ("", node.address_of(sender))}
     if not loads:
         raise Refused(f"the program {program!r} is not registered at {at or 'any node'}")
-    return min(loads).sender
+    while True:
+        member = min(loads, key=lambda each: (loads[each] + starting[each], each))
+        del loads[member]
+        starting[member] += 1
+        try:
+            return await start(member)
+        except EntryFailed as error:
+            if not loads or not error.replies.errors.get(member, "").startswith((FULL, STOPPING)):
+                raise
+        finally:
+            starting[member] -= 1
+            if not starting[member]:
+                del starting[member]
 
 
 async def _wait_for(child: asyncio.subprocess.Process) -> None:
@@ -275,11 +319,26 @@ async def _wait_for(child: asyncio.subprocess.Process) -> None:
 
 
 async def _terminate(child: asyncio.subprocess.Process) -> None:
+    """End a running command with its process group: a shell passes no signal on to the program for which it waits."""
+    if child.returncode is not None:
+        return
+    is_running = _signal_group(child, signal.SIGTERM)
     try:
-        with contextlib.suppress(ProcessLookupError, TimeoutError):
-            child.terminate()
-            await asyncio.wait_for(child.wait(), TERMINATE_SECONDS)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TERMINATE_SECONDS):
+                await child.wait()
+                while is_running := _signal_group(child, 0):  # only a parent can wait for a process
+                    await asyncio.sleep(0.05)
     finally:
-        with contextlib.suppress(ProcessLookupError):
-            child.kill()
+        if is_running:
+            _signal_group(child, signal.SIGKILL)
     await child.wait()
+
+
+def _signal_group(child: asyncio.subprocess.Process, number: int) -> bool:
+    """Send a signal to the process group of a command, and return whether any process got it."""
+    try:
+        os.killpg(child.pid, number)
+    except (ProcessLookupError, PermissionError):
+        return False
+    return True

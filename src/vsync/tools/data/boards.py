@@ -21,7 +21,7 @@ from vsync.tools.data.hosted import POLL_SECONDS
 from vsync.tools.data.prefixes import keys_with
 from vsync.tools.data.replicated import Item, Replicated
 from vsync.tools.data.values import check_well_formed, decoded
-from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.replica import ITEM, Snapshot
 from vsync.tools.members.service import Service
@@ -145,7 +145,7 @@ class Board(Generic[T]):
         self._item: Item[Any] = Item(service, name)
         if isinstance(service, Service):
             self._item = replicated_table(service, name)
-            coordinated(service, name=self._entry)(self._asked)
+            add_query(service, self._entry, self._asked)
             service._member.rollout.guard(ITEM + name, self._entry)
 
     async def post(self, topic: str, value: T | None) -> None:

@@ -20,7 +20,7 @@ from vsync.node import Refused
 from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
-from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.interface import ENDING
 from vsync.tools.members.keeping.keeper import SessionKeeper
 from vsync.tools.members.presence import timeout_of
@@ -122,7 +122,7 @@ class Hosted(Generic[W]):
         self._is_closed = False
         self._reaping: Callable[[str], object] = str
         if service:
-            coordinated(service, name=f"wait {name}")(self._polled)
+            add_query(service, f"wait {name}", self._polled)
             service._member.rollout.guard(ITEM + name, f"wait {name}")
             service._member.hooks.background.append(lambda: self._until_closed(service))
 

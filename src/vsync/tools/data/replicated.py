@@ -21,7 +21,7 @@ from vsync.messages import Primitive
 from vsync.node.client.inputs import current_inputs
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import checked_decoder_of
-from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.service import Service
@@ -336,7 +336,7 @@ class Replicated(Item[Own]):
         entry = Entry(handler=replica.update, body=replica.change_type, updates=True)
         self._member.add_entry(f"update {name}", entry, updates)
         if replica.is_readable:
-            coordinated(service, name=f"read {name}", requires=reads)(replica.answer)
+            add_query(service, f"read {name}", replica.answer, reads)
         service.states[ITEM + name] = replica
         self._member.hooks.runs[f"update {name}"] = replica.update_run
         self._member.rollout.guard(ITEM + name, f"update {name}", *[f"read {name}"] * replica.is_readable)

@@ -3,6 +3,10 @@
 An action without a timeout may take longer than any of its participants lives. So its request is part of the state
 that a joiner gets, and the joiner stands by after the others.
 
+A stopping member declines when its turn comes. The next one then runs the action as if it were the first, unless it is
+*in doubt*: one before it has failed, and may have begun. But a member cannot decline the requests that arrive while it
+leaves. So its last multicast is a *farewell*, which says that it has answered all that it has begun.
+
 Spec: CoordinatorCohort.
 Paper: Birman and Joseph 1987, sections 3.3, 5 (external actions) and 6.
 """
@@ -13,22 +17,24 @@ import contextlib
 import functools
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from vsync.messages import Primitive
-from vsync.node import Refused, View
+from vsync.node import Excluded, Refused, View
 from vsync.node.client.user_code import FAILURES, synchronous
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.service import H, Service
 from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
-from vsync.tools.rpc.request import Request
+from vsync.tools.rpc.request import NOBODY, Request
 from vsync.types import Address
 
 Key = tuple[Address, int]
+FAREWELL: Final[Key] = (NOBODY, 0)
+"""A farewell is an answer to this request, which nobody has made, so older releases ignore it. It names the entry."""
 
 
 def coordinator_order(
@@ -88,7 +94,7 @@ def coordinated(
         requires: The only multicast that the entry accepts.
         participants: Chooses from ``request.members`` who may act. It must give the same list at all members.
         got_reply: A plain function that each cohort calls with the request and the result.
-        take_over: The handler that a cohort runs instead of the action when it takes over.
+        take_over: The handler that a cohort runs instead of the action when it takes over from one that has failed.
         seconds: The timeout of the action. With None there is none, and members that join later stand by, too. The
             caller still gets ``Unanswered`` once all the original participants are gone.
 
@@ -98,15 +104,16 @@ def coordinated(
 
     def add(action: H) -> H:
         on_reply = got_reply and synchronous(got_reply, may_start_work=True)
-        cohort = _Cohort(service, action, take_over or action, synchronous(participants), on_reply, seconds)
-        service._member.add_entry(
-            name or action.__name__, Entry(handler=cohort.asked, body=body_of(action), seconds=seconds), requires
-        )
+        entry = name or action.__name__
+        cohort = _Cohort(service, entry, action, take_over or action, synchronous(participants), on_reply, seconds)
+        service._member.add_entry(entry, Entry(handler=cohort.asked, body=body_of(action), seconds=seconds), requires)
         if seconds is None:
-            service._member.states.transient[f"requests for {name or action.__name__}"] = cohort
+            service._member.states.transient[f"requests for {entry}"] = cohort
         service.on_view(cohort.view_changed)
         service._member.hooks.on_rejoin.append(cohort.stand_down)
         service._member.hooks.on_copies.append(cohort.copied)
+        if take_over:  # otherwise a doubt changes nothing
+            service._member.hooks.on_close.append(cohort.say_farewell)
         return action
 
     return add
@@ -166,6 +173,12 @@ def external(
     return add
 
 
+def add_query(service: Service, name: str, handler: Handler, requires: Primitive | None = None) -> None:
+    """Add a tool's ``coordinated`` entry that only reads. A cohort can repeat it, so a stopping member serves it."""
+    coordinated(service, name=name, requires=requires)(handler)
+    service._member.entries.always_served.add(name)
+
+
 async def result_of(routine: Callable[..., Any], *arguments: Any) -> Any:
     """Call a function that may be ``async``, and return its result."""
     result = routine(*arguments)
@@ -187,6 +200,7 @@ class _Cohort:
     def __init__(
         self,
         service: Service,
+        entry: str,
         action: Handler,
         on_take_over: Handler,
         participants: Callable[[Request], Iterable[Address]],
@@ -196,7 +210,10 @@ class _Cohort:
         self.service, self.action, self.on_take_over = service, action, on_take_over
         self.participants, self.got_reply, self.seconds = participants, got_reply, seconds
         self.machine = CohortMachine()
-        self.requests: dict[Key, Request] = {}
+        self.entry = entry
+        self.requests: dict[Key, Request] = {}  # those for which it is a participant, until it sees their reply
+        self.in_doubt: set[Key] = set()  # those that another member may have begun.  Spec: CoordinatorCohort!InDoubt
+        self.leaving: set[Address] = set()  # the members that have said farewell
         self.lasting: dict[Key, _Lasting] = {}
 
     def __bool__(self) -> bool:
@@ -213,6 +230,13 @@ class _Cohort:
 
     def stand_down(self) -> None:
         self.machine, self.requests = CohortMachine(), {}
+        self.in_doubt, self.leaving = set(), set()
+
+    def say_farewell(self) -> None:
+        member = self.service._member
+        if member.life.is_stopping and all(each.is_answered or each._stands_by for each in self.requests.values()):
+            with contextlib.suppress(Excluded):
+                member.doubts.post(((member.group.address,), "cbcast"), Answer(*FAREWELL, "null", raw(self.entry)))
 
     def asked(self, request: Request) -> Any:
         if request._is_single:
@@ -226,25 +250,31 @@ class _Cohort:
             self.lasting[request.sender, ask.number] = _Lasting(ask, request.sender, order, request.members)
         if self.service.me not in order:
             return None
+        key = request.sender, request._ask.number
+        self.requests[key] = request
         if before := order[: order.index(self.service.me)]:
-            key = request.sender, request._ask.number
-            self.requests[key] = request
             self.machine.stand_by(key, before)
-            return request.defer()
+            request._stands_by = True
+            return None
         request._speak_for(self.service.group.address)
         return self._act(self.action, request)
 
     def view_changed(self, view: View) -> None:
         for key, lasting in list(self.lasting.items()):
             self._enlist_joiners(key, lasting, view.members)
+        present = self.service.group.view.members
+        for key, before in self.machine.before.items():
+            if any(each not in present and each not in self.leaving for each in before):
+                self.in_doubt.add(key)
+        self.leaving.intersection_update(present)
         self._take_over()
 
     def _take_over(self) -> None:
         for key in self.machine.take_over(self.service.group.view.members):
             self.requests[key]._speak_for(self.service.group.address)
-            self.service._member.entries.run(
-                lambda request: self._act(self.on_take_over, request), self.requests.pop(key), self.seconds
-            )
+            action = self.on_take_over if key in self.in_doubt else self.action
+            self.in_doubt.discard(key)
+            self.service._member.entries.run(functools.partial(self._act, action), self.requests[key], self.seconds)
 
     def copied(self, answer: Answer, sender: Address) -> None:
         def notify(request: Request) -> None:
@@ -252,18 +282,31 @@ class _Cohort:
                 self.got_reply(request, decoder_of(Any)(answer.body))
 
         key = answer.caller, answer.number
-        if not answer.is_last:  # from a member that lacks this entry
-            if lasting := self.lasting.get(key):
-                lasting.order = [each for each in lasting.order if each != sender]
-            if key in self.requests:
-                self.machine.stand_by(key, [each for each in self.machine.before[key] if each != sender])
-                self._take_over()
-            return
-        self.lasting.pop(key, None)
-        if self.machine.copied(key):
-            request = self.requests.pop(key)
-            request.is_answered = True
-            self.service._member.entries.run(notify, request, None)
+        if key == FAREWELL:
+            if answer.body == raw(self.entry):
+                self.leaving.add(sender)
+        elif not answer.is_last:
+            self._pass_over(key, sender, has_declined=answer.heir == NOBODY)
+        else:
+            self.lasting.pop(key, None)
+            self.in_doubt.discard(key)
+            self.machine.copied(key)
+            request = self.requests.pop(key, None)
+            if request and sender != self.service.me:
+                request.is_answered = True
+                self.service._member.entries.run(notify, request, None)
+
+    def _pass_over(self, key: Key, member: Address, *, has_declined: bool) -> None:
+        """Expect no reply of a member that stops, has migrated, or lacks this entry."""
+        if lasting := self.lasting.get(key):
+            lasting.order = [each for each in lasting.order if each != member]
+        if member in self.machine.before.get(key, ()):
+            if not has_declined:
+                self.in_doubt.add(key)
+            self.machine.stand_by(key, [each for each in self.machine.before[key] if each != member])
+            self._take_over()
+        elif has_declined and member == self.service.me and not self.got_reply:
+            self.requests.pop(key, None)
 
     def _enlist_joiners(self, key: Key, lasting: _Lasting, members: tuple[Address, ...]) -> None:
         """Let the new members that are participants stand by after all others."""
@@ -280,7 +323,8 @@ class _Cohort:
                 joiners = []
             lasting.order += joiners
             if self.service.me in joiners:
-                self.requests[key] = request
+                self.requests[key], request._stands_by = request, True
+                self.in_doubt.add(key)  # it does not know who has failed before it joined
                 self.machine.stand_by(key, lasting.order[: lasting.order.index(self.service.me)])
         if not lasting.order:
             del self.lasting[key]

@@ -48,6 +48,7 @@ class Member(MemberInterface):
         self.waiters = Waiters()
         self.doubts = Doubts(self)
         self.entries = Entries(self.log, self.doubts.updated, self._tell_cohorts)
+        self.entries.accepts = self.life.accepts
         self.replies = ReplyBatch(self)
         self._viewed: tuple[Address, ...] = ()  # the members of the last view, also those without a rank
         self._departure = Departure(self)
@@ -151,6 +152,7 @@ class Member(MemberInterface):
         """Join the group, with the states of the tools."""
         node, credentials = self.service.node, self.service.credentials
         await self.states.prefetch.run()
+        Caller.of(await node._running())  # it queues the requests to this single member, also while the state loads
         async with node.join(
             self.name, state=self.states, messages=Envelope, credentials=credentials, create=create
         ) as group:

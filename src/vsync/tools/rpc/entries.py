@@ -11,7 +11,9 @@ from __future__ import annotations
 import asyncio
 import inspect
 import traceback
+import weakref
 from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from typing import Any, Final, get_args, get_origin, get_type_hints
 
 from attrs import evolve, frozen
@@ -28,6 +30,8 @@ from vsync.tools.rpc.request import Request
 
 SECONDS: Final = 60
 TASKS_MAX = 10_000
+_ENTRY_TASK: Final[ContextVar[Callable[[], object]]] = ContextVar("entry task", default=lambda: None)
+"""Returns the task of the entry for which this code runs, also in the tasks that the entry has created."""
 
 Handler = Callable[[Request], Any]
 """A function that takes a ``Request``. What it returns is the reply; it may be ``async``."""
@@ -93,7 +97,9 @@ class Entries:
         self._on_update = on_update
         self.required: dict[str, Primitive | None] = {}
         self.filters: list[Handler] = []
-        self.tasks: dict[asyncio.Task[None], None] = {}
+        self.tasks: dict[asyncio.Task[None], bool] = {}  # with whether each ``is_work``
+        self.accepts: Callable[[Request], bool] = lambda request: True  # whether to begin work, or to decline it
+        self.always_served: set[str] = set()  # entries of tools that are no work, although their names are not OWN
         self.has_new_task = False  # whether a task has yet to take its first step
         self.cancel_seconds: float = 1  # how long ``cancel`` waits for the tasks to clean up
         self._entries: dict[str, Entry] = {}
@@ -106,6 +112,15 @@ class Entries:
         if requires is not None and (reason := mismatch({name: None}, name, requires)):
             raise Refused(reason)
         self._entries[name], self.required[name] = entry, requires
+
+    def is_work(self, name: str) -> bool:
+        """Whether a stopping member declines to begin a task for this entry, and finishes each that it begins."""
+        return name in self._entries and not name.startswith(OWN) and name not in self.always_served
+
+    def is_in_task(self) -> bool:
+        """Whether the calling code runs for one of the ``tasks``."""
+        entry_task = _ENTRY_TASK.get()
+        return entry_task() in self.tasks
 
     def updating(self) -> list[str]:
         """Return the names of the entries that change the replicated state."""
@@ -143,12 +158,12 @@ class Entries:
 
     def run(self, handler: Handler, request: Request, seconds: float | None) -> None:
         """Let a handler answer a request."""
-        request._is_deferred = False
+        request._is_deferred = request._stands_by = False
         try:
             result = handler(request)
             if inspect.iscoroutine(result):
                 self._start(result, request, seconds)
-            elif not request._is_deferred:
+            elif not (request._is_deferred or request._stands_by):
                 request._finish(result)
         except FAILURES as error:
             self._failed(request, error)
@@ -167,6 +182,11 @@ class Entries:
         return self._entries[request.entry].handler(request)
 
     def _start(self, work: Any, request: Request, seconds: float | None) -> None:
+        is_work = self.is_work(request.entry)
+        if is_work and not self.accepts(request):
+            work.close()
+            request._decline()
+            return
         if len(self.tasks) >= TASKS_MAX:
             work.close()
             raise Refused(f"the member is already running {TASKS_MAX} tasks: retry later")
@@ -176,10 +196,11 @@ class Entries:
             work.close()  # if it was cancelled before it began
 
         task = asyncio.create_task(self._finish(work, request, seconds))
-        self.tasks[task], self.has_new_task = None, True
+        self.tasks[task], self.has_new_task = is_work, True
         task.add_done_callback(ended)
 
     async def _finish(self, work: Awaitable[Any], request: Request, seconds: float | None) -> None:
+        _ENTRY_TASK.set(weakref.ref(asyncio.current_task()))  # a cycle would keep each task until a collection
         try:
             async with asyncio.timeout(seconds) as time:
                 result = await work

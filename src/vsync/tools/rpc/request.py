@@ -1,13 +1,13 @@
 """A request, as an entry gets it, and the ways to answer it.
 
-Spec: CoordinatorCohort (Reply, PassOver).
+Spec: CoordinatorCohort (Reply, PassOver, Decline).
 Paper: Birman and Joseph 1987, section 3.2.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, Literal
+from typing import Any, Final, Generic, Literal
 
 from msgspec import Raw
 
@@ -16,6 +16,9 @@ from vsync.node.client.process import Process, validated_route
 from vsync.node.values.events import Refused, T
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.types import Address
+
+NOBODY: Final = Address(0, 0, 0)
+"""The heir of a request that is declined."""
 
 
 class Request(Generic[T]):
@@ -35,6 +38,7 @@ class Request(Generic[T]):
 
     body: T
     _instead_of: Address | None = None  # the member from which a migration has passed it on
+    _stands_by = False  # whether this member is a cohort, which answers only if it takes over
     _outcome: Raw | BaseException | None = None  # the result or the error of an update, once the data has seen it
 
     def __init__(
@@ -102,18 +106,33 @@ class Request(Generic[T]):
         """Make this member's answer that of the whole group, which gets a copy."""
         self._copies, self._is_last = (group,), True
 
+    def _decline(self) -> None:
+        """Tell the caller and any cohorts that this member has not begun the request, and never will.
+
+        A null reply would hide from the caller that the share of this rank is missing. So the request is passed on to
+        an heir that is no member, which callers count as a departure.
+        """
+        self._is_last = False
+        self._answer("null", None, heir=NOBODY if self.rank < len(self.members) else None)
+
     def _finish(self, result: Any) -> None:
         """Answer with what an entry returned: None is a null reply."""
         if result is not None and (self.wants_replies or self._copies):
             self.reply(result)
         self.skip()
 
-    def _answer(self, what: Literal["reply", "null", "error"], body: object, cc: tuple[Address, ...] = ()) -> None:
+    def _answer(
+        self,
+        what: Literal["reply", "null", "error"],
+        body: object,
+        cc: tuple[Address, ...] = (),
+        heir: Address | None = None,
+    ) -> None:
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered:
             number, quorum, instead_of = self._ask.number, self._quorum, self._instead_of
             answer = Answer(
-                self.sender, number, what, raw(body), quorum, self._is_last, None, instead_of, self._service
+                self.sender, number, what, raw(body), quorum, self._is_last, heir, instead_of, self._service
             )
             self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True

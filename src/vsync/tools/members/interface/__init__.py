@@ -7,10 +7,11 @@ Afterwards it sends requests to the group, and waits for conditions. For example
     ...
     await member.until(lambda: len(views) >= 3)
 
-``vsync.tools.members.member`` implements it, and so does the double in ``tests/support/scripted_member.py``. Three of
+``vsync.tools.members.member`` implements it, and so does the double in ``tests/support/scripted_member.py``. Four of
 its parts are in this package:
 
 - ``hooks``: the functions of tools that a member calls, and when it calls them.
+- ``life``: what a request gets while it joins, serves and stops, and how it finishes its work.
 - ``status``: whether it is a member now, and if not, which error a call gets.
 - ``dispatcher``: passes the events of the group to the entries and the hooks.
 """
@@ -28,6 +29,7 @@ from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.tools.members.interface.hooks import Hooks
+from vsync.tools.members.interface.life import Life
 from vsync.tools.members.interface.status import Status
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entries, Entry, Handler
@@ -74,6 +76,7 @@ class MemberInterface(ABC):
         self.name = service.name
         self.hooks = Hooks()
         self.status = Status(service.name)
+        self.life = Life(self)
         self._shared: dict[object, Any] = {}  # by their class: the parts that several tools use together
 
     # -- Before it joins ------------------------------------------------------------------------

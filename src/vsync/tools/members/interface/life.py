@@ -1,0 +1,117 @@
+"""The life of a membership, and what a request gets in each of its phases.
+
+- *Joining.* The request waits, and is served once the member has its state.
+- *Serving.* The request is served.
+- *Stopping*, from ``Service.stop`` on. The member finishes its *work*: the application's ``async`` entries and its
+  coordinated and scheduled actions. It *declines* a request for new work: the caller counts it as having left, and the
+  next cohort acts. It serves all other requests, so its replica stays right, and its tools keep working.
+- *Gone*, from the end of its block on. Any remaining task is cancelled, and the callers see the member leave.
+
+A stopping member still does the work for which its own process asks. A running task may depend on that, and there may
+be no other member. But then a process that keeps calling would never stop. So ``drain`` has two rounds. The first waits
+for the work that is running. The second waits for the work that has begun meanwhile, and accepts only the calls for
+which that waits in turn.
+
+Spec: CoordinatorCohort (Stop, Decline, Leave).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from vsync.node import Excluded, Refused
+from vsync.tools.rpc.envelopes import Ask
+from vsync.tools.rpc.request import Request
+
+if TYPE_CHECKING:
+    from vsync.tools.members.interface import MemberInterface
+
+
+class Life:
+    """Decides which work one member begins, and waits for that when it stops."""
+
+    def __init__(self, member: MemberInterface) -> None:
+        self.is_stopping = False
+        self.drain_seconds: float | None = None  # limits the first round, if tasks may run for ever
+        self._member = member
+        self._background_work: set[asyncio.Future[None]] = set()
+        self._has_sent = False  # whether its process has asked for work without waiting for it
+        self._second_rounds = 0  # how many tasks are in that round
+        self._late: set[int] = set()  # the numbers of the own requests that it declines in that round
+        self._has_drained = False
+        self._is_leaving = False
+        member.hooks.on_close.append(self._closed)
+
+    def accepts(self, request: Request) -> bool:
+        """Whether this member begins the work for a request.  Spec: CoordinatorCohort!Accepts."""
+        if not self.is_stopping:
+            return True
+        is_own = request.sender == self._member.group.me
+        return is_own and not self._is_leaving and request._ask.number not in self._late
+
+    @contextlib.contextmanager
+    def working(self) -> Iterator[None]:
+        """Mark work that no request has begun, so that ``drain`` waits for it. Begin none if it ``is_stopping``."""
+        ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._background_work.add(ended)
+        try:
+            yield
+        finally:
+            self._background_work.remove(ended)
+            ended.set_result(None)
+
+    def stop(self) -> None:
+        """Decline new work from now on."""
+        self.is_stopping = True
+        self._watch_own_requests()
+        self._member.waiters.wake_all()
+
+    async def drain(self) -> None:
+        """Wait until a stopping member has no work."""
+        self._watch_own_requests()  # it may have joined since it was stopped
+        running = [*self._member.entries.tasks, *self._background_work]
+        if running:
+            await asyncio.wait(running, timeout=self.drain_seconds)
+        await self._finish_own_work()
+        self._has_drained = True
+
+    async def finish(self) -> None:
+        """At the regular end of the block, wait for the work that has begun since ``drain``, and accept no more."""
+        if self._has_drained:
+            await self._finish_own_work()
+        self._is_leaving = True
+
+    async def _finish_own_work(self) -> None:
+        self._second_rounds += 1
+        try:
+            if self._has_sent:
+                self._has_sent = False
+                with contextlib.suppress(Excluded, Refused):  # it is gone, and so is its work
+                    await self._member.drained()
+            while work := [task for task, is_work in self._member.entries.tasks.items() if is_work]:
+                await asyncio.wait(work)
+        finally:
+            self._second_rounds -= 1
+            if not self._second_rounds:
+                self._late.clear()
+
+    def _watch_own_requests(self) -> None:
+        if self._member.status.is_open:
+            self._member.caller.on_requests[self] = self._sent
+
+    def _sent(self, ask: Ask) -> None:
+        entries = self._member.entries
+        if not entries.is_work(ask.entry):
+            return
+        is_awaited_by_work = ask.wants_replies and entries.is_in_task()
+        if self._second_rounds and not is_awaited_by_work:
+            self._late.add(ask.number)
+        elif not ask.wants_replies:
+            self._has_sent = True
+
+    def _closed(self) -> None:
+        if self.is_stopping:
+            self._member.caller.on_requests.pop(self, None)
