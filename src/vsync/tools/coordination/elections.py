@@ -13,9 +13,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, TypeVar
+from weakref import WeakValueDictionary
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.process import Process
@@ -245,7 +245,7 @@ class _Candidates:
 
     def __init__(self) -> None:
         self.tasks: set[tuple[str, object]] = set()  # those inside ``lead``, each with its group
-        self.turns: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self.turns = WeakValueDictionary[str, asyncio.Lock]()  # each lasts while a candidate holds it or waits for it
 
 
 class _Candidacy:
@@ -264,7 +264,7 @@ class _Candidacy:
         """Be a member until this is cancelled."""
         service, process = self._service, self._process
         try:
-            async with Caller.of(process).share(_Candidates).turns[service.name]:
+            async with Caller.of(process).share(_Candidates).turns.setdefault(service.name, asyncio.Lock()):
                 process.raise_if_ended()
                 async with service:
                     await service.until(lambda: service.rank == 0)

@@ -6,9 +6,7 @@ Paper: Birman and Joseph 1987, section 3.9.
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
-from collections import defaultdict
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING, Generic, Self
 
@@ -70,21 +68,19 @@ class News(Generic[T]):
         async with contextlib.AsyncExitStack() as block:
             async with until_next_loss(self.node):
                 caller = Caller.of(await self.node._running())
-                lock = caller.share(_Subscriptions).locks[self._name]
-                if lock.locked():  # a process joins a group once, so this takes another
+                joined = caller.share(_Subscriptions)
+                if self._name in joined:  # a process joins a group once, so this takes another
                     node = await block.enter_async_context(self.node.spawn())
                 else:
                     node = self.node
-                    await block.enter_async_context(lock)
+                    joined.add(self._name)
+                    block.callback(joined.remove, self._name)
                 group = await block.enter_async_context(node.join(self._name, messages=self._postings))
             yield _Postings(self.node, group, caller, self.subject)
 
 
-class _Subscriptions:
-    """For the group of each subject, a lock that one process holds while it is a member."""
-
-    def __init__(self) -> None:
-        self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+class _Subscriptions(set[str]):
+    """The groups of subjects that one process is in, or is joining or leaving."""
 
 
 class _Postings(Generic[T]):

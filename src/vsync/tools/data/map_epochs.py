@@ -37,7 +37,7 @@ class Epochs:
             self._lost = max(self._lost, revision)
             return
         self._reached = max(self._reached, revision)
-        if revision <= self._lost:
+        if 0 < revision <= self._lost:
             self._repeated[prefix, revision] = None
             self._repeated.move_to_end((prefix, revision))
             if len(self._repeated) > REPEATED_MAX:

@@ -51,7 +51,7 @@ class _Misses:
     """A series of vain attempts to reach a group, with times of the event loop."""
 
     warn_at: float
-    last: float = 0.0
+    expiry: asyncio.TimerHandle  # ends the series when nobody tries any more
 
 
 @define
@@ -102,7 +102,7 @@ class GroupWatches:
         match notice:
             case calls.Done(id, address, members) if watch := self._by_monitor.get(id):
                 watch.address, watch.members = address, list(members)
-                self._misses.pop(watch.name, None)
+                self._end_misses(watch.name)
             case calls.Refusal(id) if watch := self._by_monitor.get(id):
                 self._forget(watch)
             case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
@@ -122,16 +122,20 @@ class GroupWatches:
 
     def _note_miss(self, name: str) -> None:
         """Warn of a group that is wanted again and again. Whoever waits for a misspelt name would never learn why."""
-        now = asyncio.get_running_loop().time()
-        # The dict is in the order of the last misses, so those that nobody repeats any more are at its beginning.
-        while self._misses and now - next(iter(self._misses.values())).last > WAITING_GAP_SECONDS:
-            del self._misses[next(iter(self._misses))]
-        misses = self._misses.pop(name, _Misses(warn_at=now + WARN_SECONDS))
-        misses.last = now
-        self._misses[name] = misses
+        loop = asyncio.get_running_loop()
+        now = loop.time()
+        earlier = self._end_misses(name)
+        expiry = loop.call_later(WAITING_GAP_SECONDS, self._end_misses, name)
+        misses = self._misses[name] = _Misses(earlier.warn_at if earlier else now + WARN_SECONDS, expiry)
         if now >= misses.warn_at:
             misses.warn_at = now + WARN_AGAIN_SECONDS
             Log(self._process.settings.address).warning("a call waits for a service that has no members", group=name)
+
+    def _end_misses(self, name: str) -> _Misses | None:
+        misses = self._misses.pop(name, None)
+        if misses:
+            misses.expiry.cancel()
+        return misses
 
     def _forget(self, watch: GroupWatch) -> None:
         del self._by_name[watch.name], self._by_monitor[watch.monitor]
