@@ -212,7 +212,7 @@ async def test_a_member_keeps_only_the_present_lifetime_of_a_key(live: Live) -> 
     await asyncio.gather(*(a.tool.put(key, 1, ttl=1000) for key in "abc" * 20))
     await a.tool.delete("a")
     await a.tool.put("b", 2)
-    assert [key for _, key, _ in a.tool._hosted.data.lifetimes.in_order] == ["c"]
+    assert [key for _, _, key in a.tool._hosted.data.lifetimes.in_order] == ["c"]
 
 
 @cluster_test(worlds=("virtual",))

@@ -64,7 +64,7 @@ class Countdown:
 
 def resume(deadlines: Deadlines, countdown: Countdown, seconds_min: float = 0) -> None:
     """Bring the deadlines of a state that was just loaded forward by the time that has passed."""
-    for _, key, version in list(deadlines.in_order):
+    for _, version, key in list(deadlines.in_order):
         if passed_ms := countdown.passed_ms(key):
             left = max(countdown.seconds[key] - passed_ms / 1000, seconds_min)
             if left < (deadlines.seconds_left(key, version) or 0):

@@ -61,7 +61,7 @@ class LifetimeKeeper:
         deadlines = self._deadlines()
         unknown = list(reversed(deadlines.in_order))
         while unknown and not self._is_oldest:
-            keys = {key: version for _, key, version in unknown[-KEYS_AT_ONCE:]}
+            keys = {key: version for _, version, key in unknown[-KEYS_AT_ONCE:]}
             try:
                 left = await self._service.call(self._entry, keys, returns=dict[str, float])
             except CallFailed:

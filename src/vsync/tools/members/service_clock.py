@@ -33,13 +33,13 @@ class Deadlines:
 
     def __init__(self, clock: ServiceClock) -> None:
         self.clock = clock
-        self.in_order = SortedList()  # times, keys and versions
-        self._by_key: dict[str, tuple[float, str, int]] = {}
+        self.in_order = SortedList()  # times, versions and keys: of equal deadlines, the older comes first
+        self._by_key: dict[str, tuple[float, int, str]] = {}
 
     def begin(self, key: str, version: int, seconds: float) -> None:
         """Set the deadline of a key, in place of any earlier one."""
         self.end(key)
-        self._by_key[key] = entry = self.clock.now() + seconds, key, version
+        self._by_key[key] = entry = self.clock.now() + seconds, version, key
         self.in_order.add(entry)
         self.clock.note(entry[0])
 
@@ -51,11 +51,11 @@ class Deadlines:
     def seconds_left(self, key: str, version: int) -> float | None:
         """Return the time until a deadline, or None if the key does not have one in this version."""
         entry = self._by_key.get(key)
-        return entry[0] - self.clock.now() if entry and entry[2] == version else None
+        return entry[0] - self.clock.now() if entry and entry[1] == version else None
 
     async def due(self, at_most: int) -> list[tuple[str, int]]:
         """Wait until keys are due, and return them. They are due again shortly, unless they are ended."""
-        while not (keys := [(key, of) for end, key, of in self.in_order[:at_most] if end <= self.clock.counted]):
+        while not (keys := [(key, of) for end, of, key in self.in_order[:at_most] if end <= self.clock.counted]):
             await self.clock.has_counted.wait()
         for key, version in keys:
             self.begin(key, version, RETRY_SECONDS)
