@@ -11,6 +11,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.testing import simulate
+from vsync.tools.members.upgrades import Upgrade
 
 
 def build(service: tools.Service) -> tools.Queue:
@@ -150,6 +151,7 @@ async def test_a_job_of_another_type_blocks_no_other(live: Live) -> None:
     with pytest.raises(vsync.Refused, match="another type"):
         await finish(queue)
     assert (await finish(queue), await a.tool.failed()) == ((5, 2, 1), [("text", 1, 1)])
+    assert await queue.failed() == [("text", 1, 1)]
 
 
 async def fail(queue: tools.Queue, **options) -> tools.Job:
@@ -169,16 +171,16 @@ async def test_delays_double_and_pass_to_a_joiner(live: Live) -> None:
         job = await fail(queue)
         times.append(now())
     assert [round((b - a) * 2) / 2 for a, b in itertools.pairwise(times)] == [1.5, 1, 2]
-    assert (job.key, await queue.put("other", key="k", remember=0, delay=3)) == ("k", id + 7)
+    assert (job.key, await queue.put("other", key="k", remember=15, delay=3)) == ("k", id + 7)
     assert [await queue.retry(id), await queue.retry(id)] == [True, False]
     joiner = serving(await client.node.spawn().__aenter__(), build)
     await until(lambda: joiner.is_open)
     old.stop()
     assert (again := await finish(queue), again.token > job.token) == (("mail", id, 1), True)
     assert (await queue.put("third", key="k"), (await finish(queue)).body) == (id + 7, "other")
-    assert await queue.put("mail", key="k") == id
+    assert await queue.put("other", key="k") == id + 7
     await asyncio.sleep(15)
-    assert await queue.put("mail", key="k") > id
+    assert await queue.put("other", key="k") > id + 7
     for wrong in (queue.put("", delay=-1), queue.put("", key="k", remember=None), fail(queue, backoff=float("nan"))):
         with pytest.raises(vsync.Refused, match="seconds"):
             await wrong
@@ -206,3 +208,33 @@ def test_a_job_is_given_back_before_the_only_member_leaves() -> None:
 
     simulate(main, nodes=1, directories=True)
     assert jobs == [("first", 1, token) for token in (1, 2, 3)]
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_a_put_that_remembers_nothing_forgets_the_last_job_of_its_key(live: Live) -> None:
+    """While a member of release 0.7.0 is there, all members drop the put as that one does."""
+
+    def build_older(service: tools.Service) -> tools.Queue:
+        queue = build(service)
+        del service._member.entries.required[Upgrade.AFTER_0_7.value]
+        return queue
+
+    async def runs(body: str, **options) -> bool:
+        return (await queue.put(body, key="k", **options)).added and bool(await finish(queue))
+
+    (older,), client = await services(live, build_older, 1)
+    queue, newer = build(client), serving(await client.node.spawn().__aenter__(), build)
+    await until(lambda: len(newer.members) == 2)
+    assert [await runs("a"), await runs("a", remember=0)] == [True, False]
+    older.task.cancel()
+    await until(lambda: len(newer.members) == 1)
+    assert all([await runs("a", remember=0), await runs("a"), await runs("b", remember=0), await runs("a")])
+    assert not await runs("a")
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_jobs_whose_delays_end_together_keep_their_order(live: Live) -> None:
+    """As text, 10 comes before 2."""
+    (member,), _ = await services(live, build, 1)
+    ids = await asyncio.gather(*(member.tool.put("job", delay=1) for _ in range(11)))
+    assert [(await finish(member.tool)).id for _ in ids] == sorted(ids)

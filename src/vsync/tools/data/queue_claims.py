@@ -41,6 +41,7 @@ class WorkerClaim:
     def __init__(self, hosted: Hosted[QueueData], caller: Caller) -> None:
         self.ticket = f"{name_of(caller.process)}#{next(caller.tickets)}."
         self.session = self._of_process = SessionKeeper.of_process(caller.process)
+        self.may_be_sent = False  # until then, there is nothing to end
         self._hosted, self._caller = hosted, caller
         self._unlogged: GroupWatch | None = None  # the members that have the job, if its loss interrupts nobody
 
@@ -98,6 +99,7 @@ class WorkerClaim:
                 break
         place = await self._owner_of_place()
         _, watch, _ = await item.client._resolve(item._entry)
+        self.may_be_sent = True
         try:
             job = await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
         except NotUpgraded:

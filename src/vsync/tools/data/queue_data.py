@@ -213,7 +213,11 @@ class Demote(Struct, array_like=True, gc=False, tag=15):
     error: str = ""
 
 
-ChangeOfPut = Put | TimedPut | ReportingPut
+class ForgettingPut(ReportingPut, tag=16):
+    """Like ``ReportingPut``, but first forget the key's last job if that has ended."""
+
+
+ChangeOfPut = Put | TimedPut | ReportingPut | ForgettingPut
 ChangeOfWorker = Take | TakeInSession | Settle | GiveBack | Fail | Postpone | Demote
 Change = ChangeOfPut | ChangeOfWorker | Reap | Discard | Retry | RetryAfresh | Cancel | Expire
 
@@ -339,7 +343,10 @@ class QueueData:
         """Return the id of the job, or of the one that has its key; and whether it was added."""
         if put.key in self._keys:
             return self._keys[put.key], False
-        if (earlier := self.remembered.get(put.key)) and earlier.digest == _digest(put.body):
+        earlier = self.remembered.get(put.key)
+        if earlier and isinstance(put, ForgettingPut):
+            self._expire(KEY + put.key, earlier.id)
+        elif earlier and earlier.digest == _digest(put.body):
             return earlier.id, False
         self._last += 1
         job = Stored(self._last, put.body, put.priority, put.attempts_max, put.key, self._last)

@@ -9,7 +9,7 @@ import asyncio
 import contextlib
 import math
 from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, cast, overload
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Self, cast, overload
 
 from vsync.node import Refused
 from vsync.node.host.log import Log
@@ -26,6 +26,7 @@ from vsync.tools.data.queue_data import (
     Expire,
     Fail,
     Failed,
+    ForgettingPut,
     GiveBack,
     Postpone,
     Put,
@@ -145,6 +146,7 @@ class Queue(Generic[T]):
         hosted.require_upgrade(ReportingPut, Cancel, RetryAfresh, upgrade=Upgrade.AFTER_0_3)
         hosted.require_upgrade(Postpone, upgrade=Upgrade.AFTER_0_4)
         hosted.require_upgrade(Demote, upgrade=Upgrade.AFTER_0_5)
+        hosted.require_upgrade(ForgettingPut, upgrade=Upgrade.AFTER_0_7)
         hosted.expire(lambda data: data.lifetimes, lambda keys: update_if_upgraded(hosted.item, Expire(keys), ANY))
         hosted.reap(lambda data: data.owners, Reap, before_expiry=self._fail_lost_jobs)
         if service := hosted.service:
@@ -209,10 +211,14 @@ class Queue(Generic[T]):
             raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
         fields = checked_value("the job", job, self._decode), int(priority), attempts or 0, "" if key is None else key
         _check(timed := TimedPut(*fields, delay, remember if key else 0))
-        async with self._writing():
+        forgets = bool(key) and not remember
+        async with self._writing(may_repeat=forgets):  # new members refuse it until their upgrade is confirmed
+            if forgets:
+                with contextlib.suppress(NotUpgraded):
+                    return await self._put_with_report(ForgettingPut(*fields, delay, remember), Upgrade.AFTER_0_7)
             if key:
                 with contextlib.suppress(NotUpgraded):
-                    return await self._put_with_report(ReportingPut(*fields, delay, remember))
+                    return await self._put_with_report(ReportingPut(*fields, delay, remember), Upgrade.AFTER_0_3)
             id = await self._put_without_report(timed)
         if key is None:
             return id  # a plain int, since some encoders take no subclass
@@ -272,7 +278,7 @@ class Queue(Generic[T]):
         try:
             async with claim.session.guard(f"work on the job {stored.id} of {self.name!r}"):
                 try:
-                    job = self._job(stored)
+                    job = self._job(stored, self._decode)
                     job.token = stored.token or stored.attempts
                     yield job
                 except BaseException as error:
@@ -304,7 +310,8 @@ class Queue(Generic[T]):
         A long list is read in pages, each of which is linearizable.
 
         Returns:
-            The jobs, by id, each with the ``error`` of its last attempt.
+            The jobs, by id, each with the ``error`` of its last attempt. A body that does not have the type of this
+            handle is decoded without a type.
         """
         jobs: list[Job[T]] = []
         is_last = False
@@ -312,7 +319,7 @@ class Queue(Generic[T]):
         while not is_last:
             after = jobs[-1].id if jobs else 0
             page, is_last = await self._hosted.item.read(after, returns=tuple[list[Failed], bool], linearizable=True)
-            jobs += map(self._job, page)
+            jobs += map(self._failed_job, page)
         return jobs
 
     async def cancel(self, id: int) -> bool:
@@ -366,13 +373,13 @@ class Queue(Generic[T]):
             return await self._hosted.item.update(Discard(_checked_id(id))) is not None
 
     @contextlib.asynccontextmanager
-    async def _writing(self) -> AsyncIterator[None]:
-        async with self._hosted.writing():
+    async def _writing(self, *, may_repeat: bool = False) -> AsyncIterator[None]:
+        async with self._hosted.writing(may_repeat=may_repeat):
             await self._after_settling()
             yield
 
-    async def _put_with_report(self, put: ReportingPut) -> JobId:
-        id, added = await update_if_upgraded(self._hosted.item, put, tuple[int, bool], Upgrade.AFTER_0_3)
+    async def _put_with_report(self, put: ReportingPut, upgrade: Upgrade) -> JobId:
+        id, added = await update_if_upgraded(self._hosted.item, put, tuple[int, bool], upgrade)
         if not added and not put.remember:
             event = "a put with remember=0 has added nothing, even if the job with its key has begun"
             remedy = "if the job must see a change that you have just made, put the change's revision into the key"
@@ -410,16 +417,28 @@ class Queue(Generic[T]):
         try:
             return claim, await claim.wait(session)
         except BaseException:
-            claim.end(Settle(claim.ticket, "unused"))
+            if claim.may_be_sent:
+                claim.end(Settle(claim.ticket, "unused"))
             raise
 
-    def _job(self, stored: Stored) -> Job[T]:
-        body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
+    def _job(self, stored: Stored, decode: Callable[[bytes], Any]) -> Job[T]:
+        body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, decode)
         job = Job(body, stored.id, stored.attempts)
         job.key = stored.key
         if isinstance(stored, Failed):
             job.error = stored.error
         return job
+
+    def _failed_job(self, stored: Failed) -> Job[T]:
+        """Its type may be why it has failed. It is listed all the same, or nobody could retry or discard it."""
+        with contextlib.suppress(Refused):
+            return self._job(stored, self._decode)
+        Log(self._hosted.client.node.address).warn_of_change(
+            "failed() lists a job of another type, where it raised Refused in 0.7.0",
+            "check the type of its body before you use that",
+            job=stored.id,
+        )
+        return self._job(stored, checked_decoder_of(ANY))
 
 
 def _check(change: object) -> None:
