@@ -17,8 +17,8 @@ from vsync.node.values.events import Refused, T
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.types import Address
 
-NOBODY: Final = Address(0, 0, 0)
-"""The heir of a request that is declined."""
+NOBODY: Final = Address(0, 1)
+"""The heir of a request that is declined. No site has the number 0."""
 
 
 class Request(Generic[T]):
