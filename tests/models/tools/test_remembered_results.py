@@ -317,23 +317,24 @@ async def test_a_read_is_not_answered_by_members_that_have_replaced_those_that_k
 
 
 @one_node
-async def test_no_write_is_sent_until_the_session_is_renewed_at_all_services(live: Live) -> None:
+async def test_a_write_waits_for_the_renewal_at_its_own_service_only(live: Live) -> None:
     """One that is cancelled meanwhile does not hold up the next."""
     (member,), client = await services(live, notes, 1)
     replica = notes(other := tools.Service(await client.node.spawn().__aenter__(), "other"))
     item = notes(tools.Client(client.node, "other"))
     async with other, tools.Session(client.node):
         await asyncio.gather(notes(client).update("a"), item.update("a"))
-        await join(client.node)
+        younger = await join(client.node)
         silence(live, member)
         exclude(client.node)
-        cancelled, writing = (asyncio.create_task(item.update(note)) for note in "bc")
+        cancelled, writing = (asyncio.create_task(notes(client).update(note)) for note in "bc")
+        await item.update("d")
         await asyncio.sleep(0.3)
-        assert replica.data.notes == ["a"]
+        assert (replica.data.notes, younger.tool.data.notes) == (["a", "d"], ["a"])
         cancelled.cancel()
         member.node.abort()
         await asyncio.wait([writing], timeout=0.5)
-        assert replica.data.notes == ["a", "c"]
+        assert younger.tool.data.notes == ["a", "c"]
 
 
 @one_node
@@ -486,7 +487,7 @@ async def test_a_call_that_outlasts_its_session_is_not_repeated(live: Live) -> N
 @one_node
 async def test_a_session_in_doubt_can_end_while_its_calls_are_being_interrupted(live: Live) -> None:
     """They are told the first reason."""
-    (member,), client = await services(live, notes, 1)
+    _, client = await services(live, notes, 1)
 
     async def slow_to_cancel(own: tools.Client) -> None:
         try:
@@ -499,10 +500,10 @@ async def test_a_session_in_doubt_can_end_while_its_calls_are_being_interrupted(
             await notes(client).update("a")
             calling = asyncio.create_task(repeated(client, slow_to_cancel))
             await asyncio.sleep(0.05)
-            silence(live, member)
-            exclude(client.node)
-            asyncio.get_running_loop().call_later(0.5, session._keeper.end, "a later reason")
-            await slow_to_cancel(client)
+            async with client.node._starting:  # the next process has to wait
+                exclude(client.node)
+                asyncio.get_running_loop().call_later(0.5, session._keeper.end, "a later reason")
+                await slow_to_cancel(client)
     with pytest.raises(tools.LockLost, match="excluded"):
         await calling
 

@@ -101,7 +101,7 @@ async def test_a_session_that_ends_interrupts_its_blocks_and_leaves_its_group(li
     of_node.restarted()
     session.end("again")
     await asyncio.sleep(0.2)
-    assert (work.done(), session.ended, session._unfinished) == (True, "the application has restarted", set())
+    assert (work.done(), session.ended, session._unfinished) == (True, "the application has restarted", {})
     assert not await node.lookup(PRESENCE + session.name)
     node.abort()
     assert of_node.is_closed
@@ -324,7 +324,7 @@ async def test_a_late_renewal_needs_all_that_is_held_at_each_service(live: Live)
         session._holdings = {service: {"item": None} for service in answers}
         session._deadline = time() + seconds_left
         live.patch.setattr(keeping.keeper, "renew_at", lambda _, at, name: asyncio.sleep(0, answers[at].pop(0)))
-        return await raised_by(session._renew(None))
+        return await raised_by(session._renew(None, "second"))
 
     assert [await renewal(1, answer) for answer in (None, [])] == 2 * [type(None)]
     assert issubclass(await renewal(0, []), VsyncError)
@@ -355,9 +355,9 @@ async def test_code_is_inside_a_session_only_during_its_block(live: Live) -> Non
         for item in "ab":
             keeper.add_holding("s", item, None)
         for item in "ab":
-            assert keeper.holds_something_at("s")
+            assert "s" in keeper._holdings
             keeper.remove_holding("s", item)
-        assert not keeper.holds_something_at("s")
+        assert "s" not in keeper._holdings
     await asyncio.sleep(0.01)
     assert (block.session, ENCLOSING.get(), NodeSessions.of(node).open) == (keeper, (), {})
     assert not keeper._tasks._running

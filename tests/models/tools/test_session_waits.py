@@ -14,6 +14,7 @@ async def lock(client, session):
 
 
 CALLS = {
+    "leader": (lambda client, session: tools.Election(tools.Semaphores(client), "boss").leader(), None),
     "write": (lambda client, session: tools.Counter(client, "sales").add(2), 9),
     "read": (lambda client, session: tools.Counter(client, "sales").get(), 5),
     "lock": (lock, "held"),
@@ -21,7 +22,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("kind", CALLS)
-def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
+def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path, caplog):
     """The earlier call was made in another session. A replay waits, too."""
     call, expected = CALLS[kind]
 
@@ -48,4 +49,5 @@ def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
 
     options = {"daemons": True, "directories": True, "journal": tmp_path / "n.journal", "seconds": 6}
     assert simulate(main, nodes=2, faults=restart, **options).results[2] == expected
+    assert caplog.text.count("where an earlier release raised Unanswered") == 1
     assert replay(main, tmp_path / "n.2.journal") == expected

@@ -72,7 +72,7 @@ class WorkerClaim:
             while True:
                 if self._caller.process.ended:
                     returns.end(number)
-                    self._caller = await self.session.ready()
+                    self._caller = await self.session.ready(self._hosted.client.name)
                 try:
                     with self._caller.repeating():
                         await self._send(change)
@@ -87,7 +87,7 @@ class WorkerClaim:
                     returns.end(number)
                 await asyncio.sleep(0 if self._caller.process.ended else RETRY_SECONDS)
 
-        return self.session.start(persist())
+        return self.session.start(persist(), self._hosted.client.name)
 
     async def _take(self, session: Session | None) -> Taken | None:
         hosted, owner = self._hosted, self._of_process.name

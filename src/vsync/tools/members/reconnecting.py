@@ -12,7 +12,7 @@ from vsync.tools.members.session_calls import as_process, calls_of
 from vsync.tools.members.sessions import NodeSessions, Session, naming
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
-from vsync.tools.rpc.enclosing import inside, outside_lost_sessions, until_lost
+from vsync.tools.rpc.enclosing import inside, outside_lost_sessions, until_lost, until_next_loss
 
 
 async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -> T:
@@ -43,9 +43,16 @@ async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -
 async def holding(
     node: Node, named: Session | None, block: contextlib.AbstractAsyncContextManager[T], *, is_lock: bool = False
 ) -> AsyncIterator[T]:
-    """Run a block that waits for something and holds it. The wait is a call in the named or the enclosing session."""
+    """Run a block that waits for something and holds it.
+
+    The wait and the release are calls in the named or the enclosing session.
+    """
     async with contextlib.AsyncExitStack() as stack:
         with outside_lost_sessions(node) if is_lock and named is None else naming(named):
             async with until_lost(node):
                 held = await stack.enter_async_context(block)
         yield held
+        with naming(named):
+            limit = until_next_loss(node)
+        async with limit:
+            await stack.aclose()

@@ -47,7 +47,9 @@ class SessionExpiry:
         member.hooks.background.append(self._keep_expiring)
 
     def note(self, owner: str) -> None:
-        """Note that a session has got something."""
+        """Note that a session has got something. Its holder relies on that for a whole timeout from now on."""
+        if owner in self._watched and self._watched[owner].done():  # an earlier absence is being timed
+            self._forget(owner)
         if self._is_watching and owner not in self._watched:
             self._watched[owner] = asyncio.create_task(self._notice(owner))
 

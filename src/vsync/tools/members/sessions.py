@@ -51,7 +51,8 @@ class Session:
     Raises:
         LockLost: From the block: the node has been without a majority for about the timeout. This interrupts the block
             at its next ``await``, before anything is released, unless this process is paused. Or a service to which
-            the session has written has lost its state, or has begun a new era.
+            the session has written has lost its state, or has begun a new era. Or, after an exclusion, a service at
+            which it may hold something has not answered within the timeout.
         Refused: An argument is invalid, or the session was used before.
     """
 
@@ -157,8 +158,11 @@ class NodeSessions:
             if not isinstance(given, Session) or not given._keeper or site_of(given.node) != site_of(self.node):
                 raise Refused("this call needs a session of its own node: use `async with Session(node) as session`")
             return given._keeper
-        process = await self.node._running()
         key = service, item
+        if key in self.open and not self.open[key].ended:
+            with contextlib.suppress(Excluded):  # after a long partition, only its renewal shows that it has expired
+                await self.open[key].ready(service)
+        process = await self.node._running()
         keeper = self.open.get(key)
         if not keeper or keeper.ended:
             keeper = self.open[key] = SessionKeeper(process, self.node, TIMEOUT_SECONDS)

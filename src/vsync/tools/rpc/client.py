@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.client.inputs import sampled
+from vsync.node.host.log import Log
 from vsync.node.values.events import T
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
@@ -145,6 +146,12 @@ class Client:
         """Whether a call in a session waits for members: this client was told to, or has seen the service run."""
         # As a sample, this is false in the replay of a journal whose release did not wait.
         has_run = sampled("service has run", lambda: self._has_reached, False)
+        if has_run and not self._waits_for_members:
+            Log(self.node.settings.address or self.node.settings.socket).warn_of_change(
+                "a call in a session waits for a service without members, where an earlier release raised Unanswered",
+                "limit the call with asyncio.timeout, or make the Client with wait=True if it should wait",
+                group=self.name,
+            )
         return self._waits_for_members or has_run
 
     def _until_lost(self) -> contextlib.AbstractAsyncContextManager[None]:

@@ -115,6 +115,7 @@ TARGETS: Final = {
         tests=(
             "models/tools/test_session_guarantees.py",
             "models/tools/test_session_rules.py",
+            "models/tools/test_session_services.py",
             "models/tools/test_sessions.py",
             "models/tools/test_frozen_holders.py",
             "models/tools/test_session_calls.py",

@@ -5,6 +5,10 @@ A task stays in the session's group, with one process after another. Each time t
 lasts until the deadline, the guarded blocks are interrupted. For example, the timeout is 10 s, and a node last had a
 lease at 3 s. If it has renewed the session by 12.8 s, its blocks notice nothing; otherwise they get ``LockLost`` then.
 
+That task never waits for a service. Each service is renewed, looked at and released by a task of its own, and a call
+waits only for the renewal at the service that it goes to. The deadline stands still only while a renewal is missing at
+a service that could hand something on to another holder.
+
 A session that is closed while its node is away stays in the background, and has its holdings released as soon as the
 node is back.
 
@@ -16,7 +20,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
+from functools import partial
 from itertools import compress
 from typing import Any, Final
 
@@ -57,7 +62,7 @@ class SessionKeeper:
         self, process: Process, node: Node | None = None, timeout: float = 0, *, expire_if_frozen: bool | None = None
     ) -> None:
         self.name = session_name(process, next(Caller.of(process).tickets), timeout) if node else name_of(process)
-        self.process = process  # the last one whose membership all services know of
+        self.process = process  # the last one that has joined its group
         self._node = node  # None for the session of a process
         self._timeout = timeout  # in seconds; with 0, it ends with the lease
         self._tasks = DetachedTasks()
@@ -66,11 +71,15 @@ class SessionKeeper:
         # What it holds.
         self._holdings: dict[str, dict[str, Release]] = {}  # by service and item
         self._with_older_members: set[str] = set()  # services that would not wait for it
+        self.reached: set[str] = set()  # services that have had members during it
         self.unlogged = UnloggedServices()
 
         # Keeping it.
         self._keeping: asyncio.Task[None] | None = None  # runs ``_keep``, from the first use on
         self._has_joined = False  # whether its group has been created
+        self._visits: dict[str, asyncio.Task[None]] = {}  # by service: the last run of ``_visit``
+        self._unrenewed: dict[str, None] = {}  # the services that may still be timing its absence
+        self._leased = -math.inf  # its process was in the group at this time, or later
         self._deadline = -math.inf  # no member ends the session before this
         self._until_the_end: list[asyncio.Task[None]] = []  # the work of ``keep_running``
         # For how long its process may be frozen at a daemon; with None, until that excludes it.
@@ -84,10 +93,10 @@ class SessionKeeper:
 
         # Closing it.
         self._closing = ""  # the reason, once ``close`` has been called
-        self._unfinished: set[asyncio.Task[None]] = set()  # the work of ``start``, which the release waits for
+        self._unfinished: dict[asyncio.Task[None], str | None] = {}  # the work of ``start``, each with its service
         self._releasing: asyncio.Task[None] | None = None  # runs ``_release_and_end``
         self._is_closed = False  # whether ``close`` has returned; the release may go on in the background
-        self._is_held_up = False  # whether the release waits for a service that has no members, or does not answer
+        self._is_held_up = False  # whether the release waits only for services that are absent, or do not answer
 
         # Its end.
         self.ended = ""
@@ -102,10 +111,18 @@ class SessionKeeper:
         own.session = own.session or cls(process)
         return own.session
 
-    async def ready(self) -> Caller:
-        """Wait until the members can see the session, and return the caller of its process. Raises ``Excluded``."""
+    async def ready(self, service: str | None = None) -> Caller:
+        """Wait until a service can see the session, and return the caller of its process. Raises ``Excluded``.
+
+        By default, this waits for all services at which the session has something to lose.
+        """
+        if service is None:
+            return await self._joined(lambda: not self._lacks_renewal())
+        return await self._joined(lambda: service not in self._unrenewed)
+
+    async def _joined(self, is_renewed: Callable[[], bool] = lambda: True) -> Caller:
         self._keeping = self._keeping or self._tasks.start(self._keep())
-        await self._waiters.until(lambda: self.ended or (self._has_joined and not self.process.ended))
+        await self._waiters.until(lambda: self.ended or (self._has_joined and not self.process.ended and is_renewed()))
         if self.ended:
             raise self.ended_error(self.ended)
         return Caller.of(self.process)
@@ -114,7 +131,8 @@ class SessionKeeper:
         """Prepare to hold something in an item. Raises as a call does."""
         if self._is_closed:
             raise self.ended_error(self.ended or self._closing)
-        await self._look_for_older_members(await self.ready(), service)
+        await self._look_for_older_members(await self.ready(service), service)
+        self.reached.add(service)
         self.add_holding(service, item, release)
 
     def add_holding(self, service: str, item: str, release: Release) -> None:
@@ -122,21 +140,16 @@ class SessionKeeper:
         self._holdings.setdefault(service, {})[item] = release
 
     def remove_holding(self, service: str, item: str) -> None:
-        """Leave what the session has in an item to its timeout."""
-        del self._holdings[service][item]
-        if not self._holdings[service]:
-            del self._holdings[service]
-
-    def holds_something_at(self, service: str) -> bool:
-        """Whether the session has used a service for holding anything."""
-        return service in self._holdings
+        """Note that the session has nothing in an item, or leave what it has there to its timeout."""
+        items = self._holdings.get(service, {})
+        items.pop(item, None)
+        if not items:
+            self._holdings.pop(service, None)
 
     async def notice_lost_state(self, caller: Caller, service: str) -> None:
         """End the session if the service has begun again without its keys. Raises as a call does."""
-        is_lost = await self.unlogged.has_lost_state(caller, service)
-        if is_lost and not self.ended:
-            self.end(f"all members of {service!r} have failed, and it had no log")
-            self.on_loss()
+        if await self.unlogged.has_lost_state(caller, service):
+            self._lose(f"all members of {service!r} have failed, and it had no log")
 
     @contextlib.asynccontextmanager
     async def guard(self, what: str) -> AsyncIterator[None]:
@@ -149,6 +162,8 @@ class SessionKeeper:
 
         with self.watching(is_lost.set):
             await self._confirm()
+            if self._is_renewal_late():  # only the members can tell whether it still lasts
+                await self.ready()
             is_lost.clear()
             self._review()
             if is_lost.is_set():
@@ -173,13 +188,16 @@ class SessionKeeper:
     @property
     def cause_of_doubt(self) -> str:
         """Why a block is interrupted."""
-        return self.ended or self._closing or self.process.ended or "its node has lost the majority"
+        cause = "its node has lost the majority"
+        if self._lacks_renewal() and self.process.has_majority:
+            cause = f"{next(filter(self._at_stake, self._unrenewed))!r} has not renewed the session within its timeout"
+        return self.ended or self._closing or self.process.ended or cause
 
-    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run work that no cancellation may interrupt, and for which ``close`` waits."""
+    def start(self, work: Coroutine[Any, Any, None], service: str | None = None) -> asyncio.Task[None]:
+        """Run work that no cancellation may interrupt. The release at its service waits for it; by default, all do."""
         task = self._tasks.start(work)
-        self._unfinished.add(task)
-        task.add_done_callback(self._unfinished.remove)
+        self._unfinished[task] = service
+        task.add_done_callback(self._unfinished.pop)
         return task
 
     def keep_running(self, work: Coroutine[Any, Any, None]) -> None:
@@ -220,7 +238,7 @@ class SessionKeeper:
             except Excluded:
                 if not self._timeout:
                     raise
-            await self.ready()
+            await self._joined()
 
     async def _keep(self) -> None:
         """Keep the session with one process of the node after another, until it is lost."""
@@ -233,8 +251,7 @@ class SessionKeeper:
                     raise Excluded(process.ended)
                 process = await self._node._running()
         except VsyncError as error:
-            self.end(str(error))
-            self.on_loss()
+            self._lose(str(error))
 
     async def _keep_with(self, process: Process) -> None:
         """Keep the session until this process ends.  Spec: Ownership!Rejoin."""
@@ -245,7 +262,7 @@ class SessionKeeper:
         if process.can_time_out:
             call = calls.Join(group, timeout=self.frozen_seconds_max, stand_in=bool(self._timeout))
         membership = await join(process, call, None, Any, Log(process.settings.address))
-        membership.on_left = self._timed_out
+        membership.on_left = lambda: self._lose(FROZEN)  # the daemon ends the group of a silent process
         try:
             if membership.is_over and not process.ended:  # it has frozen while it joined
                 raise Expired(FROZEN)
@@ -253,21 +270,23 @@ class SessionKeeper:
             if process is not self.process:
                 if process.can_time_out:
                     await relieve_stand_in(process, membership)
-                await self._renew(Caller.of(process))
+                self._unrenewed |= dict.fromkeys(self._holdings)
             self.process, self._has_joined = process, True
+            self._start_visits(self._unrenewed)
             self._trust(began)
             if self._timeout:
                 await self._keep_trusting()
             else:
                 await process.until(lambda: False, topic=self)  # raises ``Excluded`` when the process ends
         finally:
+            while self._visits:
+                self._visits.popitem()[1].cancel()
             with contextlib.suppress(Excluded):
                 process.abandon_group(group)
 
-    def _timed_out(self) -> None:
-        """The daemon has ended the group, because this process was silent for the timeout."""
+    def _lose(self, reason: str) -> None:
         if not self.ended:
-            self.end(FROZEN)
+            self.end(reason)
             self.on_loss()
 
     async def _check_for_freeze(self, what: str) -> None:
@@ -278,7 +297,7 @@ class SessionKeeper:
             raise LockLost(f"this task may no longer {what}: {FROZEN}")
 
     async def _keep_trusting(self) -> None:
-        """Move the deadline forward while the process has a lease, and look at the services that it uses."""
+        """Move the deadline forward while the process has a lease, and have its services looked at."""
         process, time = self.process, asyncio.get_running_loop().time
         with process.watching_majority(self._review):
             while True:
@@ -292,29 +311,52 @@ class SessionKeeper:
                 asked = time()  # the answer may be read late, so it only shows a lease at this time or later
                 await process.confirm()
                 self._trust(asked)
-                for service in list(self._holdings):
-                    with contextlib.suppress(Unanswered):
-                        await self._look_for_older_members(Caller.of(process), service)
-                        await self.notice_lost_state(Caller.of(process), service)
+                self._start_visits(self._holdings)
 
     def _warn_of_freeze(self) -> None:
         """A session that has only made calls has nothing that others could take over."""
-        if self._warns_of_freeze and any(items.keys() - {RESULTS} for items in self._holdings.values()):
+        if self._warns_of_freeze and any(map(self._at_stake, self._holdings)):
             Log(self.process.settings.socket).warn_of_change(
                 "a session has outlasted a freeze of its process, which ended it in 0.4.0",
                 "pass expire_if_frozen=True to a Session if others should take over after its timeout, "
                 "and otherwise False",
             )
 
-    async def _renew(self, caller: Caller) -> None:
-        """Raise ``Expired`` unless the session continues at all services.  Spec: Ownership!Renew."""
-        held = {service: await renew_at(caller, service, self.name) for service in list(self._holdings)}
-        for service, items in held.items():
-            while items is None and self._needs_proof():
+    # -- Keeping it at one service --------------------------------------------------------------
+
+    def _start_visits(self, services: Iterable[str]) -> None:
+        for service in services:
+            if service not in self._visits or self._visits[service].done():
+                self._visits[service] = self._tasks.start(self._visit(Caller.of(self.process), service))
+
+    async def _visit(self, caller: Caller, service: str) -> None:
+        """Renew the session at a service if that is due, and otherwise look whether its members have changed."""
+        try:
+            if service in self._unrenewed:
+                await self._renew(caller, service)
+                del self._unrenewed[service]
+                self._trust(self._leased)
+            else:
+                await self._look_for_older_members(caller, service)
+                await self.notice_lost_state(caller, service)
+        except (Excluded, Unanswered):
+            pass  # the next visit tries again
+        except VsyncError as error:
+            self._lose(str(error))
+
+    async def _renew(self, caller: Caller, service: str) -> None:
+        """Raise ``Expired`` unless the session continues at a service.  Spec: Ownership!Renew."""
+        try:
+            items = await renew_at(caller, service, self.name)
+            while items is None and self._needs_proof(service):
                 await asyncio.sleep(RETRY_SECONDS)
                 items = await renew_at(caller, service, self.name)
-            if self._needs_proof() and self._holdings.get(service, {}).keys() - (items or ()):
-                raise Expired(f"the session has expired at {service!r}")
+        except Expired:
+            if self._closing:  # it still has to be released at the other services
+                return
+            raise
+        if self._needs_proof(service) and self._at_stake(service).difference(items or ()):
+            raise Expired(f"the session has expired at {service!r}")
 
     async def _look_for_older_members(self, caller: Caller, service: str) -> None:
         """Note whether a member runs a release that frees everything as soon as the process is excluded."""
@@ -338,23 +380,42 @@ class SessionKeeper:
             self.end(self._closing)
 
     async def _release(self) -> None:
-        """Interrupt the guarded blocks, and then have all holdings released, with as many attempts as it takes."""
-        if self._unfinished:
-            await asyncio.wait(self._unfinished)
+        """Have the holdings released at all services at once."""
+        await self._finish_work(None)
+        services = [each for each in (*self._holdings, *self._unfinished.values()) if each is not None]
+        is_absent = dict.fromkeys(services, False)
+        await asyncio.gather(*(self._release_at(service, is_absent) for service in is_absent))
+
+    async def _release_at(self, service: str, is_absent: dict[str, bool]) -> None:
+        """Finish the work at a service, interrupt the guarded blocks, and then release until that succeeds.
+
+        ``is_absent`` has the services that are not done yet, and whether an attempt there has failed.
+        """
+        await self._finish_work(service)
         self._interrupt()
-        releases = [each for items in self._holdings.values() for each in items.values()]
+        releases = list(self._holdings.get(service, {}).values())
         while True:
-            are_left = await asyncio.gather(*map(self._is_left_after, releases))
+            are_left = await asyncio.gather(*map(partial(self._is_left_after, service), releases))
             releases = list(compress(releases, are_left))
+            if releases:
+                is_absent[service] = True
+            else:
+                del is_absent[service]
+            if is_absent and all(is_absent.values()):
+                self._is_held_up = True
+                self._waiters.wake()
             if not releases:
                 return
-            self._is_held_up = True
-            self._waiters.wake()
             await asyncio.sleep(RETRY_SECONDS)
 
-    async def _is_left_after(self, release: Release) -> bool:
+    async def _finish_work(self, service: str | None) -> None:
+        tasks = [task for task, at in self._unfinished.items() if at == service]
+        if tasks:
+            await asyncio.wait(tasks)
+
+    async def _is_left_after(self, service: str, release: Release) -> bool:
         """Try a release, and return whether it has to be tried again."""
-        caller = await self.ready()
+        caller = await self.ready(service)
         try:
             with caller.repeating():
                 await release(caller, self.name)
@@ -365,21 +426,34 @@ class SessionKeeper:
     # -- Decisions ------------------------------------------------------------------------------
 
     def is_in_doubt(self) -> bool:
-        """Whether its process has ended, or has no lease."""
-        return bool(self.process.ended) or not self.process.has_majority
+        """Whether its process has ended, or has no lease, or a renewal is late."""
+        return bool(self.process.ended) or not self.process.has_majority or self._is_renewal_late()
 
     def _is_overdue(self) -> bool:
         """Whether a member may have ended the session, if it has been in doubt until now."""
         has_older_members = not self._with_older_members.isdisjoint(self._holdings)
         return has_older_members or asyncio.get_running_loop().time() + 1e-6 >= self._deadline
 
-    def _needs_proof(self) -> bool:
-        """Whether each service has to show that it lasts. If it is closing, one must not hold up the others."""
-        return self._is_overdue() and not self._closing
+    def _at_stake(self, service: str) -> set[str]:
+        """The items that an expiry would hand on. If results expire, the next call notices that by itself."""
+        return self._holdings.get(service, {}).keys() - {RESULTS}
+
+    def _lacks_renewal(self) -> bool:
+        """Whether a service at which something is at stake may still be timing the absence of the session."""
+        return any(map(self._at_stake, self._unrenewed))
+
+    def _is_renewal_late(self) -> bool:
+        return self._lacks_renewal() and self._is_overdue()
+
+    def _needs_proof(self, service: str) -> bool:
+        """Whether a service has to show that it still has what the session held there."""
+        return bool(self._at_stake(service)) and self._is_overdue() and not self._closing
 
     def _trust(self, leased: float) -> None:
         """Note that the process was in the group at this time, or later."""
-        self._deadline = leased + self._timeout * TRUSTED_PART
+        self._leased = leased
+        if not self._lacks_renewal():
+            self._deadline = leased + self._timeout * TRUSTED_PART
         self._review()
 
     def _review(self) -> None:
@@ -388,7 +462,7 @@ class SessionKeeper:
             self._timer.cancel()
         if self.ended or self._is_closed or (self.is_in_doubt() and self._is_overdue()):
             self._interrupt()
-        elif self.is_in_doubt():
+        elif self.is_in_doubt() or self._lacks_renewal():
             self._timer = asyncio.get_running_loop().call_at(self._deadline, self._review)
         self._waiters.wake()
 
