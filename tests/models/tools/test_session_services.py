@@ -146,6 +146,19 @@ async def test_the_end_of_a_job_learns_of_the_loss_of_its_session(live: Live) ->
 
 
 @one_node
+async def test_the_end_of_a_job_stops_waiting_for_members_when_its_closed_session_ends(live: Live) -> None:
+    member, node, client = await start(live)
+    await client.jobs.put(1)
+    async with tools.Session(node, timeout=1) as session:
+        working = asyncio.create_task(work(client.jobs, session, 0.5))
+        await asyncio.sleep(0.2)
+        member.node.abort()
+        await asyncio.sleep(0.5)
+    with pytest.raises(vsync.Excluded, match="closed"):
+        await asyncio.wait_for(working, 1)
+
+
+@one_node
 async def test_the_first_lock_of_a_rejoining_member_waits_for_its_service(live: Live) -> None:
     (node,) = await live.start()
     locks = tools.Semaphores(service := tools.Service(await node.spawn().__aenter__(), "s", rejoin=True))

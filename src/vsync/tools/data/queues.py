@@ -292,8 +292,7 @@ class Queue(Generic[T]):
             if is_cancelled and not claim.session.is_in_doubt():
                 await asyncio.wait([ending], timeout=GIVE_BACK_SECONDS)
             raise
-        await asyncio.wait([ending := claim.end(Settle(claim.ticket, "done"))])
-        ending.result()
+        await claim.session.wait_for(claim.end(Settle(claim.ticket, "done")))
 
     async def counts(self) -> JobCounts:
         """Count the jobs.

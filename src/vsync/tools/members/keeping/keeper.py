@@ -200,6 +200,14 @@ class SessionKeeper:
         task.add_done_callback(self._unfinished.pop)
         return task
 
+    async def wait_for(self, task: asyncio.Task[None]) -> None:
+        """Wait for the work of ``start``, and raise its error. Raises ``Excluded`` if the session ends first."""
+        task.add_done_callback(lambda _: self._waiters.wake(task))
+        await self._waiters.until(lambda: task.done() or self.ended, topic=task)
+        if not task.done():
+            raise self.ended_error(self.ended)
+        task.result()
+
     def keep_running(self, work: Coroutine[Any, Any, None]) -> None:
         """Run work in the background until the session ends."""
         self._until_the_end.append(self._tasks.start(work))
@@ -226,6 +234,7 @@ class SessionKeeper:
             for task in filter(None, (self._keeping, self._releasing, *self._until_the_end)):
                 task.cancel()
             self._review()
+            self._waiters.wake_all()
             self.on_end()
 
     # -- Keeping it -----------------------------------------------------------------------------
