@@ -32,7 +32,8 @@ S(a) == INSTANCE Semaphores WITH
     failed <- Set(state.failed), told <- Set(state.told)
 T == INSTANCE Transactions WITH held <- Set(state.held), waiting <- state.waiting
 M == INSTANCE Migration WITH
-    view <- state.view, places <- state.places, successors <- Set(state.successors)
+    view <- state.view, places <- state.places, successors <- Set(state.successors),
+    migrating <- {}, holder <- {}, heir <- {}, owner <- {}, inherited <- FALSE
 C(a) == INSTANCE CoordinatorCohort WITH
     Member <- Set(a.members), Line <- a.line, Caller <- 0,
     events <- [i \in DOMAIN state.events |->
