@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 from sortedcontainers import SortedSet
 
 from vsync.node import Excluded, Refused
+from vsync.node.host.log import Log
 from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
@@ -65,6 +66,7 @@ class _Family:
     def __init__(self, attachment: Attachment, home: str) -> None:
         self.attachment, self.home = attachment, home
         self.calls: ServiceCalls | None = None  # of the ``tools.Session`` in whose block it has begun
+        self.stores = {home}  # and those in which it has asked for a lock
         self.age = 0
         self.for_update: frozenset[tuple[str, str]] = frozenset()  # the upgrades of earlier attempts
         self.reads: set[tuple[str, str]] = set()  # stores and keys
@@ -123,11 +125,22 @@ class _Work:
 
 
 class _Users:
-    """What all handles of one store share in an attachment: the ``tasks`` that have a transaction, and the retries."""
+    """What the handles of all stores share in an attachment: the open transactions of each task, and the retries."""
 
     def __init__(self) -> None:
-        self.tasks: set[object] = set()
-        self.retries = Retries()
+        self.of_task: dict[object, list[_Family]] = {}
+        self.retries = defaultdict[str, Retries](Retries)  # by store
+
+    def check_has_none_in(self, store: str) -> None:
+        """Raise ``Refused`` if this task has a transaction there. The members could not see it wait for itself."""
+        families = [each for each in self.of_task.get(asyncio.current_task(), ()) if store in each.stores]
+        if families:
+            if all(each.home != store for each in families):
+                Log(families[0].attachment.caller.process.settings.address).warn_of_change(
+                    "a task cannot begin a transaction in a store that its open one uses by on(), as it could in 0.7.0",
+                    "use one transaction, with on() or nested()",
+                )
+            raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
 
 
 class Store(Generic[T]):
@@ -185,19 +198,18 @@ class Store(Generic[T]):
                 raise Refused("the parent is not an active transaction of this store")
         else:
             attachment = self._attachment = await self._reach()
-        users: _Users = attachment.shared.setdefault(Store, defaultdict(_Users))[self._name]
-        tasks = users.tasks
-        if not parent and task in tasks:
-            raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
+        users: _Users = attachment.shared.setdefault(Store, _Users())
+        if not parent:
+            users.check_has_none_in(self._name)
         path = (*(parent._work.path if parent else ()), next(attachment.caller.tickets))
-        transaction, commits, is_owner = Transaction(self, path, parent), False, task not in tasks
+        transaction, commits = Transaction(self, path, parent), False
         work, family = transaction._work, transaction._work.family
         if work.parent:
             work.parent.children[work] = None
         else:
-            family.age, family.for_update = users.retries.take(task)
+            family.age, family.for_update = users.retries[self._name].take(task)
             family.calls = calls_of(self.service)
-        tasks.add(task)
+        users.of_task.setdefault(task, []).append(family)
         try:
             yield transaction
             with family.interruptible():
@@ -211,12 +223,13 @@ class Store(Generic[T]):
             commits = True
         finally:
             work.end()
-            if is_owner:
-                tasks.remove(task)
+            users.of_task[task].remove(family)
+            if not users.of_task[task]:
+                del users.of_task[task]
             if work.parent:
                 del work.parent.children[work]
             elif family.age and not commits:
-                users.retries.leave(task, Retry(family.age, family.for_update | family.upgrades))
+                users.retries[self._name].leave(task, Retry(family.age, family.for_update | family.upgrades))
             with contextlib.suppress(Refused, Excluded, Unanswered), family.interruptible():
                 family.attachment.post(end_entry(family.home), (work.path, commits))
 
@@ -230,7 +243,7 @@ class Store(Generic[T]):
             The values by key.
 
         Raises:
-            Refused: The service is not a member.
+            Refused: The service is not a member, or a client's task has a transaction in this store.
             CallFailed: The service refuses this client, or all its members have failed.
             Excluded: This process has failed.
         """
@@ -271,6 +284,7 @@ class Store(Generic[T]):
         transaction._check_usable()
         work, id = transaction._work, (self._name, key, is_prefix)
         family, attachment = work.family, work.family.attachment
+        family.stores.add(self._name)
         writes = not is_prefix and family.needs_write_lock(self._name, key, writes)
         if id not in work.locks or writes > work.locks[id]:
             if is_prefix or self._name != family.home:
