@@ -116,6 +116,10 @@ class Attachments:
     def _end_own(self) -> None:
         if self.own:
             self.own.end("its service has ended")
+        # The members free these locks with the view, of which a client would learn too late to stop its holders.
+        as_client = self._member.caller.share(ClientAttachments).get(self._member.name)
+        if as_client and not self._member.process.ended:
+            as_client.end("its process has left the service, of which it was a member")
 
     def _forget_own(self) -> None:
         self.own = None
@@ -265,7 +269,7 @@ class Attachment:
         """After each departure, ask whether the members know this client: a joiner may be left without a state."""
         caller, watch, reason = self.caller, self.watch, "its process has ended"
         try:
-            while True:
+            while not self.ended:
                 await caller.process.until(lambda known=members: known != set(watch.members))  # type: ignore[misc]
                 has_left, members = members.difference(watch.members), set(watch.members)
                 if has_left and not (await caller.ask(watch, ATTACHED, None, "cbcast", 1, bool))[0].body:
