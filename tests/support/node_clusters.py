@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import json
 import tempfile
 from pathlib import Path
@@ -192,21 +193,21 @@ def cluster_test(
     """Turn a coroutine that takes a ``Live`` into a test for each of the ``worlds``.
 
     The traces of the nodes are checked, and only the expected ``errors`` may be logged. With ``remember``, the nodes
-    have data directories. ``seconds`` limits the virtual time.
+    have data directories. ``seconds`` limits the virtual time. Pytest supplies any further parameters.
     """
 
     def make(body):
         @pytest.mark.parametrize(
             "world", [pytest.param(w, marks=[pytest.mark.sockets] * ("real" in w)) for w in worlds]
         )
-        def test(world: str, tmp_path: Path, caplog, monkeypatch) -> None:
+        def test(world: str, tmp_path: Path, caplog, monkeypatch, **cases) -> None:
             live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if "virtual" in world else None, size, settings)
             live.caplog = caplog
 
             async def run() -> None:
                 try:
                     async with asyncio.timeout(seconds if live.wires else 90):
-                        await body(live)
+                        await body(live, **cases)
                 finally:
                     live.crash(*live.nodes, *live.daemons)
                     await asyncio.sleep(0.01)
@@ -225,6 +226,9 @@ def cluster_test(
             for trace in joined_by_run(sorted(tmp_path.glob("*.jsonl"))):
                 assert not check_file(trace).violations
 
+        *fixtures, _ = inspect.signature(test).parameters.values()
+        further = list(inspect.signature(body).parameters.values())[1:]
+        test.__signature__ = inspect.Signature([*fixtures, *further])
         test.__doc__ = body.__doc__
         return test
 

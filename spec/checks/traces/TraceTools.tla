@@ -52,6 +52,7 @@ Allowed(action, a) ==
       [] action = "Transactions!Fail"   -> T!Fail(Set(a.names))
       [] action = "Migration!Announce"  -> M!Announce(a.old, a.new)
       [] action = "Migration!HandOver"  -> M!HandOver(a.old)
+      [] action = "Migration!Withdraw"  -> M!Withdraw(a.new)
       [] action = "Migration!Install"   -> M!Install(a.v)
       [] action = "CoordinatorCohort!Coordinates" -> a.does = C(a)!Coordinates(a.p)
       [] action = "CoordinatorCohort!Unanswered"  -> a.does = C(a)!Unanswered

@@ -129,6 +129,8 @@ def _migration(method: str, before: Roster, after: Roster, _: object, *given: An
     first, last = state(before), state(after)
     if method == "ranked":
         yield "Migration!Install", {"v": [*map(number, given[0])]}, first, last
+    elif method == "withdraw":
+        yield "Migration!Withdraw", {"new": number(given[0])}, first, last
     else:
         arguments = dict(zip(("old", "new"), map(number, given), strict=False))
         yield f"Migration!{method.title().replace('_', '')}", arguments, first, last
@@ -159,7 +161,7 @@ def _call(_: str, before: CallMachine, after: CallMachine, *rest: object) -> Ite
 _WRAPPED: list[tuple[object, tuple[str, ...], Callable[..., Iterator[Step]]]] = [
     (SemaphoresMachine, ("p", "v", "fail"), _semaphores),
     (LocksMachine, ("ask", "end", "withdraw", "fail"), _locks),
-    (Roster, ("announce", "hand_over", "ranked"), _migration),
+    (Roster, ("announce", "hand_over", "withdraw", "ranked"), _migration),
     (CohortMachine, ("take_over",), _cohort),
     (CallMachine, ("answered", "gone"), _call),
 ]

@@ -6,13 +6,15 @@ import contextlib
 import pytest
 
 import vsync
+from support import effort
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.node.host.log import Log
+from vsync.testing import simulate
 from vsync.tools.locking import stores
 from vsync.tools.locking.attachments import ATTACH
-from vsync.tools.members.upgrades import CONFIRM
+from vsync.tools.members.upgrades import CONFIRM, Upgrade
 
 ONE_WORLD = ("virtual",)
 
@@ -387,3 +389,118 @@ async def test_the_snapshot_of_a_client_is_retried_after_a_deadlock(live: Live) 
         await retry.put("c", 2)
     assert (await snapshot, len(deadlocks)) == ({"a": 1, "b": 1, "c": 2}, 1)
     await writing
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_client_is_interrupted_before_its_process_leaves_the_service(live: Live) -> None:
+    """The members free its lock with that view."""
+    (a, b), _ = await services(live, tools.Semaphores, 2)
+
+    async def hold() -> None:
+        with pytest.raises(tools.LockLost, match="has left the service"):
+            async with tools.Semaphores(tools.Client(b.node, "s")).hold("door"):
+                await asyncio.Event().wait()
+
+    holding, waiting = await is_waiting(hold()), await is_waiting(a.tool.acquire("door"))
+    b.stop()
+    await waiting
+    holding.result()
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_node_frees_a_semaphore_before_it_closes(live: Live) -> None:
+    """If the service has no members, it closes nevertheless, and says so."""
+    (a, b), client = await services(live, tools.Semaphores, 2)
+    await b.tool.acquire("door", free_on_failure=False)
+    b.node.abort()
+    await until(lambda: len(a.members) == 1)
+    warnings = []
+    live.patch.setattr(Log, "warning", lambda self, event, **fields: warnings.append(event))
+    for name in ("s", "absent"):
+        async with client.node.spawn() as script:
+            tools.Semaphores(tools.Client(script, name, wait=True)).free("door")
+    await a.tool.acquire("door")
+    assert warnings == ["cannot free a semaphore"]
+
+
+@pytest.mark.parametrize("in_session", [False, True])
+@pytest.mark.parametrize("is_upgraded", [True, False])
+def test_an_interrupted_block_abandons_its_semaphore(in_session: bool, is_upgraded: bool) -> None:
+    """Nobody is excluded in this outage. Beside a member of release 0.7.0, the semaphore is released instead."""
+
+    async def main(node: vsync.Node) -> None:
+        service = tools.Service(node, "s")
+        locks = tools.Semaphores(service)
+        if node.number == 2 and not is_upgraded:
+            del service._member.entries.required[Upgrade.AFTER_0_7.value]
+        async with service:
+            if node.number != 1:
+                await service.serve()
+            with pytest.raises(tools.LockLost):
+                async with (
+                    tools.Session(node, timeout=2) if in_session else contextlib.nullcontext() as session,
+                    locks.hold("door", free_on_failure=False, session=session),
+                ):
+                    await asyncio.Event().wait()
+            if is_upgraded:
+                with pytest.raises(tools.Abandoned):
+                    await locks.acquire("door")
+                locks.free("door")
+            return await locks.acquire("door")
+
+    async def outage(cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.cut(2)
+        cluster.cut(3)
+        await asyncio.sleep(5)
+        cluster.heal()
+
+    assert simulate(main, faults=outage, seconds=12).results[1]
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_task_begins_no_second_transaction_in_a_store(live: Live) -> None:
+    """That includes the stores which a transaction reaches by `on`."""
+    _, client = await services(live, two_stores, 1)
+    x, y = two_stores(client)
+    async with x.transaction() as first:
+        assert await y.snapshot() == {}
+        async with first.nested() as child:
+            await child.on(y).put("k", "v")
+        with pytest.raises(vsync.Refused, match="already has a transaction"):
+            await y.snapshot()
+    assert await y.snapshot() == {"k": "v"}
+
+
+@pytest.mark.parametrize("kind", ["acquire", "hold", "hold in a session", "transaction", "get"])
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_wait_for_a_lock_that_is_given_up_leaves_nothing(live: Live, kind: str) -> None:
+    """After many more, the caller and the member have the same numbers of tasks and records."""
+    (a,), client = await services(live, lambda service: (tools.Semaphores(service), *two_stores(service)), 1)
+    locks, (store, other) = tools.Semaphores(client), two_stores(client)
+
+    async def wait() -> None:
+        if kind == "acquire":
+            await locks.acquire("k")
+        elif kind == "get":
+            await lasting.on(store).get("k")
+        elif kind == "transaction":
+            await store.snapshot()
+        else:
+            await locks.hold("k", session=None if kind == "hold" else session).__aenter__()
+
+    async def left_by(calls: int) -> list[int]:
+        waits = [asyncio.wait_for(wait(), 0.001 * 2 ** (number % 10)) for number in range(calls)]
+        assert {type(each) for each in await asyncio.gather(*waits, return_exceptions=True)} == {TimeoutError}
+        await asyncio.sleep(3)
+        caller, claims = await client._caller(), a.tool[0]._replica.machine.lines["k"]
+        return [
+            *map(len, (claims, a._member.share(stores.Stores)._locks.waiting, caller.listeners, asyncio.all_tasks()))
+        ]
+
+    await a.tool[0].acquire("k")
+    async with a.tool[1].transaction() as holder, other.transaction() as lasting, tools.Session(client.node) as session:
+        await holder.put("k", 1)
+        few = await left_by(effort.runs(10, 100))
+        assert few[:3] == [1, 0, 0]
+        assert await left_by(effort.runs(30, 1000)) == few

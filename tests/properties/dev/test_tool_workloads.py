@@ -19,6 +19,8 @@ from vsync.testing.campaign.configuration import scripted
 from vsync.testing.campaign.run import run_nodes
 from vsync.testing.campaign.script import wait_for_members
 from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS as MUTANTS
+from vsync.tools.coordination.migration import Roster
+from vsync.types import Address
 from vsync_dev.tools.campaign import SIMULATED, forbidden, run_workload
 from vsync_dev.tools.steps import recorded
 
@@ -125,6 +127,8 @@ def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> Non
     actions = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
     with recorded() as right:
         simulate(withdraws_a_request, nodes=1)
+        old, new = (Address.of_site(number).process(1) for number in (1, 2))
+        Roster([old], {old: new}, (old, new)).withdraw(new)
     for number in range(200):
         right.update(*(record((name, number)).steps for name in ("cohorts", "semaphores", "bank", "migration")))
         if (taken := {json.loads(step)["action"] for step in right}) == actions and number >= 3:

@@ -86,6 +86,7 @@ OTHER_METHODS: Final = {
     "Transactions!Fail": ("vsync.tools.locking.locks.LocksMachine.fail",),
     "Migration!Announce": ("vsync.tools.coordination.migration.Roster.announce",),
     "Migration!HandOver": ("vsync.tools.coordination.migration.Roster.hand_over",),
+    "Migration!Withdraw": ("vsync.tools.coordination.migration.Roster.withdraw",),
     "Migration!Install": ("vsync.tools.coordination.migration.Roster.ranked",),
     "CoordinatorCohort!Coordinates": ("vsync.tools.members.cohorts.CohortMachine.take_over",),
     "CoordinatorCohort!Unanswered": ("vsync.tools.rpc.replies.CallMachine.answered",),

@@ -4,6 +4,9 @@ The successor announces itself, and joins with the state; it is not yet in ``Ser
 it in the place of the old one, which ends its tasks and leaves. If the old one fails before, the successor has its
 place from that view on. Whoever is in the group without a place runs the entries, and its replies are null replies.
 
+A successor that gives up before the hand-over withdraws its announcement. Otherwise its process would get no place when
+it joined again as an ordinary member. The announcement of one that fails stays until the next, and harms nobody.
+
 The old member passes on a deferred request by one multicast to its caller and the group. The caller then waits for the
 successor instead, which answers in the old member's name.
 
@@ -13,8 +16,10 @@ Paper: Birman and Joseph 1987, section 3.8.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable
+from typing import Final
 
 from msgspec import Struct, field
 from msgspec.structs import replace
@@ -23,10 +28,15 @@ from vsync.node import Excluded, Refused, StateLost
 from vsync.node.values.bodies import decoder_of
 from vsync.tools.members.service import H, Service
 from vsync.tools.members.states import AttributeState
+from vsync.tools.members.upgrades import Upgrade, UpgradedMembers, ask_if_upgraded
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry, Handler
-from vsync.tools.rpc.envelopes import Answer, Ask, raw
+from vsync.tools.rpc.envelopes import OWN, Answer, Ask, raw
+from vsync.tools.rpc.replies import Unanswered
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
+
+WITHDRAW: Final = OWN + "withdraw successor"
 
 
 class Roster(Struct):
@@ -48,6 +58,12 @@ class Roster(Struct):
             assert new is not None
             self.places[self.places.index(old)] = new
 
+    def withdraw(self, new: Address) -> None:
+        """Forget a successor. If it has joined again meanwhile, as an ordinary member, it gets the last place."""
+        if new in self.view and new in self.successors.values():
+            self.places.append(new)
+        self.successors = {of: each for of, each in self.successors.items() if each != new}
+
     def ranked(self, view: tuple[Address, ...]) -> tuple[Address, ...]:
         """The places in this view."""
         joined = [each for each in view if each not in self.view and each not in self.successors.values()]
@@ -58,15 +74,19 @@ class Roster(Struct):
         return tuple(self.places)
 
 
+class _Withdrawals(dict[str, asyncio.Task[None]]):
+    """The withdrawals in flight of one process, by service."""
+
+
 class Migration:
     """Lets a new process take over the rank of a member in one event: only one of the two answers each request.
 
     Both may run its entry, and an error in either counts. All members of the service need this tool. With ``Recovery``,
     the successor must be at another node.
 
-    The successor inherits the permits that the old member has taken with ``acquire`` in this service. The old member's
-    transactions end, as does a ``hold`` without a session, and as a cohort it counts as failed. The requests that it
-    has deferred stay unanswered, unless you use ``resumes``.
+    The successor inherits the permits that the old member has inherited, or taken with ``acquire`` in this service;
+    those of an entry only when that has ended. The old member's transactions end, as does a ``hold`` without a session,
+    and as a cohort it counts as failed. The requests that it has deferred stay unanswered, unless you use ``resumes``.
 
     Args:
         service: The service, which must not have joined yet.
@@ -80,10 +100,14 @@ class Migration:
         self._roster = Roster()
         self._send_hand_over = service._member.add_member_entry("hand over", self._hand_over, "gbcast")
         service.entry(self._announce, name="migrate", requires="gbcast")
+        self._upgraded = service._member.share(UpgradedMembers)
+        service._member.add_entry(WITHDRAW, Entry(handler=self._withdraw, body=None), "gbcast")
         service.states["migration"] = AttributeState(self, "_roster", Roster)
-        service._member.rollout.guard("migration", "migrate")
+        service._member.rollout.guard("migration", "migrate", WITHDRAW)
         service._member.hooks.ranked = self._ranked
-        self._old: Address | None = None  # whom this process is to succeed
+        self._old: Address | None = None  # whom this process is to succeed, while it joins
+        self._predecessor: Address | None = None  # the same member from then on, until it has left
+        self._heir: Address | None = None  # who has taken this member's place
         self._resumed: dict[str, tuple[Entry, Handler]] = {}
         self._requests: list[Request] = []  # to those entries; many are answered
         self._requests_max = 64
@@ -115,6 +139,7 @@ class Migration:
         """Join as the successor of a member, and serve for the duration of an ``async with`` block.
 
         Use this instead of ``async with service``. The old member finishes its tasks, and then its ``serve`` returns.
+        If this raises or is cancelled before the hand-over, the old member keeps its place and its locks.
 
         Args:
             old: The member to replace.
@@ -128,21 +153,50 @@ class Migration:
             StateLost: All members with the state failed.
             Excluded: This process has failed.
         """
-        await self.service.ask("migrate", old)
-        self._old = old
-        async with self.service as service:
-            if self._has_lost_the_state():
-                raise StateLost(f"all members with the state of {service.name!r} have failed: start the service again")
-            if old in service.group.view.members and self._roster.successors.get(old) != service.me:
-                raise Refused(f"another process is already succeeding {old}")
-            for warm_up in service._member.hooks.warm_ups:
-                await warm_up(old)
-            self._send_hand_over(old)
-            await service.caught_up()
-            yield service
+        service = self.service
+        caller = await service._caller()
+        withdrawal = caller.share(_Withdrawals).get(service.name)
+        if withdrawal:  # that of an earlier attempt would withdraw this one
+            await asyncio.wait([withdrawal])
+        with contextlib.ExitStack() as undo:
+            undo.callback(self._give_up, caller)
+            await service.ask("migrate", old)
+            self._old = old
+            async with service:
+                await self._take_place_of(old)
+                undo.pop_all()
+                yield service
+
+    async def _take_place_of(self, old: Address) -> None:
+        service = self.service
+        if self._has_lost_the_state():
+            raise StateLost(f"all members with the state of {service.name!r} have failed: start the service again")
+        self._old, self._predecessor = None, old
+        if old in service.group.view.members and self._roster.successors.get(old) != service.me:
+            raise Refused(f"another process is already succeeding {old}")
+        for warm_up in service._member.hooks.warm_ups:
+            await warm_up(old)
+        self._send_hand_over(old)
+        await service.caught_up()
+
+    def _give_up(self, caller: Caller) -> None:
+        """Withdraw the announcement in the background, since the caller may have been cancelled."""
+        name, withdrawals = self.service.name, caller.share(_Withdrawals)
+
+        async def withdraw() -> None:
+            try:
+                with contextlib.suppress(Unanswered), caller.repeating():  # the application loses nothing with it
+                    watch = await caller.watches.of(name)
+                    await ask_if_upgraded(caller, watch, WITHDRAW, None, "gbcast", Upgrade.AFTER_0_7)
+            finally:
+                del withdrawals[name]
+
+        self._old = None
+        if name not in withdrawals and not caller.process.ended:
+            withdrawals[name] = caller.detached.start(withdraw())
 
     def _forget_membership(self) -> None:
-        self._old = None
+        self._old = self._predecessor = self._heir = None
         self._requests = []
 
     def _has_lost_the_state(self) -> bool:
@@ -152,19 +206,31 @@ class Migration:
 
     def _ranked(self, view: tuple[Address, ...]) -> tuple[Address, ...]:
         places = self._roster.ranked(view)
+        if self._predecessor not in view:
+            self._predecessor = None
         return tuple(each for each in places if each != self.service.me) if self._has_lost_the_state() else places
 
     def _announce(self, request: Request[Address]) -> None:
         self._roster.announce(request.body, request.sender)
+
+    def _withdraw(self, request: Request[None]) -> bool:
+        """Reply whether it takes effect: a member of release 0.7.0 would keep the announcement."""
+        request.rank = 0  # a successor that has no rank yet has the roster, too
+        if not self._upgraded.are_all(Upgrade.AFTER_0_7):
+            return False
+        places = self._roster.places.copy()
+        self._roster.withdraw(request.sender)
+        if self._roster.places != places:
+            self.service._member.dispatcher.update_ranks()
+        return True
 
     def _hand_over(self, request: Request[Address]) -> None:
         if self._roster.successors.get(request.body) == request.sender:
             self._roster.hand_over(request.body)
             self.service._member.dispatcher.update_ranks()
             if request.body == self.service.me:
-                self._pass_on(request.sender)
-                for task in self.service._member.entries.tasks:  # these may still defer
-                    task.add_done_callback(lambda task: self._pass_on(request.sender))
+                self._heir = request.sender
+                self._pass_on_when_deferred(request.sender)
                 self.service.stop()
 
     def _remember(self, request: Request) -> None:
@@ -173,6 +239,11 @@ class Migration:
         if len(self._requests) > self._requests_max:
             self._requests = [each for each in self._requests if not each.is_answered]
             self._requests_max = 64 + 2 * len(self._requests)
+
+    def _pass_on_when_deferred(self, heir: Address) -> None:
+        self._pass_on(heir)
+        for task in self.service._member.entries.tasks:  # these may still defer
+            task.add_done_callback(lambda task: self._pass_on(heir))
 
     def _pass_on(self, heir: Address) -> None:
         for request in self._requests if self.service.is_open else ():
@@ -188,7 +259,7 @@ class Migration:
 
     def _inherit(self, notice: Answer, sender: Address) -> None:
         member = self.service._member
-        if notice.heir != member.group.me or sender != self._old:
+        if notice.heir != member.group.me or sender != self._predecessor:
             return
         ask, members, rank = decoder_of(tuple[Ask, tuple[Address, ...], int])(notice.body)
         request = member.dispatcher.request_of(ask, notice.caller, members)
@@ -204,3 +275,5 @@ class Migration:
 
         self._remember(request)
         member.entries.run(resume, request, entry.seconds)
+        if self._heir:  # this member has been replaced too, while its predecessor was finishing its tasks
+            self._pass_on_when_deferred(self._heir)

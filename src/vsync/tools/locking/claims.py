@@ -51,6 +51,11 @@ class Claim(Struct, array_like=True, gc=False):
         return self.process, self.task
 
     @property
+    def is_inherited(self) -> bool:
+        """Whether it has passed to its process from another one."""
+        return self.number == -self.token and not self.session and not self.is_abandoned
+
+    @property
     def blocked(self) -> list[Owner]:
         """The tasks that cannot continue while it waits."""
         return [(self.process, task) for task in (self.task, *self.blocks)]
@@ -135,6 +140,16 @@ class SemaphoresMachine:
         for claim in list(self._lines[name].abandoned.values()) if name in self._lines else ():
             self._remove(name, claim)
         return self._settle([name])
+
+    def abandon(self, name: str, token: int) -> Outcomes:
+        """Treat the claim that holds with this token as if its holder had failed.  Spec: Semaphores!Fail."""
+        claim = self._lines[name].holders.get(token) if name in self._lines else None
+        if claim is None:
+            return []
+        self._index(name, claim, -1)
+        claim.number, claim.task, claim.session = -token, -token, ""  # so the release that follows does not find it
+        self._index(name, claim, 1)
+        return self._fail([(name, claim)], ())
 
     def block(self, process: Address, number: int, tasks: tuple[int, ...]) -> Outcomes:
         """Note which other tasks a waiting claim blocks.  Spec: Semaphores!Await."""

@@ -6,7 +6,8 @@ granting the permit at that moment.
 
 The members give the permit to the next in line when its process has been excluded, and that happens only after the
 lease of its node has ended. So a block that is interrupted at the end of the lease never runs beside the next holder,
-unless its process is paused.
+unless its process is paused. The lease may also come back. Then the members see no failure, although the block has left
+its work half done, so with ``free_on_failure=False`` the holder itself abandons the permit.
 
 Spec: Semaphores, Ownership.
 """
@@ -16,7 +17,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import OrderedDict
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from typing import Any, Final
 
 from vsync.node import Excluded, Refused
@@ -29,15 +30,17 @@ from vsync.tools.locking.fencing import Fencing
 from vsync.tools.locking.refusals import error_of
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.keeping.keeper import SessionKeeper
+from vsync.tools.members.upgrades import Upgrade, ask_if_upgraded
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import Unanswered
-from vsync.types import Address
 
 P: Final = OWN + "P"
 V: Final = OWN + "V"
 BEQUEATH: Final = OWN + "bequeath"
 """The entry that names the process to which permits pass when their holder leaves."""
+ABANDON: Final = OWN + "abandon"
+"""The entry by which an interrupted holder leaves its permit taken, as a failed one would."""
 WARN_AFTER_SECONDS: Final = 10
 """A task that waits this long for a semaphore that its creator holds logs a warning."""
 
@@ -50,6 +53,7 @@ class Permit:
         self.task = task  # None if it is detached, so that any task may release it
         self.owner = owner  # the number of its actor, by which the members find deadlocks
         self.is_scoped = is_scoped  # whether a block holds it; then no successor inherits it
+        self.entry: asyncio.Task[None] | None = None  # the task of the member's entry that has acquired it
         self.number = 0  # of its request
         self.token = 0  # 0 until it is granted
         self.refusal: Refused | None = None
@@ -62,10 +66,9 @@ class ProcessPermits:
 
     def __init__(self, attachment: Attachment) -> None:
         self.attachment = attachment
-        self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
+        self.on_taken: Callable[[Permit], None] = lambda permit: None
         self._held: dict[str, OrderedDict[int, list[Permit]]] = {}  # by semaphore and owner; no entry is empty
         self._detached: dict[str, OrderedDict[Permit, None]] = {}  # those of them without a task, by semaphore
-        self._heir: Address | None = None  # the successor of this member, if it migrates
         self._owners = attachment.caller.share(ActorNumbers)
 
     @classmethod
@@ -82,6 +85,8 @@ class ProcessPermits:
         """Wait for one of so many permits, and return its token. If it ``frees``, a failure releases it."""
         task = None if is_detached else asyncio.current_task()
         permit = Permit(name, task, self._number_of(task), is_scoped=False)
+        if task and self.attachment.member:
+            permit.entry = self.attachment.member.entries.enclosing_task()
         with self.attachment.watching_end(permit.changed.set):
             await self._take(permit, permits, frees, fencing)
         return permit.token
@@ -93,7 +98,7 @@ class ProcessPermits:
         process = attachment.caller.process
         permit = Permit(name, asyncio.current_task(), self._number_of(current_actor()), is_scoped=True)
         keeper = SessionKeeper.of_process(process)
-        is_held = False
+        is_held = has_finished = False
         cause = ""  # why the lease has ended, if it has
 
         def lease_lost() -> None:
@@ -115,24 +120,22 @@ class ProcessPermits:
             try:
                 async with in_background(interrupt):
                     yield permit.token
+                    has_finished = True
                 # The block may have ended before the interruption could reach it.
                 if permit.is_revoked or (attachment.ended and not attachment.member):
                     raise lost()
                 attachment.check()
             finally:
-                self._release_if_attached(permit)
+                if cause and not has_finished and not frees:
+                    self._abandon(permit)
+                else:
+                    self._release_if_attached(permit)
         await process.confirm()
 
     def release(self, permit: Permit) -> None:
         """Give up a permit, or its place in line. Raises as ``Attachment.check`` does."""
         self._remove(permit)
         self.attachment.post(V, (permit.name, permit.number))
-
-    def bequeath(self, heir: Address) -> None:
-        """Leave to a successor all present and future permits that no block holds."""
-        self._heir = heir
-        numbers = [permit.number for permit in self.all() if not permit.is_scoped]
-        self.attachment.post(BEQUEATH, (numbers, heir))
 
     # -- Queries --------------------------------------------------------------------------------
 
@@ -224,13 +227,24 @@ class ProcessPermits:
         with contextlib.suppress(Refused, Excluded, Unanswered):
             self.release(permit)
 
+    def _abandon(self, permit: Permit) -> None:
+        attachment, caller = self.attachment, self.attachment.caller
+
+        async def abandon_and_release() -> None:
+            with contextlib.suppress(Refused, Unanswered), caller.repeating():  # an exclusion has the same effect
+                attachment.check()
+                await abandon(attachment, permit.name, permit.token)
+                self.release(permit)
+
+        self._remove(permit)
+        caller.share(Releases).add(caller.detached.start(abandon_and_release()), attachment.watch.name, current_actor())
+
     def _add(self, permit: Permit) -> None:
         owners = self._held.setdefault(permit.name, OrderedDict())
         owners.setdefault(permit.owner, []).append(permit)
         if not permit.task:
             self._detached.setdefault(permit.name, OrderedDict())[permit] = None
-        if self._heir and not permit.is_scoped:
-            self.attachment.post(BEQUEATH, ([permit.number], self._heir))
+        self.on_taken(permit)
 
     def _remove(self, permit: Permit) -> None:
         self.attachment.caller.listeners.pop(permit.number, None)
@@ -250,6 +264,11 @@ class ProcessPermits:
     def _number_of(self, actor: object) -> int:
         """Return the number of an actor; a new one for None."""
         return number_of(actor, self.attachment.caller)
+
+
+async def abandon(attachment: Attachment, name: str, token: int) -> None:
+    """Leave a permit taken. Release it afterwards: that has an effect only if a member is too old to know this."""
+    await ask_if_upgraded(attachment.caller, attachment.watch, ABANDON, (name, token), "abcast", Upgrade.AFTER_0_7)
 
 
 def check_arguments(name: str, permits: int) -> None:

@@ -3,18 +3,16 @@
 Each member applies each P and V in the order of all (``claims``), so its own P needs no replies. A P is uniform: nobody
 believes in a claim that the survivors do not know.
 
-When b replaces the member a in a migration, b first sends ``SUCCEED``. Then a names b as the heir of its permits, so
-that they pass to b when a leaves, and not to the next in line.
-
-Spec: Semaphores.
+Spec: Semaphores, Migration (Heir).
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import Final
 
-from vsync.node import Refused
+from vsync.node import Excluded, Refused, View
 from vsync.tools.data.listings import Listings
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.attachments import ATTACH, Attachment, Attachments
@@ -22,13 +20,14 @@ from vsync.tools.locking.blocked_holders import BLOCK
 from vsync.tools.locking.claims import Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.fencing import SKIP, last_token_of_earlier_starts
 from vsync.tools.locking.lock_listings import SemaphoresListing
-from vsync.tools.locking.process_permits import BEQUEATH, P, ProcessPermits, V
+from vsync.tools.locking.process_permits import ABANDON, BEQUEATH, P, Permit, ProcessPermits, V
 from vsync.tools.locking.session_entries import HOLDER, SessionEntries
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.rollout import Start
 from vsync.tools.members.tokens import last_token_before
+from vsync.tools.members.upgrades import Upgrade, UpgradedMembers
 from vsync.tools.rpc.envelopes import OWN
-from vsync.tools.rpc.replies import ALL
+from vsync.tools.rpc.replies import ALL, Unanswered
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -46,16 +45,16 @@ class SemaphoreEntries:
         attachments.add_entry(P, self._p, "uniform")
         attachments.add_entry(V, self._v)
         attachments.add_entry(REVOKE, self._revoke)
+        attachments.add_entry(ABANDON, self._abandon)
         attachments.add_entry(BLOCK, self._block)
         attachments.add_entry(BEQUEATH, self._bequeath)
         attachments.add_entry(SKIP, self._skip)
-        member.add_member_entry(SUCCEED.removeprefix(OWN), self._succeed, "cbcast")
+        self.inheritance = Inheritance(member, self.machine)
         attachments.on_departures.append(lambda remaining, suspects: self._tell(self.machine.fail(remaining, suspects)))
-        member.hooks.warm_ups.append(self._inherit)
         member.states.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
         member.share(Listings).add("semaphores", SemaphoresListing(self.machine), ATTACH, "")
-        member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED, SKIP)
+        member.rollout.guard("semaphores", P, V, REVOKE, ABANDON, BLOCK, BEQUEATH, SUCCEED, SKIP)
         member.rollout.starts["semaphores"] = Start(self._prepare, self._count_from)
         SessionEntries(member, self.machine, self._tell)
         member.hooks.on_create.append(self._resume_from_watermark)
@@ -99,9 +98,18 @@ class SemaphoreEntries:
         """Release the permit with a token, and reply whether it was held."""
         name, token = request.body
         outcomes = self.machine.v_by_token(name, token)
+        self.inheritance.given_back.discard(token)
         self._tell(outcomes)
         request.rank = 0  # a successor that has no rank yet knows that, too
         return bool(outcomes)
+
+    def _abandon(self, request: Request[tuple[str, int]]) -> bool:
+        """Leave the permit with a token taken, and reply whether all members know how."""
+        request.rank = 0  # a successor that has no rank yet has the claims, too
+        takes_effect = self._member.share(UpgradedMembers).are_all(Upgrade.AFTER_0_7)
+        if takes_effect:
+            self._tell(self.machine.abandon(*request.body))
+        return takes_effect
 
     def _skip(self, request: Request[int]) -> bool:
         """Skip the tokens before an era."""
@@ -121,18 +129,7 @@ class SemaphoreEntries:
         numbers, heir = request.body
         self.machine.bequeath(request.sender, numbers, heir)
 
-    def _succeed(self, request: Request[Address]) -> None:
-        """The member that is being replaced names its successor as its heir, before it answers."""
-        if request.body == self._member.group.me:
-            ProcessPermits.of(Attachment.of_member(self._member)).bequeath(request.sender)
-
     # -- Helpers --------------------------------------------------------------------------------
-
-    async def _inherit(self, predecessor: Address) -> None:
-        """Ask for the permits of the member that this one replaces, if all members know that request."""
-        member = self._member
-        if SUCCEED not in member.rollout.withheld and await Attachment.of_member(member).try_to_attach():
-            await member.caller.ask(member.watch, SUCCEED, predecessor, "cbcast", ALL)
 
     def _tell(self, outcomes: Outcomes) -> None:
         """Pass each token or refusal to its process, and wake those who observe the holders of a changed semaphore."""
@@ -141,3 +138,100 @@ class SemaphoreEntries:
         while self.machine.touched:
             name, _ = self.machine.touched.popitem()
             self._member.waiters.wake((HOLDER, name))
+
+
+class Inheritance:
+    """One member's part in letting permits follow a migration.
+
+    When b replaces a, it first sends ``SUCCEED``. Then a names b as the heir of its permits, so that they pass to b
+    when a leaves, and not to the next in line. Until then they are in a's name, so a names another heir if c replaces
+    b in turn, and none if b gives up.
+    """
+
+    def __init__(self, member: MemberInterface, machine: SemaphoresMachine) -> None:
+        self._member, self._machine = member, machine
+        self._reset()
+        member.add_member_entry(SUCCEED.removeprefix(OWN), self._succeed, "cbcast")
+        member.hooks.warm_ups.append(self._ask_for_permits)
+        member.hooks.on_views.append(self._view_changed)
+        member.hooks.on_close.append(self._reset)
+
+    def tokens(self, name: str) -> list[int]:
+        """Return the tokens that predecessors have left to this member, and that it has not released."""
+        me = self._member.group.me
+
+        def is_mine(claim: Claim) -> bool:
+            if claim.process == me:
+                return claim.is_inherited
+            return claim.heir in (me, self._successor or me) and not claim.is_abandoned
+
+        return [
+            each.token for each in self._machine.holders(name) if is_mine(each) and each.token not in self.given_back
+        ]
+
+    def _reset(self) -> None:
+        self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
+        self._predecessor: Address | None = None  # until this member has its place
+        self._successor: Address | None = None
+        self._heirs: list[Address] = []  # its successor, the successor of that, and so on, while they are in the group
+
+    async def _ask_for_permits(self, predecessor: Address) -> None:
+        """Ask for those of the member that this one replaces, if all members know that request."""
+        member = self._member
+        if SUCCEED not in member.rollout.withheld and await Attachment.of_member(member).try_to_attach():
+            self._predecessor = predecessor
+            await member.caller.ask(member.watch, SUCCEED, predecessor, "cbcast", ALL)
+
+    def _succeed(self, request: Request[Address]) -> None:
+        """Name the sender as the heir before answering, and so before the hand-over."""
+        if request.body == self._member.group.me:
+            self._successor = request.sender
+        elif request.body not in self._heirs:
+            return
+        self._heirs.append(request.sender)
+        self._bequeath_acquired()
+        self._bequeath_inherited()
+
+    def _view_changed(self, view: View) -> None:
+        group, heirs = self._member.group, self._heirs
+        if not heirs and not self._predecessor:
+            return
+        self._heirs = [each for each in heirs if each in group.view.members]
+        if self._successor not in self._heirs:
+            self._successor = None
+        if group.me in view.members:
+            self._predecessor = None
+        if self._heirs != heirs:
+            self._bequeath_acquired()
+        self._bequeath_inherited()  # also those that have passed to this member with this view
+
+    def _bequeath_acquired(self) -> None:
+        """Name the heir of the present and future permits of this member's tasks."""
+        if self._member.status.is_open and not self._member.status.is_excluded:
+            permits = ProcessPermits.of(Attachment.of_member(self._member))
+            permits.on_taken = self._offer
+            self._name_heir([each.number for each in permits.all() if self._passes_on(each)])
+
+    def _offer(self, permit: Permit) -> None:
+        if self._heirs and self._passes_on(permit):
+            self._name_heir([permit.number])
+
+    def _passes_on(self, permit: Permit) -> bool:
+        """If a running entry is cut off, no task of the heir would release its permit. So offer that at its end."""
+        if permit.entry and not permit.entry.done():
+            permit.entry.add_done_callback(lambda task: self._offer(permit))
+            return False
+        return not permit.is_scoped
+
+    def _bequeath_inherited(self) -> None:
+        """One may come from an earlier holder before this member has its place. That goes back if it gives up."""
+        claims = [claim for line in self._machine.lines.values() for claim in line]
+        numbers = [each.number for each in claims if each.process == self._member.group.me and each.is_inherited]
+        self._name_heir(numbers, otherwise=self._predecessor)
+
+    def _name_heir(self, numbers: list[int], otherwise: Address | None = None) -> None:
+        nobody = self._member.group.address  # never a member, and older releases understand it
+        heir = self._heirs[-1] if self._heirs else otherwise or nobody
+        if numbers:
+            with contextlib.suppress(Refused, Excluded, Unanswered):  # this member has failed
+                Attachment.of_member(self._member).post(BEQUEATH, (numbers, heir))

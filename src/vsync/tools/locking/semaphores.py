@@ -69,7 +69,8 @@ class Semaphores:
         Args:
             name: The name of the semaphore.
             permits: How many tasks may hold it at once. All its users must pass the same number.
-            free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
+            free_on_failure: Release it if this process fails, or the loss of its lease or session interrupts the block.
+                If False, those who wait get ``Abandoned`` instead.
             session: The session that holds it, and the place in line. Both then survive what the session
                 survives, and the permit also a restart of the service. By default they end with the lease.
 
@@ -150,9 +151,9 @@ class Semaphores:
             if permit:
                 holder.release(permit)
                 return
-            inherited = self._inherited(holder, name)
-            if inherited:  # its P was that of another process, so only the token names it
-                holder.given_back.add(inherited[0])
+            inherited = self._inherited(name)
+            if self._replica and inherited:  # its P was that of another process, so only the token names it
+                self._replica.inheritance.given_back.add(inherited[0])
                 holder.attachment.post(REVOKE, (name, inherited[0]))
                 return
         raise Refused(f"this task has not acquired {name!r}, so it cannot release it")
@@ -198,7 +199,7 @@ class Semaphores:
             for permit in holder.all():
                 tokens.setdefault(permit.name, []).append(permit.token)
             for name in self._replica.machine.lines if self._replica else ():
-                for token in self._inherited(holder, name):
+                for token in self._inherited(name):
                     tokens.setdefault(name, []).append(token)
         for session in NodeSessions.of(self.service.node).open.values():
             for each in SessionPermits.of(session, self.service.name).all:
@@ -208,6 +209,8 @@ class Semaphores:
 
     def free(self, name: str) -> None:
         """Release the permits that failed holders have left taken, without waiting.
+
+        A node that closes first gives this call two seconds to reach the members.
 
         Args:
             name: The name of the semaphore.
@@ -226,11 +229,16 @@ class Semaphores:
                 attachment.post(V, (name, None))
             except VsyncError as error:
                 Log(self.service.node.address).warning("cannot free a semaphore", name=name, reason=str(error))
+            except asyncio.CancelledError:
+                Log(self.service.node.address).warning(
+                    "cannot free a semaphore", name=name, reason="the node is closed"
+                )
+                raise
 
         if self._replica:
             Attachment.of_member(self.service._member).post(V, (name, None))
         else:
-            self._freeing = asyncio.create_task(attach_and_free(self._freeing))
+            self._freeing = NodeSessions.of(self.service.node).promise(attach_and_free(self._freeing))
 
     # -- Helpers --------------------------------------------------------------------------------
 
@@ -292,8 +300,5 @@ class Semaphores:
         attachments = Caller.of(process).share(ClientAttachments)  # another handle may have attached the process
         return attachments.get(self.service.name, self._attachment)
 
-    def _inherited(self, holder: ProcessPermits, name: str) -> list[int]:
-        """Return the tokens that a predecessor has left to this member, and that it has not released."""
-        claims = self._replica.machine.holders(name) if self._replica else ()
-        me = holder.attachment.caller.process.address
-        return [claim.token for claim in claims if claim.heir == me and claim.token not in holder.given_back]
+    def _inherited(self, name: str) -> list[int]:
+        return self._replica.inheritance.tokens(name) if self._replica else []

@@ -14,13 +14,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Coroutine, Iterator
 from typing import Any, Final, Self
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.host.log import Log
 from vsync.tools.members.departure import LockLost
-from vsync.tools.members.keeping.keeper import CLOSED, SessionKeeper
+from vsync.tools.members.keeping.keeper import CLOSE_SECONDS, CLOSED, SessionKeeper
 from vsync.tools.members.presence import site_of
 from vsync.tools.members.session_calls import SessionBlock
 from vsync.tools.rpc.enclosing import ENCLOSING, USES_LOST, inside
@@ -144,6 +144,7 @@ class NodeSessions:
         self.is_closed = False
         self.restarts_put_keys = True  # False where only a member restarts, and not the code that has put them
         self._of_this_run: dict[tuple[str, str], None] = {}
+        self._promised: dict[asyncio.Task[None], None] = {}
 
     @classmethod
     def of(cls, node: Node) -> NodeSessions:
@@ -177,13 +178,24 @@ class NodeSessions:
         for key in self._of_this_run:
             self.open[key].end("the application has restarted")
 
+    def promise(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run the work of a call that has already returned. The node waits for it before it closes."""
+        task = asyncio.create_task(work)
+        self._promised[task] = None
+        task.add_done_callback(self._promised.pop)
+        return task
+
     async def close(self) -> None:
+        if self._promised:
+            await asyncio.wait(self._promised, timeout=CLOSE_SECONDS)
         lasting = [each for each in self.open.values() if not each.ended]
         if lasting:
             await asyncio.gather(*(each.close() for each in lasting))
 
     def abort(self) -> None:
         self.is_closed = True
+        for task in self._promised:
+            task.cancel()
         for each in list(self.open.values()):
             each.end("the node is closed")
 

@@ -17,6 +17,7 @@ from collections import defaultdict
 from functools import partial
 from typing import Final
 
+from vsync.messages import Primitive
 from vsync.node import Refused
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.rpc.caller import Caller
@@ -98,6 +99,25 @@ async def upgraded_view(
             members = watch, watch.members.copy()
             finding.view, finding.members = await _confirm(caller, watch, upgrade.value), members
         return finding.view
+
+
+async def ask_if_upgraded(
+    caller: Caller, watch: GroupWatch, entry: str, body: object, kind: Primitive, upgrade: Upgrade
+) -> bool:
+    """Make a request whose entry replies with ``are_all``. Return False if a member is older, and nothing has changed.
+
+    Raises ``Unanswered``.
+    """
+    ask_again = False
+    while await upgraded_view(caller, watch, upgrade=upgrade, ask_again=ask_again):
+        try:
+            replies = await caller.ask(watch, entry, body, kind, ALL, bool)
+        except EntryFailed:
+            return False
+        if all(replies.bodies):
+            return True
+        ask_again = True  # a member has joined since the confirmation
+    return False
 
 
 async def _confirm(caller: Caller, watch: GroupWatch, entry: str) -> int:

@@ -30,7 +30,7 @@ from vsync.tools.rpc.request import Request
 
 SECONDS: Final = 60
 TASKS_MAX = 10_000
-_ENTRY_TASK: Final[ContextVar[Callable[[], object]]] = ContextVar("entry task", default=lambda: None)
+_ENTRY_TASK: Final[ContextVar[Callable[[], Any]]] = ContextVar("entry task", default=lambda: None)
 """Returns the task of the entry for which this code runs, also in the tasks that the entry has created."""
 
 Handler = Callable[[Request], Any]
@@ -119,8 +119,12 @@ class Entries:
 
     def is_in_task(self) -> bool:
         """Whether the calling code runs for one of the ``tasks``."""
-        entry_task = _ENTRY_TASK.get()
-        return entry_task() in self.tasks
+        return self.enclosing_task() is not None
+
+    def enclosing_task(self) -> asyncio.Task[None] | None:
+        """Return the one of the ``tasks`` for which the calling code runs."""
+        task: asyncio.Task[None] | None = _ENTRY_TASK.get()()
+        return task if task in self.tasks else None
 
     def updating(self) -> list[str]:
         """Return the names of the entries that change the replicated state."""
