@@ -71,3 +71,19 @@ async def test_clients_use_boards_with_several_postings_and_configurations(live:
     assert a.mode.value == b.mode.value == await tools.Configuration(client, "mode", int, 0).get() == 5
     with pytest.raises(tools.EntryFailed, match="malformed"):
         await client.ask("set configuration mode", b"\xc1")
+
+
+@cluster_test(worlds=("virtual",))
+async def test_each_first_subscriber_gets_what_any_node_posts_afterwards(live: Live) -> None:
+    """No message of vsync tells the posters of the subscription."""
+    nodes = await live.start()
+
+    async def subscribe(node, subject: str) -> None:
+        async with tools.News(node, subject).subscribe() as postings, asyncio.timeout(1):
+            await asyncio.gather(*(tools.News(each, subject).post(node.number) for each in nodes))
+            for _ in nodes:
+                while (await anext(postings)).body != node.number:
+                    pass
+
+    for number in range(6):
+        await asyncio.gather(*(subscribe(node, f"subject {number}") for node in nodes[: 1 + number % 3]))

@@ -99,6 +99,15 @@ def test_only_the_calls_of_different_tasks_may_change_places(changed, in_one_tas
     assert bool(changed(main, order="ba", steps=1).reader.difference) == in_one_task
 
 
+def test_a_subscriber_replays_a_journal_in_which_it_has_only_joined(changed):
+    async def main(node, only_joins=True):
+        news = tools.News(node, "prices")
+        async with node.join(news._name) if only_joins else news.subscribe():
+            await news.post(1)
+
+    assert changed(main, only_joins=False).reader.difference is None
+
+
 def test_a_read_that_has_become_linearizable_is_noticed(changed):
     async def main(node, linearizable=False):
         tools.Map(service := tools.Service(node, "shop"), "stock", int)

@@ -15,6 +15,7 @@ from vsync.node.client.journal_format import redacted
 from vsync.node.client.outbox import BATCH_ID
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
+from vsync.testing.players.made_calls import only_waits
 from vsync.testing.players.other_release import kind_across_releases
 from vsync.testing.players.reader import UNANSWERED, Reader
 from vsync.tools.request_text import envelope_in
@@ -105,8 +106,8 @@ class CallPairs:
         return reads_watermark or isinstance(call, calls.Lookup)
 
     def answer_extra(self, call: calls.Call) -> bool:
-        """Answer a flush that the journal does not have, or a lookup as the last one was. False for any other call."""
-        if call not in self.unpaired or not (isinstance(call, calls.Flush) or self.only_reads(call)):
+        """Answer a wait that the journal does not have, or a lookup as the last one was. False for any other call."""
+        if call not in self.unpaired or not (only_waits(call) or self.only_reads(call)):
             return False
         self.unpaired.remove(call)
         nothing = calls.Watermark(0, 0, 0) if isinstance(call, calls.Advance) else calls.Done(0)

@@ -102,7 +102,7 @@ class MadeCall:
             case calls.Multicast(bodies=body):
                 return is_internal(body) or any(isinstance(name, str) and not group_title(name) for name in self.to)
             case calls.Join(group) | calls.Leave(group) | calls.Configure(group) | calls.Add(group) | calls.Kill(group):
-                return group_title(group) is None
+                return group_title(group) is None or only_waits(self.call)
         return True
 
     @property
@@ -229,6 +229,11 @@ def is_vsync_running() -> bool:
     while frame.f_back and not frame.f_globals["__name__"].startswith("asyncio."):
         frame = frame.f_back
     return frame.f_back is not None and not is_application(frame.f_back.f_code.co_filename)
+
+
+def only_waits(call: calls.Call) -> bool:
+    """Whether it is a flush, or the GBCAST with which a subscriber waits until all nodes know its group."""
+    return isinstance(call, calls.Flush) or (isinstance(call, calls.Configure) and call.group.startswith(OWN + "news "))
 
 
 def waiting_for_barrier() -> set[tuple[str, ...]]:

@@ -48,7 +48,8 @@ def names_used(journal: Iterable[Entry]) -> set[str]:
                     entries.update(ask.entry for ask in requests_in(bodies))
                 case calls.Join(name) | calls.Advance(name):
                     others.add(name)
-    return entries | others if entries else set()
+    has_tools = entries or any(name.startswith(OWN + "news ") for name in others)  # news makes no requests
+    return entries | others if has_tools else set()
 
 
 class Renumbering:

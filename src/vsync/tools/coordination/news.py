@@ -76,6 +76,9 @@ class News(Generic[T]):
                     joined.add(self._name)
                     block.callback(joined.remove, self._name)
                 group = await block.enter_async_context(node.join(self._name, messages=self._postings))
+                # A node drops a posting if it knows no such group, and may yet have to deliver the GBCAST that has
+                # created this one. A second GBCAST completes only when all nodes have delivered the first.
+                await group.configure("subscribed", "")
             yield _Postings(self.node, group, caller, self.subject)
 
 
