@@ -392,3 +392,19 @@ def test_a_lifetime_does_not_run_while_a_hung_member_holds_up_the_renewal() -> N
 
     simulate(main, nodes=2, daemons=True, faults=hang, seconds=12)
     assert ends == [(11, 1)]
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_a_ttl_does_not_count_between_the_loading_of_its_key_and_the_join(live: Live) -> None:
+    (node,) = await live.start()
+    earlier, later = tools.Service(node, "earlier"), tools.Service(node, "later")
+    saved, loaded = tools.Map(earlier, "m", int), tools.Map(later, "m", int)
+    async with earlier:
+        await saved.put("key", 1, ttl=2)
+        await later._member.states.transferable.load_whole(await earlier._member.states.transferable.save_whole())
+    await asyncio.sleep(3)
+    async with later:
+        await asyncio.sleep(1.8)
+        assert await loaded.get("key") == 1
+        await asyncio.sleep(0.4)
+        assert await loaded.get("key") is None

@@ -5,6 +5,9 @@ renew anything, and that time must not count against it. Each member measures ti
 ends each with a request that all members answer as they would an update. If the answers are late, the whole round does
 not count. Nothing is sent while there is no deadline.
 
+The clock also stands still before the member has joined, and between two memberships. So a lifetime that is loaded from
+a log or from another member loses nothing while the rest of the state loads.
+
 Spec: Ownership (Tick).
 """
 
@@ -71,31 +74,37 @@ class ServiceClock:
         self.has_counted = asyncio.Event()
         self._member = member
         self._lost_seconds = 0.0
-        self._planned = self._late = math.inf  # by the loop's clock: when this round ends, and when it counts no longer
+        self._planned = math.inf  # by the loop's clock: when this round ends
+        self._stops = 0.0  # and from when this clock stands still: the round is late, or this is no member
         self._is_due_earlier = asyncio.Event()
-        member.hooks.background.append(self._keep_counting)
-        member.hooks.on_rejoin.append(self._end_round)
+        member.hooks.background.append(self._run)
 
     def now(self) -> float:
         """Return the reading, on the assumption that the current round will count."""
-        return min(asyncio.get_running_loop().time(), self._late) - self._lost_seconds
+        return min(asyncio.get_running_loop().time(), self._stops) - self._lost_seconds
 
     def note(self, deadline: float) -> None:
         """End the current round in time for a new deadline."""
         if deadline + self._lost_seconds < self._planned:
             self._is_due_earlier.set()
 
-    def _end_round(self) -> None:
-        self._planned = self._late = math.inf
+    async def _run(self) -> None:
+        """Count during one membership, from the reading at which the clock has stopped."""
+        time = asyncio.get_running_loop().time
+        self._lost_seconds += time() - self._stops
+        try:
+            await self._keep_counting()
+        finally:
+            self._stops = min(self._stops, time())
 
     async def _keep_counting(self) -> None:
         time, member, patience = asyncio.get_running_loop().time, self._member, PATIENCE_SECONDS
         while True:
             while not any(each().in_order for each in self.deadlines):
-                self._end_round()
+                self._planned = self._stops = math.inf
                 await self._sleep(None)
             began = time()
-            self._planned, self._late = began + ROUND_SECONDS_MAX, began + ROUND_SECONDS_MAX + patience
+            self._planned, self._stops = began + ROUND_SECONDS_MAX, began + ROUND_SECONDS_MAX + patience
             while time() < self._planned:
                 self._planned = min(self._planned, max(self._next_deadline(), began + ROUND_SECONDS_MIN, time()))
                 if not await self._sleep(self._planned):
