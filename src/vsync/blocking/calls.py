@@ -36,6 +36,7 @@ class Client:
         self._wait = wait
         self._node = checked(node, Node)
         self._name = name
+        self._latest: tools.Client | None = None
 
     def ask(
         self,
@@ -57,14 +58,21 @@ class Client:
         """Send a request to all members without waiting for replies. See ``vsync.tools.Client.send``."""
         self._run(lambda client: client.send(entry, body, by=by))
 
+    def _client_at(self, node: asynchronous.Node) -> tools.Client:
+        """The calls of one node share an async client, which remembers whether it has reached the service."""
+        client = self._latest
+        if client is None or client.node is not node:
+            client = self._latest = tools.Client(node, self._name, wait=self._wait)
+        return client
+
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        return self._node.run(lambda node: work(tools.Client(node, self._name, wait=self._wait)))
+        return self._node.run(lambda node: work(self._client_at(node)))
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         """Each call makes a tool of its own, since the node may have been closed."""
 
         async def at(node: asynchronous.Node) -> tuple[T, Guard]:
-            return make(tools.Client(node, self._name, wait=self._wait)), nullcontext
+            return make(self._client_at(node)), nullcontext
 
         return at
 

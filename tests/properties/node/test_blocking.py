@@ -137,11 +137,13 @@ def test_threads_use_a_session_that_is_open_elsewhere_until_it_is_lost(socket: s
         session.open()
         assert sorted(threads.map(using, [counter.add] * 20)) == list(range(1, 21))
         with locks.hold("x"):
+            calling = threads.submit(using, partial(blocking.Client(node, "missing", wait=True).call, "entry"))
+            node.run(lambda _: until(lambda: session._session._calls._limits))  # if begun after the loss, it would wait
             waits = [
                 threads.submit(queue.take(session=session).__enter__),
                 threads.submit(using, lambda: locks.hold("x").__enter__()),
                 threads.submit(using, blocking.Map(client, "m").watch().__next__),
-                threads.submit(using, partial(blocking.Client(node, "missing", wait=True).call, "entry")),
+                calling,
             ]
             node.run(lose)
             assert [type(each.exception(30)) for each in waits] == [tools.LockLost] * 4
@@ -625,3 +627,23 @@ def test_gevent_has_its_first_hub_before_a_thread_starts() -> None:
     """
     done = subprocess.run([sys.executable, "-c", program], timeout=60, capture_output=True, text=True)
     assert (done.stdout, done.stderr) == ("True\n", "")
+
+
+def test_in_a_session_only_a_client_that_has_reached_its_service_waits_for_members(socket):
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
+        used, unused = (blocking.Counter(blocking.Client(node, "other"), "c") for _ in range(2))
+        blocking.Counter(service := blocking.Service(node, "other"), "c")
+        with service:
+            used.add()
+
+        def read(counter: blocking.Counter) -> int:
+            with blocking.Session(node):
+                return counter.get()
+
+        with pytest.raises(tools.Unanswered):
+            read(unused)
+        reading = thread.submit(read, used)
+        with pytest.raises(TimeoutError):
+            reading.result(0.3)
+        with service:
+            assert reading.result() == 0
