@@ -362,7 +362,8 @@ class AlignedPlayer(ExactPlayer):
             for answer in (each for body in bodies_in(messages.bodies) for each in answers_in(body)):
                 ask = self.reader.request_answered_by(answer)
                 is_own = any(caller.process.address == answer.caller for caller in self._callers.values())
-                self._burst.has_read |= is_own and ask is not None and ask.entry.startswith("read ")
+                is_result = answer.what == "reply"  # up to 0.7.0, no barrier followed a read that raised
+                self._burst.has_read |= is_own and is_result and ask is not None and ask.entry.startswith("read ")
 
     def _note_new_request(self, ask: Ask) -> None:
         self._note_shift()

@@ -10,6 +10,7 @@ Paper: Birman and Joseph 1987, section 3.11.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
 import time
 from collections import deque
@@ -25,7 +26,7 @@ from vsync.tools.members.session_calls import repeated
 from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.client import Client, checked_client
 from vsync.tools.rpc.envelopes import OWN
-from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.replies import CallFailed, EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
 
 TIME: Final = OWN + "time"
@@ -95,6 +96,7 @@ class Clock:
             when: The time, as from ``now``.
 
         Raises:
+            CallFailed: The service of a client has no members.
             Refused: The service is not a member.
             Excluded: This member has failed.
         """
@@ -103,19 +105,22 @@ class Clock:
 
     async def _keep_correcting(self) -> None:
         while True:
-            try:
-                if self.service.rank:
-                    await self._correct(self.service)
-                else:
-                    self.error = 0
-            except Unanswered:
-                continue
-            except EntryFailed:
-                pass  # the oldest member has no clock yet, during an upgrade
+            with contextlib.suppress(CallFailed):  # during an upgrade, the oldest member may have no clock yet
+                await self._correct(self.service)
             self.service._member.waiters.wake()
             await asyncio.sleep(self._every)
 
     async def _correct(self, client: Client) -> None:
+        """Take the time of the oldest member. If that fails before it has answered, ask the next."""
+        while not isinstance(client, Service) or client.rank:
+            try:
+                return await self._sample(client)
+            except Unanswered as error:
+                if not error.replies.failed:
+                    raise
+        self.error = 0  # this is the oldest
+
+    async def _sample(self, client: Client) -> None:
         sent = self._local()
         remote, received = await client.call(TIME, returns=float), self._local()
         self._samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
@@ -194,6 +199,7 @@ class Sensors:
             value: The value.
 
         Raises:
+            CallFailed: The service of a client has no members.
             Refused: The value cannot be encoded, or the service is not a member.
             Excluded: This member has failed.
         """

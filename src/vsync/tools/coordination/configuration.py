@@ -98,11 +98,11 @@ class Configuration(Generic[T]):
     async def _read(self, client: Client) -> T:
         if isinstance(client, Service):
             await client.caught_up()
-            value: T = await self._member.gate.read(self._replica, self._setting.read)
-            return value
-        data = await client._call_unfiltered(self._get, None, bytes)
+            data = await self._member.gate.read(self._replica, self._setting.save)
+        else:
+            data = await client._call_unfiltered(self._get, None, bytes)
         self._note(data)
-        value = decoded("the configuration's value", data, self._setting.decode)
+        value: T = decoded("the configuration's value", data, self._setting.decode)
         return value
 
     def _note(self, data: bytes) -> None:
@@ -111,7 +111,7 @@ class Configuration(Generic[T]):
             self._setting.load(data)
 
     async def set(self, value: T) -> None:
-        """Change the value at all members, and wait until this member has it; a client waits for all.
+        """Change the value at all members, and wait until they have it. No later ``get`` returns an older one.
 
         With ``Recovery``, it returns when all members have logged the change.
 
@@ -135,8 +135,7 @@ class Configuration(Generic[T]):
                 await self.service.caught_up()
             except Refused:
                 raise CallFailed("this member has left its service; the change may have taken effect") from None
-            if self._member.is_logged:
-                await self._member.gate.barrier()
+            await self._member.gate.barrier()
         else:
             caller, watch, kind = await self.service._resolve(self._set)
             replies = await caller.ask(watch, self._set, self._encoded(value), kind, ALL, ANY)

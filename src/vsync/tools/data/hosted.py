@@ -1,7 +1,7 @@
 """What maps, queues and schedulers share: one replicated item that members host, and any process uses.
 
 Beyond ``Replicated``, a process can wait for a change. The data announces each change under a topic, and only those are
-woken who wait for a prefix of that topic. A client's wait is a long poll at one member.
+woken who wait for a prefix of that topic. A wait is a long poll at one member; a member polls its own replica.
 
 Parts of the data may belong to a session (``members.sessions``), or have a lifetime (``lifetimes``).
 """
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
 POLL_SECONDS: Final = 5
-"""How long a member keeps the wait of a client, which may have failed or been cancelled."""
+"""How long one wait lasts. Its client may have failed, and a quiet watch has to move its cursor and check its map."""
 PAGE_BYTES: Final = 1 << 18
 """A reply has at most so many bytes and one more value, so that it fits into a message."""
 ROW_BYTES: Final = 64
@@ -253,21 +253,21 @@ class Hosted(Generic[W]):
             client = self.item_as(caller).client if caller else self.client
             return await client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
         self.service._member.status.check_open()
-        result = await self._wait_here(topic, since, None)
+        result = await self._wait_here(topic, since)
         await self.service._member.until(lambda: not self._is_closed)
         return result
 
     async def _polled(self, request: Request[tuple[str, int]]) -> tuple[bool, int]:
         """The answer says which revisions a watch may skip, so it passes the gate like any read."""
         assert isinstance(self.item, Replicated)
-        result = await self._wait_here(*request.body, POLL_SECONDS)
+        result = await self._wait_here(*request.body)
         self.item._hold_until_durable(request)
         return result
 
-    async def _wait_here(self, topic: str, since: int, seconds: float | None) -> tuple[bool, int]:
+    async def _wait_here(self, topic: str, since: int) -> tuple[bool, int]:
         if self._is_closed or self.data.has_changed(topic, since):
             return True, since
-        quiet = await self.signals.wait(topic, seconds)
+        quiet = await self.signals.wait(topic, POLL_SECONDS)
         return quiet is not None, max(since, self.data.revision if quiet is None else quiet)
 
     async def _until_closed(self, service: Service) -> None:

@@ -6,6 +6,8 @@ it. A linearizable read closes that gap afterwards: it waits until all members h
 knows this from an earlier read only checks that it has not been excluded. With a log, a plain read waits in the same
 way if the replica has an update that may not be durable yet (``members.read_gate``).
 
+An error of the data waits just as a result does, because it shows the state too: a ``KeyError`` can show a deletion.
+
 Spec: Reads; RecoveryGroup (Answer), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
 """
@@ -292,8 +294,14 @@ class Item(Generic[D]):
 
     async def _read_linearizably(self, query: object, returns: Any) -> Any:
         caller, watch, _ = await self.client._resolve(f"read {self.name}")
-        result = await self._read_one(query, returns)
+        result, failure = None, None
+        try:
+            result = await self._read_one(query, returns)
+        except EntryFailed as error:  # this is an answer too. After any other error, nothing has been read.
+            failure = error
         await caught_up_everywhere(caller, watch)
+        if failure:
+            raise failure
         return result
 
     async def _read_one(self, query: object, returns: Any) -> Any:
@@ -407,16 +415,13 @@ class Replicated(Item[Own]):
         await member.caught_up()
         seen = member.dispatcher.applied
         try:
-            result = self._read_here(query, returns)
-        except Exception:
-            await self._durable()
-            raise
-        await member.doubts.settled()
-        if member.gate.is_everywhere(seen) and await member.process.line.check_view():
-            member.status.check_not_excluded()
-        else:
-            await member.gate.barrier()
-        return result
+            return self._read_here(query, returns)
+        finally:
+            await member.doubts.settled()
+            if member.gate.is_everywhere(seen) and await member.process.line.check_view():
+                member.status.check_not_excluded()
+            else:
+                await member.gate.barrier()
 
     def _read_here(self, query: object, returns: Any) -> Any:
         decode = checked_decoder_of(returns, "the result")  # an invalid type is refused before the data is asked
