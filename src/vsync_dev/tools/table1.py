@@ -41,9 +41,12 @@ PAPER: Final = {
     "read by a client": ("1 CBCAST, 1 reply", ""),
     "P": ("1 ABCAST, all replies", "the caller has a copy itself; its ABCAST is uniform instead"),
     "V": ("1 CBCAST", "all members have to see the same deadlocks"),
-    "conf_update": ("1 GBCAST", ""),
+    "conf_update": ("1 GBCAST", "a barrier follows, so that no later read at another member misses the change"),
     "conf_read": ("none", ""),
-    "subscribe": ("1 local RPC for each posting", "the subscribers are a group, which the first one creates"),
+    "subscribe": (
+        "1 local RPC for each posting",
+        "the subscribers are a group, and each waits until all sites know it",
+    ),
     "post_news": ("1 CBCAST or 1 ABCAST", ""),
 }
 _KINDS: Final = {
