@@ -238,3 +238,35 @@ async def test_jobs_whose_delays_end_together_keep_their_order(live: Live) -> No
     (member,), _ = await services(live, build, 1)
     ids = await asyncio.gather(*(member.tool.put("job", delay=1) for _ in range(11)))
     assert [(await finish(member.tool)).id for _ in ids] == sorted(ids)
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("seconds", [0, 0.004, 0.008, 0.012, 0.016, 0.5])
+def test_a_node_that_closes_gives_back_the_jobs_of_its_background_tasks(seconds: float, daemons: bool) -> None:
+    """It closes so long after the put. No attempt is lost, whether a worker has the job, starts it, or is in line."""
+    is_put = asyncio.Event()
+
+    async def work(queue: tools.Queue) -> None:
+        with contextlib.suppress(vsync.Excluded):
+            while True:
+                with contextlib.suppress(tools.LockLost):
+                    async with queue.take():
+                        await asyncio.Event().wait()
+
+    async def main(node: vsync.Node) -> tools.JobCounts | None:
+        if node.number == 2:
+            async with node.spawn() as process:
+                workers = [asyncio.create_task(work(build(tools.Client(process, "s")))) for _ in range(3)]
+                await is_put.wait()
+                await asyncio.sleep(seconds)
+            await asyncio.gather(*workers)
+            return await asyncio.sleep(2)
+        queue = build(service := tools.Service(node, "s"))
+        async with service:
+            await asyncio.sleep(1)
+            is_put.set()
+            await queue.put("invoice", attempts=1)
+            await asyncio.sleep(1.5)
+            return await queue.counts()
+
+    assert simulate(main, nodes=2, daemons=daemons).results[1] == (1, 0, 0)

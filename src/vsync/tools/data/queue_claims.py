@@ -4,6 +4,9 @@ The place in line belongs to the worker's process, so that no job is offered to 
 to a session when it starts, and so survives an interruption. A process at a daemon can also freeze without failing. If
 that would end the session, it ends the place, too.
 
+The members cannot tell a session that was closed from one that was lost, and charge its jobs an attempt. So a claim
+ends itself before its session is released.
+
 Spec: Ownership (Take, Begin, Settle).
 """
 
@@ -23,7 +26,7 @@ from vsync.tools.data.queue_data import Demote, Fail, GiveBack, Postpone, QueueD
 from vsync.tools.data.replicated import Item
 from vsync.tools.members.keeping.keeper import SessionKeeper
 from vsync.tools.members.presence import name_of
-from vsync.tools.members.sessions import Session
+from vsync.tools.members.sessions import NodeSessions, Session
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
@@ -99,9 +102,11 @@ class WorkerClaim:
                 break
         place = await self._owner_of_place()
         _, watch, _ = await item.client._resolve(item._entry)
+        await self._stop_if_closing()
         self.may_be_sent = True
         try:
-            job = await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
+            with self.session.before_release(lambda: self.end(Settle(self.ticket, "unused"))):
+                job = await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
         except NotUpgraded:
             self.session = self._of_process
             return await item.update(Take(self.ticket, owner), returns=Taken | None)
@@ -111,6 +116,13 @@ class WorkerClaim:
             elif LOGGED not in watch.entries:  # if the queue is lost, this worker has the only copy of the job
                 self._unlogged = watch
         return job
+
+    async def _stop_if_closing(self) -> None:
+        """Raise ``Excluded`` rather than start a job, such as the one that another task here has just given back."""
+        if NodeSessions.of(self._hosted.client.node).is_closed:
+            await self._caller.process.until(lambda: False, topic=self)  # a worker that retries must not spin meanwhile
+        if self.session.is_closing:
+            raise self.session.ended_error(self.session.cause_of_doubt)
 
     async def _owner_of_place(self) -> str:
         """Return the name of a session that ends with the process, and also when ``session`` would end by a freeze."""

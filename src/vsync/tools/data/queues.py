@@ -44,6 +44,7 @@ from vsync.tools.data.queue_data import (
 from vsync.tools.data.queue_listing import QueueListing
 from vsync.tools.data.queue_outcomes import end_after_error, end_after_loss
 from vsync.tools.data.values import check_encoded, checked_value, decoded
+from vsync.tools.members.departure import LockLost
 from vsync.tools.members.reconnecting import holding, reconnecting
 from vsync.tools.members.service import Service
 from vsync.tools.members.session_calls import warn_if_not_held
@@ -231,8 +232,9 @@ class Queue(Generic[T]):
         """Wait for a job, and work on it for the duration of an ``async with`` block.
 
         If the block ends without an error, the job is *done*; the end waits until the members know that. If it raises,
-        the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
-        neither an attempt nor its place. If its session is lost, the job loses an attempt, but keeps its place.
+        the attempt has *failed*. If it is cancelled, ends with ``Excluded``, or its session or node is closed, the job
+        is *given back*: that costs it neither an attempt nor its place. If its session is lost, the job loses an
+        attempt, but keeps its place.
 
         So that no job can block the others, a job keeps its place only the first five times that it is given back, and
         through its first five attempts. After that, it waits for its backoff like one that has failed, and its priority
@@ -273,22 +275,40 @@ class Queue(Generic[T]):
         self, backoff: float, session: Session | None, count_interruptions: bool | None
     ) -> AsyncIterator[Job[T]]:
         claim, stored = await reconnecting(self._hosted.client, lambda caller: self._claim(caller, session))
-        end: End = Settle(claim.ticket, "unused")
+        what = f"work on the job {stored.id} of {self.name!r}"
+        end: End | None = Settle(claim.ticket, "unused")  # if it ended now; None while the block runs
+        ending: asyncio.Task[None] | None = None
         is_finished = False
+
+        def end_after(error: BaseException) -> End:
+            log = Log(self._hosted.client.node.address)
+            return end_after_error(claim.ticket, stored, error, backoff, count_interruptions, log)
+
+        def end_early() -> asyncio.Task[None]:
+            nonlocal ending
+            ending = ending or claim.end(end or end_after(asyncio.CancelledError()))
+            return ending
+
         try:
-            async with claim.session.guard(f"work on the job {stored.id} of {self.name!r}"):
-                try:
-                    job = self._job(stored, self._decode)
-                    job.token = stored.token or stored.attempts
-                    yield job
-                except BaseException as error:
-                    log = Log(self._hosted.client.node.address)
-                    end = end_after_error(claim.ticket, stored, error, backoff, count_interruptions, log)
-                    raise
-                end, is_finished = GiveBack(claim.ticket), True
+            with claim.session.before_release(end_early):
+                async with claim.session.guard(what):
+                    if claim.session.is_closing:  # the job may have gone back already
+                        raise LockLost(f"this task may no longer {what}: {claim.session.cause_of_doubt}")
+                    try:
+                        end, job = None, self._job(stored, self._decode)
+                        job.token = stored.token or stored.attempts
+                        yield job
+                    except BaseException as error:
+                        end = end_after(error)
+                        raise
+                    end, is_finished = GiveBack(claim.ticket), True
+            if ending:  # it was given back just as the block ended
+                raise LockLost(f"this task may no longer {what}: {claim.session.cause_of_doubt}")
         except BaseException as error:
             is_cancelled = isinstance(error, asyncio.CancelledError)
-            ending = claim.end(Settle(claim.ticket, "done") if is_finished and is_cancelled else end)
+            if is_finished and is_cancelled:
+                end = Settle(claim.ticket, "done")
+            ending = end_early()
             if is_cancelled and not claim.session.is_in_doubt():
                 await asyncio.wait([ending], timeout=GIVE_BACK_SECONDS)
             raise

@@ -188,6 +188,7 @@ class NodeSessions:
     async def close(self) -> None:
         if self._promised:
             await asyncio.wait(self._promised, timeout=CLOSE_SECONDS)
+        self.is_closed = True
         lasting = [each for each in self.open.values() if not each.ended]
         if lasting:
             await asyncio.gather(*(each.close() for each in lasting))

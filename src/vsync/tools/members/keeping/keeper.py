@@ -95,6 +95,7 @@ class SessionKeeper:
         self._closing = ""  # the reason, once ``close`` has been called
         self._unfinished: dict[asyncio.Task[None], str | None] = {}  # the work of ``start``, each with its service
         self._releasing: asyncio.Task[None] | None = None  # runs ``_release_and_end``
+        self._before_release: dict[Callable[[], object], None] = {}  # see ``before_release``
         self._is_closed = False  # whether ``close`` has returned; the release may go on in the background
         self._is_held_up = False  # whether the release waits only for services that are absent, or do not answer
 
@@ -208,6 +209,20 @@ class SessionKeeper:
             raise self.ended_error(self.ended)
         task.result()
 
+    @contextlib.contextmanager
+    def before_release(self, start_work: Callable[[], object]) -> Iterator[None]:
+        """If the session is closed during the block, let a function ``start`` work once the guards have interrupted."""
+        self._before_release[start_work] = None
+        try:
+            yield
+        finally:
+            self._before_release.pop(start_work, None)
+
+    @property
+    def is_closing(self) -> bool:
+        """Whether ``close`` has been called."""
+        return bool(self._closing)
+
     def keep_running(self, work: Coroutine[Any, Any, None]) -> None:
         """Run work in the background until the session ends."""
         self._until_the_end.append(self._tasks.start(work))
@@ -215,6 +230,8 @@ class SessionKeeper:
     async def close(self, reason: str = CLOSED) -> None:
         """Have what the session holds released, and end it. If that has to wait, it goes on in the background."""
         self._closing = self._closing or reason
+        if not self._has_joined:  # it holds nothing, and without a majority its join would wait indefinitely
+            self.end(self._closing)
         if self.ended:
             return
         self._releasing = self._releasing or self._tasks.start(self._release_and_end())
@@ -402,6 +419,10 @@ class SessionKeeper:
         """
         await self._finish_work(service)
         self._interrupt()
+        while self._before_release:
+            start_work, _ = self._before_release.popitem()
+            start_work()
+        await self._finish_work(service)
         releases = list(self._holdings.get(service, {}).values())
         while True:
             are_left = await asyncio.gather(*map(partial(self._is_left_after, service), releases))
