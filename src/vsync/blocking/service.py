@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Any, Self
 
 from vsync import node as asynchronous
@@ -112,6 +112,20 @@ class Service(Client):
         """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this."""
         self._stopped.fail(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
 
+    def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
+        """Inside the block, the member's process makes the call, so that the service knows it for a member's."""
+        member = self._member
+        if not member or member.is_inherited:
+            return super()._run(work)
+
+        async def run(node: asynchronous.Node) -> T:
+            async with until_lost(node) if member.is_joining else contextlib.nullcontext():
+                await member.joined()
+            async with member.guard():
+                return await work(member.service)
+
+        return self._node.run(run)
+
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         index, as_client = len(self._setups), super()._handle(make)
         self.add(make)
@@ -129,6 +143,8 @@ class Service(Client):
 
 class _Member:
     """One ``with`` block of a service, which joins as often as it is excluded."""
+
+    service: tools.Service  # that of its latest join
 
     def __init__(self, name: str, credentials: str, setups: Sequence[Setup], stopped: Outcome[None]) -> None:
         self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
@@ -197,7 +213,7 @@ class _Member:
 
     async def _serve(self, node: asynchronous.Node) -> None:
         NodeSessions.of(node).restarts_put_keys = False
-        service = tools.Service(node, self._name, credentials=self._credentials)
+        service = self.service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
         self._life = service._member.life
         if self._stopped.is_done:

@@ -647,3 +647,15 @@ def test_in_a_session_only_a_client_that_has_reached_its_service_waits_for_membe
             reading.result(0.3)
         with service:
             assert reading.result() == 0
+
+
+def test_a_member_calls_its_service_as_a_member(socket: str) -> None:
+    """So ``check_senders`` trusts it, unlike a client at its node."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service = blocking.Service(node, "closed")
+        service.add(lambda inner: tools.Replicated(inner, "n", Counter))
+        service.add(lambda inner: tools.check_senders(inner, lambda request: False))
+        with service:
+            assert (blocking.Item(service, "n").update(2), service.call("read n")) == (2, 2)
+            with pytest.raises(tools.EntryFailed, match="not trusted"):
+                blocking.Client(node, "closed").call("read n")

@@ -88,6 +88,10 @@ class Transferable:
         """Like ``save_chunks``; but a subclass may leave out what this joiner has."""
         return self.save_chunks()
 
+    def refusal_for(self, joiner: Address) -> bytes | None:
+        """Return what a joiner gets in place of the state, if it must not have that."""
+        return None
+
     async def load_whole(self, data: bytes) -> None:
         """Load these bytes. A state that expects chunks gets them as one chunk."""
         if self.on_load:

@@ -23,6 +23,7 @@ from vsync.node.values.bodies import encoded
 from vsync.testing.players.made_calls import is_barrier, waiting_for_barrier
 from vsync.testing.players.other_release import kind_across_releases, requests_in, text_of
 from vsync.testing.players.reader import Reader
+from vsync.tools.members.upgrades import Upgrade
 from vsync.tools.request_text import describe_request
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import mismatch
@@ -84,6 +85,12 @@ class ReplayedCaller(Caller):
             self._barriers = {each: sent for each, sent in self._barriers.items() if self._is_awaited(each)}
             self._barriers[number] = watch, self._reader.seconds
         return number
+
+    async def notify_service(self, name: str, entry: str) -> None:
+        """Up to 0.7.0, a joiner did not announce itself, so its journal lacks the search for the members too."""
+        signs = (Ask(0, each, "abcast", True, raw(None)) for each in (entry, Upgrade.AFTER_0_7.value))
+        if not all(map(self._renumbering.is_unknown, signs)):
+            await super().notify_service(name, entry)
 
     def pass_a_barrier(self, since: float) -> bool:
         """Answer a barrier that was sent since this time, and leave its answers to the next. False if none waits."""

@@ -10,11 +10,12 @@ from __future__ import annotations
 import sys
 import traceback
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any, Final, Literal
 
 from sortedcontainers import SortedDict, SortedList
 
-from vsync.node import Excluded, Refused
+from vsync.node import Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.values.bodies import checked_decoder_of, decoder_of, encoded
 from vsync.tools.coordination.clocks import Clock
@@ -22,6 +23,7 @@ from vsync.tools.data.hosted import Hosted, Signals, page_of
 from vsync.tools.data.values import check_encoded, checked_value
 from vsync.tools.members.cohorts import result_of
 from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import until_accepted
 from vsync.tools.rpc.entries import type_of_first
 
 FORMAT: Final = b"vsync schedule 1"
@@ -109,6 +111,7 @@ class Scheduler:
         self._decode = checked_decoder_of(type_of_first(action) if action is not None else Any, "the argument")
         self._hosted = Hosted(clock.service, f"schedule {name}", Schedule, uniform=True)
         self._hosted.check_updates(self._check)
+        self._hosted.exempt_upkeep(lambda change: change[0] == "done")
         if (service := self._hosted.service) and action is not None:
             service._member.hooks.background.append(lambda: self._keep_running(service, action))
 
@@ -181,11 +184,14 @@ class Scheduler:
             await hosted.durable()  # else an action could run although a restart shows that it was never scheduled
             if hosted.data.actions.get(key) != due:  # it was cancelled or replaced meanwhile
                 continue
-            try:
-                with stray_cancellation_as_error():
-                    await result_of(action, self._decode(due[2]))
-            except Excluded:
-                raise
-            except Exception:
-                service._member.log.warning("a scheduled action failed", key=key, traceback=traceback.format_exc())
-            await hosted.item.update(("done", key, due, await self._clock.now()))
+            if service._member.life.is_stopping:  # the next member runs it
+                return
+            with service._member.life.working():
+                try:
+                    with stray_cancellation_as_error():
+                        await result_of(action, self._decode(due[2]))
+                except Exception:
+                    # ``Excluded`` from an action may be about a lock or another process, and not this member.
+                    service._member.status.check_not_excluded()
+                    service._member.log.warning("a scheduled action failed", key=key, traceback=traceback.format_exc())
+                await until_accepted(partial(hosted.item.update, ("done", key, due, await self._clock.now())))

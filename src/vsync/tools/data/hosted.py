@@ -23,7 +23,7 @@ from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import add_query
 from vsync.tools.members.interface import ENDING
 from vsync.tools.members.keeping.keeper import SessionKeeper
-from vsync.tools.members.presence import timeout_of
+from vsync.tools.members.presence import belongs_to, timeout_of
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
@@ -142,6 +142,28 @@ class Hosted(Generic[W]):
         """Let each member refuse the changes for which a function raises. Changes in a log are not checked again."""
         if isinstance(self.item, Replicated):
             self.item._replica.checks.append(lambda change, sender: check(change))
+
+    def exempt_upkeep(
+        self, of_members: Callable[[Any], bool], released: Callable[[Any], str | None] = lambda change: None
+    ) -> None:
+        """Say which changes no filter sees; see ``rpc.access``.
+
+        Args:
+            of_members: Whether a change is one that the members make by themselves. It is upkeep if a member sends it.
+            released: The session or ticket that a change ends, if any. It is upkeep if a member or the holder sends it.
+        """
+
+        def is_upkeep(request: Request) -> bool:
+            is_member = request.sender in member.group.view.members
+            name = released(request.body)
+            if name is None:
+                return is_member and of_members(request.body)
+            return is_member or belongs_to(name, request.sender)
+
+        if self.service:
+            member = self.service._member
+            rules = member.share(UpgradedMembers).rules
+            member.entries.upkeep[self.item._entry] = lambda request: is_upkeep(request) and rules.apply()
 
     def require_upgrade(self, *kinds: type, upgrade: Upgrade = Upgrade.AFTER_0_2) -> None:
         """Let each member refuse changes of these kinds unless all can apply them; see ``members.upgrades``."""

@@ -204,6 +204,19 @@ class MapData:
             return all(value is None for value in change.values.values())
         return not isinstance(change, Put) or change.value is None
 
+    def only_renews(self, change: Change) -> bool:
+        """Whether all values that a change sets are those that keys with a lifetime have, and they keep a lifetime."""
+        if not isinstance(change, Put | Transact):
+            return False
+        values = {change.key: change.value} if isinstance(change, Put) else change.values
+        edited = set(change.edited) if isinstance(change, EditingTransact) else set()
+
+        def is_renewal(key: str, value: bytes) -> bool:
+            old = self.rows.get(key)
+            return bool(old and old.ttl and (change.ttl or key in edited)) and is_as_expected(old, value)
+
+        return all(value is None or is_renewal(key, value) for key, value in values.items())
+
     def begin_era(self, era: int) -> None:
         """Skip the revisions that lost changes may have had. No watch continues across that gap."""
         self._signals.wake_all(self.revision)

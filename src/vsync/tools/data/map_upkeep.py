@@ -8,7 +8,7 @@ from typing import Final, cast
 
 from vsync.tools.data.countdown import keep_recording, resume
 from vsync.tools.data.hosted import Hosted
-from vsync.tools.data.map_data import RENEWAL_SECONDS, Expire, MapData, Trim
+from vsync.tools.data.map_data import RENEWAL_SECONDS, Change, Expire, MapData, Reap, Trim
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines
 from vsync.tools.members.space_alarm import SpaceAlarm
@@ -20,6 +20,16 @@ ALARM_SECONDS: Final = 1
 """The same during a space alarm, since a deleted value takes its room in the logs until it has left the history."""
 READER_SECONDS: Final = 30
 """A member keeps the backlog of a watch for at least this long after its last request, and twice that at most."""
+
+
+def is_timed(change: Change) -> bool:
+    """Whether a change is one that the oldest member makes as time passes."""
+    return isinstance(change, Expire | Trim)
+
+
+def released_by(change: Change) -> str | None:
+    """Return the session whose end a change is."""
+    return change.owner if isinstance(change, Reap) else None
 
 
 async def keep_trimming(service: Service, hosted: Hosted[MapData], alarm: SpaceAlarm) -> None:

@@ -33,7 +33,13 @@ from vsync.tools.data.map_data import (
     holds,
 )
 from vsync.tools.data.map_epochs import Epochs
-from vsync.tools.data.map_upkeep import keep_counting_down, keep_forgetting_readers, keep_trimming
+from vsync.tools.data.map_upkeep import (
+    is_timed,
+    keep_counting_down,
+    keep_forgetting_readers,
+    keep_trimming,
+    released_by,
+)
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.values import check_encoded, checked_value, decoded, is_plain, reads_as
 from vsync.tools.members.session_calls import warn_if_not_held
@@ -131,11 +137,13 @@ class Map(Generic[T]):
         )
         hosted.expire(lambda data: data.lifetimes, lambda keys: hosted.item.update(Expire(keys)))
         hosted.check_updates(_check)
+        hosted.exempt_upkeep(is_timed, released_by)
         hosted.require_upgrade(Transact, DeletePrefix)
         hosted.require_upgrade(EditingTransact, upgrade=Upgrade.AFTER_0_3)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
             alarm = service._member.share(SpaceAlarm)
+            alarm.accept_renewals(hosted.name, lambda change: hosted.data.only_renews(change))
             service._member.hooks.before_leaving.append(hosted.delete_keys_if_stopping)
             service._member.hooks.background += (
                 lambda: keep_trimming(service, hosted, alarm),
@@ -161,7 +169,7 @@ class Map(Generic[T]):
 
         Raises:
             Refused: Nothing was sent: an argument is invalid, or the service has no such map.
-            NoSpace: Nothing has changed, because the disk of a member is nearly full. Deletions still work.
+            NoSpace: Nothing has changed, because the disk of a member is nearly full. Deletions and renewals work.
         """
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")

@@ -143,6 +143,7 @@ class Queue(Generic[T]):
             client, f"queue {name}", lambda signals: QueueData(signals, new_deadlines(client))
         )
         hosted.check_updates(_check)
+        hosted.exempt_upkeep(lambda change: isinstance(change, Expire), _released_by)
         hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire, TakeInSession)
         hosted.require_upgrade(ReportingPut, Cancel, RetryAfresh, upgrade=Upgrade.AFTER_0_3)
         hosted.require_upgrade(Postpone, upgrade=Upgrade.AFTER_0_4)
@@ -458,6 +459,12 @@ class Queue(Generic[T]):
             job=stored.id,
         )
         return self._job(stored, checked_decoder_of(ANY))
+
+
+def _released_by(change: object) -> str | None:
+    if isinstance(change, Settle | GiveBack | Fail | Postpone | Demote):
+        return change.ticket
+    return change.owner if isinstance(change, Reap) else None
 
 
 def _check(change: object) -> None:

@@ -14,20 +14,24 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 from collections.abc import Callable, Container, Iterable, Iterator
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from vsync.messages import Primitive
 from vsync.node import Refused
+from vsync.node.client.user_code import FAILURES
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.keeping.keeper import SessionKeeper
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.service import Service
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
+from vsync.tools.members.upgrades import UpgradedMembers
+from vsync.tools.rpc.access import passes_filters
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
-from vsync.tools.rpc.entries import Entry, Handler, body_of
+from vsync.tools.rpc.entries import Entry, Handler, body_of, reason_of
 from vsync.tools.rpc.envelopes import OWN, Answer, raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, CallFailed, EntryFailed, Unanswered
@@ -35,11 +39,16 @@ from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 ATTACH: Final = "use locks"
-"""The entry that attaches a process. It passes the filters of the service; the requests that follow do not."""
+"""The entry that attaches a process. The filters of the service see a client's later requests under this name, too."""
 ATTACHED, DETACH = OWN + "attached", OWN + "detach"
 
 OnDeparture = Callable[[Container[Address], Iterable[Address] | None], None]
 """Gets the processes that remain, and those that may have departed; None if any may."""
+
+
+class _Check(NamedTuple):
+    refuse: Callable[[Request, str], object]
+    is_upkeep: Callable[[Request], bool]
 
 
 class Attachments:
@@ -48,7 +57,10 @@ class Attachments:
     def __init__(self, member: MemberInterface) -> None:
         self.on_departures: list[OnDeparture] = []
         self.own: Attachment | None = None  # that of this member, from its first use of a lock
+        self.continues_session: Callable[[Address], bool] = lambda process: False  # one that has claims
         self._member = member
+        self._rules = member.share(UpgradedMembers).rules
+        self._checks: dict[str, _Check] = {}  # by entry
         self._presences: dict[Address, str] = {}
         self._clients: dict[str, dict[Address, None]] = {}  # the same by presence, without the members
         self._expiry = member.share(SessionExpiry)
@@ -58,6 +70,7 @@ class Attachments:
         member.hooks.on_rejoin.append(self._forget_own)
         member.hooks.on_views.append(lambda view: self._view_changed())
         member.add_entry(ATTACH, Entry(handler=self._attach, body=str), "abcast")
+        member.entries.upkeep[ATTACH] = self._attaches_for_upkeep
         member.add_entry(ATTACHED, Entry(handler=self._is_attached, body=None), None)
         self.add_entry(DETACH, self._detach)
 
@@ -67,9 +80,23 @@ class Attachments:
         def checked(request: Request) -> Any:
             if request.sender not in self:
                 raise Refused(f"{request.sender} is neither a member nor attached, so it holds no locks")
+            if self._is_checked(request):
+                reason = self._refusal_of(request)
+                if reason is not None:
+                    return self._refuse(request, reason, is_ordered=kind is not None)
             return routine(request)
 
         self._member.add_entry(name, Entry(handler=checked, body=body_of(routine), updates=updates), kind)
+
+    def check(
+        self,
+        entry: str,
+        refuse: Callable[[Request, str], object] = Request.refuse,
+        *,
+        is_upkeep: Callable[[Request], bool] = lambda request: False,
+    ) -> None:
+        """Let the filters decide on the requests of clients to an entry. ``refuse`` tells a client their reason."""
+        self._checks[entry] = _Check(refuse, is_upkeep)
 
     def tell(self, process: Address, number: int, outcome: object) -> None:
         """Pass an outcome of a request to the process that has made it, unless that has another replica."""
@@ -95,6 +122,38 @@ class Attachments:
 
     def load(self, data: bytes) -> None:
         self._replace(decoder_of(dict[Address, str])(data))
+
+    def _attaches_for_upkeep(self, request: Request) -> bool:
+        """After an exclusion, a session can keep or release its locks only if its next process attaches."""
+        is_member = request.sender in self._member.group.view.members
+        return self._rules.apply() and (is_member or self.continues_session(request.sender))
+
+    def _is_checked(self, request: Request) -> bool:
+        member, check = self._member, self._checks.get(request.entry)
+        if not (check and member.entries.filters) or request.sender in member.group.view.members:
+            return False
+        return self._rules.apply() and not check.is_upkeep(request)
+
+    def _refusal_of(self, request: Request) -> str | None:
+        """Show the filters an attachment of the sender. Return why they refuse it, or None if they let it pass."""
+        answers: list[Any] = []
+        shown = copy.copy(request)
+        shown.entry, shown.body, shown.wants_replies = ATTACH, self._presences[request.sender], True
+        shown._post = lambda route, answer: answers.append(answer)
+        try:
+            if passes_filters(self._member.entries.filters, shown):
+                return None
+        except FAILURES as error:
+            shown.refuse(reason_of(error))
+        reason: str = decoder_of(str)(answers[0].body) if answers[0].what == "error" else "a filter has answered it"
+        return reason
+
+    def _refuse(self, request: Request, reason: str, *, is_ordered: bool) -> None:
+        """If another member has served the request, their locks differ. So it counts as an update that has raised."""
+        if is_ordered:
+            request._is_update = False
+            self._member.doubts.updated(request, True)
+        self._checks[request.entry].refuse(request, reason)
 
     def _replace(self, presences: dict[Address, str]) -> None:
         self._presences, self._clients = {}, {}

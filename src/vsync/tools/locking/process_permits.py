@@ -56,7 +56,7 @@ class Permit:
         self.entry: asyncio.Task[None] | None = None  # the task of the member's entry that has acquired it
         self.number = 0  # of its request
         self.token = 0  # 0 until it is granted
-        self.refusal: Refused | None = None
+        self.refusal: Exception | None = None
         self.is_revoked = False
         self.changed = asyncio.Event()  # set at its outcome; and while it is held, when it may be lost
 

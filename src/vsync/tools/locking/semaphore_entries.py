@@ -21,6 +21,7 @@ from vsync.tools.locking.claims import Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.fencing import SKIP, last_token_of_earlier_starts
 from vsync.tools.locking.lock_listings import SemaphoresListing
 from vsync.tools.locking.process_permits import ABANDON, BEQUEATH, P, Permit, ProcessPermits, V
+from vsync.tools.locking.refusals import filtered
 from vsync.tools.locking.session_entries import HOLDER, SessionEntries
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.rollout import Start
@@ -50,6 +51,10 @@ class SemaphoreEntries:
         attachments.add_entry(BEQUEATH, self._bequeath)
         attachments.add_entry(SKIP, self._skip)
         self.inheritance = Inheritance(member, self.machine)
+        attachments.check(P, self._refuse_p)
+        attachments.check(V, self._refuse_to_free, is_upkeep=lambda request: request.body[1] is not None)
+        attachments.check(REVOKE, is_upkeep=self._revokes_own)
+        attachments.check(ABANDON, is_upkeep=self._abandons_own)
         attachments.on_departures.append(lambda remaining, suspects: self._tell(self.machine.fail(remaining, suspects)))
         member.states.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
@@ -130,6 +135,23 @@ class SemaphoreEntries:
         self.machine.bequeath(request.sender, numbers, heir)
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    def _refuse_p(self, request: Request, reason: str) -> None:
+        self._attachments.tell(request.sender, request._ask.number, filtered(reason))
+
+    def _refuse_to_free(self, request: Request, reason: str) -> None:
+        """The sender waits for no answer, so only the log can tell."""
+        self._member.log.warning("cannot free a semaphore", name=request.body[0], sender=request.sender, reason=reason)
+
+    def _revokes_own(self, request: Request[tuple[str, int]]) -> bool:
+        name, token = request.body
+        return any((claim.token, claim.process) == (token, request.sender) for claim in self.machine.holders(name))
+
+    def _abandons_own(self, request: Request[tuple[str, int]]) -> bool:
+        """A session may have passed to another process of its node, and its permit may be gone already."""
+        name, token = request.body
+        named = (claim for claim in self.machine.holders(name) if claim.token == token)
+        return all(claim.process.site == request.sender.site for claim in named)
 
     def _tell(self, outcomes: Outcomes) -> None:
         """Pass each token or refusal to its process, and wake those who observe the holders of a changed semaphore."""

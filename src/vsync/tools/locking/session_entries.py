@@ -20,7 +20,9 @@ from vsync.tools.locking import grace_period
 from vsync.tools.locking.attachments import Attachments
 from vsync.tools.locking.claims import Claim, Outcomes, Refusal, SemaphoresMachine
 from vsync.tools.locking.lowering import Lowering
+from vsync.tools.locking.refusals import filtered
 from vsync.tools.members.interface import MemberInterface
+from vsync.tools.members.presence import belongs_to, is_at_site
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import OWN
@@ -62,8 +64,13 @@ class SessionEntries:
         self._upgraded, self._expiry = member.share(UpgradedMembers), member.share(SessionExpiry)
         self._lowering = Lowering(member, machine)
         self._expiry.holdings[HOLDINGS] = Holdings(lambda: machine.of_session, lambda owner: self._ask(REAP, owner))
+        attachments = member.share(Attachments)
         for name, handler in ((CLAIM, self._claim), (UNCLAIM, self._unclaim), (HOLDER, self._holder)):
-            member.share(Attachments).add_entry(name, handler)
+            attachments.add_entry(name, handler)
+        attachments.check(CLAIM, lambda request, reason: request._finish(filtered(reason)), is_upkeep=self._is_repeated)
+        attachments.check(UNCLAIM, is_upkeep=lambda request: is_at_site(request.body[0], request.sender))
+        attachments.check(HOLDER)
+        attachments.continues_session = lambda process: any(belongs_to(each, process) for each in machine.of_session)
         member.add_member_entry(REAP.removeprefix(OWN), self._reap)
         member.add_member_entry(OPEN.removeprefix(OWN), self._open)
         member.rollout.guard("semaphores", CLAIM, UNCLAIM, REAP, OPEN, HOLDER)
@@ -97,6 +104,11 @@ class SessionEntries:
         if outcome and isinstance(outcome, int):
             self._lowering.hold_back(request, outcome)
         return outcome
+
+    def _is_repeated(self, request: Request[SessionClaim]) -> bool:
+        asked = request.body
+        is_known = asked.ticket in self._machine.of_session.get(asked.session, ())
+        return is_known and is_at_site(asked.session, request.sender)
 
     def _unclaim(self, request: Request[tuple[str, int]]) -> None:
         self._tell(self._machine.unclaim(*request.body))

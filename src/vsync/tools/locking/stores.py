@@ -34,6 +34,8 @@ from vsync.types import Address
 LOCK, READ, COMMIT, WITHDRAW = (OWN + each for each in ("lock", "read", "commit", "withdraw"))
 GRANTED: Final = 0
 """The outcome of a request that is granted. That of a refused one is its ``order``."""
+FILTERED: Final = ""
+"""The outcome of one that a filter refuses. A client of release 0.7.0 takes it for a deadlock without an ``order``."""
 PAGE_BYTES: Final = 1 << 18
 
 
@@ -103,6 +105,9 @@ class Stores:
         attachments.add_entry(WITHDRAW, self._withdraw)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
+        attachments.check(LOCK, self._refuse_lock)
+        attachments.check(READ)
+        attachments.check(COMMIT)
         member.share(ResultMemory).own_entries.add(COMMIT)
         attachments.on_departures.append(self._departed)
 
@@ -126,6 +131,7 @@ class Stores:
         self._tables[name] = table = replicated_table(service, name)
         table._replica.checks.append(check_sender)
         self._attachments.add_entry(lock_entry(name), lock)
+        self._attachments.check(lock_entry(name), self._refuse_lock)
         self._attachments.add_entry(end_entry(name), end)
         service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)
         self._member.rollout.guard(f"locks {name}", lock_entry(name), end_entry(name))
@@ -159,6 +165,9 @@ class Stores:
             raise Refused("this request for a lock is malformed")
         lock = Lock(request.sender, x.path, x.key, x.writes, request._ask.number, x.store, x.home, x.is_prefix, x.age)
         self._tell(self._locks.ask(lock))
+
+    def _refuse_lock(self, request: Request, reason: str) -> None:
+        self._attachments.tell(request.sender, request._ask.number, FILTERED)
 
     def _withdraw(self, request: Request[Withdrawal]) -> bool:
         """Reply whether it takes effect; see ``withdrawals``."""

@@ -31,6 +31,7 @@ from vsync.tools.locking.retries import Retries, Retry
 from vsync.tools.locking.semaphores import Deadlock
 from vsync.tools.locking.stores import (
     COMMIT,
+    FILTERED,
     GRANTED,
     LOCK,
     READ,
@@ -48,7 +49,7 @@ from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.enclosing import until_lost
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import Unanswered
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.updates import update_everywhere
 
 if TYPE_CHECKING:
@@ -302,6 +303,8 @@ class Store(Generic[T]):
                 number = attachment.post(LOCK, request)
             outcome = await _outcome(work, number)
             transaction._check_usable()
+            if outcome == FILTERED:
+                raise EntryFailed(f"cannot lock {key!r}: a filter or check_senders of the service refuses 'use locks'")
             if outcome != GRANTED:
                 family.age = family.age or outcome or 0
                 raise Deadlock(f"waiting for {key!r} would deadlock: let the transaction abort, and retry it")
@@ -329,12 +332,12 @@ class Store(Generic[T]):
         return values
 
 
-async def _outcome(work: _Work, number: int) -> int | None:
+async def _outcome(work: _Work, number: int) -> Any:
     """Wait for the outcome of a request; None if its transaction or attachment ends first."""
     attachment = work.family.attachment
     outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
 
-    def tell(told: int | None = None) -> None:
+    def tell(told: Any = None) -> None:
         if not outcome.done():
             outcome.set_result(told)
 

@@ -152,6 +152,8 @@ class Member(MemberInterface):
         """Join the group, with the states of the tools."""
         node, credentials = self.service.node, self.service.credentials
         await self.states.prefetch.run()
+        for prepare in self.hooks.before_joining:
+            await prepare()
         Caller.of(await node._running())  # it queues the requests to this single member, also while the state loads
         async with node.join(
             self.name, state=self.states, messages=Envelope, credentials=credentials, create=create

@@ -176,7 +176,7 @@ class Prefetch:
         fetch, sender, credentials = request.body, request.sender, self._member.service.credentials
         if fetch.member != self._member.group.me:
             return None
-        check_credentials(credentials, fetch.credentials)
+        check_credentials(credentials, fetch.credentials, is_admitted=self._member.hooks.is_admitted(sender))
         if not fetch.number:
             self._begin(sender, fetch)
         if not (joiner := self._joiners.get(sender)) or (joiner.ticket, joiner.number) != (fetch.ticket, fetch.number):

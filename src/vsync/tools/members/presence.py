@@ -7,6 +7,7 @@ to end it, and its format is that of release 0.2.0, in which each owner was a pr
 from __future__ import annotations
 
 import math
+import re
 from typing import Final
 
 from vsync.node import Node
@@ -35,6 +36,13 @@ def session_name(process: Process, number: int, timeout: float) -> str:
 def is_at_site(name: str, process: Address) -> bool:
     """Whether the session with this name has begun at the site of a process, in any of its incarnations."""
     return name.partition("/")[2].startswith(f"{process.site}.")
+
+
+def belongs_to(name: str, process: Address) -> bool:
+    """Whether a session or a ticket was named by a process, or at its node before that was last excluded."""
+    namer = re.split("[~#]", name.partition("/")[2])[0]
+    is_of_this_incarnation = namer.startswith(f"{process.site}.{process.incarnation}.")
+    return namer == str(process) if is_of_this_incarnation else is_at_site(name, process)
 
 
 def timeout_of(name: str) -> float:

@@ -4,6 +4,9 @@ The member that creates the group draws its credentials at random. A joiner show
 the next if that one fails, and gets those of the group if it is admitted. The site sets the sender of each message, so
 no process can forge that.
 
+A group that is older than the check keeps its old credentials, since those of a group cannot be changed. There, the
+members remember whom they have admitted, and give the state to nobody else.
+
 Spec: CoordinatorCohort; Groups (Verify).
 Paper: Birman and Joseph 1987, section 3.10.
 """
@@ -12,6 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import secrets
+from collections import deque
 from collections.abc import AsyncIterator, Callable
 from typing import Final
 
@@ -23,19 +27,22 @@ from vsync.tools.members.cohorts import result_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.access import is_yes
 from vsync.tools.rpc.enclosing import inside
-from vsync.tools.rpc.envelopes import OWN
-from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.envelopes import LISTS, OWN
+from vsync.tools.rpc.replies import ALL, EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 ADMIT: Final = OWN + "admit"
+ADMITTED: Final = OWN + "admitted"
+ADMITTED_MAX: Final = 256
+"""How many admissions a member remembers. A joiner whose admission is forgotten asks again."""
 
 
 def check_senders(service: Service, trusts: Callable[[Request], object]) -> None:
     """Accept a request of a non-member only if a function allows it. Otherwise the caller gets ``EntryFailed``.
 
     Args:
-        service: The service. Its current members are always trusted, and the tools' internal requests are not checked.
+        service: The service. Its current members are always trusted, and the tools' upkeep is not checked.
         trusts: A plain function that takes the request, and returns a true value to allow it. It must
             decide alike at all members.
 
@@ -56,6 +63,8 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
     The oldest member decides, or the next if that one fails, so nobody checks the first. A former member still knows
     the group's internal credentials. Credentials are sent as a message body, so journals record them.
 
+    The check can be added to a running service node by node. It applies once the oldest member has it.
+
     Args:
         service: The service, which must not have joined yet.
         admits: Called with the joiner's address and the ``credentials`` of its ``Service``. It may be ``async``.
@@ -63,29 +72,90 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
     Raises:
         Refused: The service has joined.
     """
-    own = service.credentials
+    _JoinCheck(service, admits)
 
-    @service.entry(name=ADMIT)
-    async def admit(request: Request[str]) -> str | None:
+
+class _JoinCheck:
+    """The check at one member. As a state, it has no data: a joiner gets it if the group is older than the check."""
+
+    def __init__(self, service: Service, admits: Callable[[Address, str], object]) -> None:
+        self._service, self._admits, self._own = service, admits, service.credentials
+        self._member = member = service._member
+        self._has_old_credentials = False
+        self._admitted = deque[Address](maxlen=ADMITTED_MAX)  # until they join
+        service.entry(self._admit, name=ADMIT)
+        member.add_member_entry(ADMITTED.removeprefix(OWN), self._note_admitted, "cbcast")
+        member.states.transient[ADMITTED] = self
+        member.states.optional.add(ADMITTED)
+        member.hooks.get_admitted = self._get_admitted
+        member.hooks.is_admitted = lambda process: not self._has_old_credentials or process in self._admitted
+        member.hooks.on_views.append(lambda view: self._view_changed())
+
+    def __bool__(self) -> bool:
+        return self._has_old_credentials
+
+    def clear(self) -> None:
+        pass  # the credentials belong to the group, whichever state is loaded
+
+    def save(self) -> bytes:
+        return b""
+
+    def load(self, data: bytes) -> None:
+        self._has_old_credentials = True
+
+    # -- A member -------------------------------------------------------------------------------
+
+    async def _admit(self, request: Request[str]) -> str | None:
+        member = self._member
         if request.rank:
             return None
-        if not is_yes(await result_of(admits, request.sender, request.body)):
+        if not is_yes(await result_of(self._admits, request.sender, request.body)):
             raise Refused("these credentials are not admitted")
-        return service.credentials
+        if self._has_old_credentials:  # any member may be asked for the state
+            with contextlib.suppress(EntryFailed):  # some lack the check
+                await member.caller.ask(member.watch, ADMITTED, request.sender, "cbcast", ALL)
+        return self._service.credentials
+
+    def _note_admitted(self, request: Request[Address]) -> None:
+        self._admitted.append(request.body)
+
+    def _view_changed(self) -> None:
+        member, view = self._member, self._member.group.view
+        self._admitted = deque((each for each in self._admitted if each not in view.members), ADMITTED_MAX)
+        if self._has_old_credentials and view.rank == 0:
+            member.caller.post(member.watch, LISTS, None, "cbcast")  # a joiner that is no service leaves at this
+
+    # -- A joiner -------------------------------------------------------------------------------
 
     @contextlib.asynccontextmanager
-    async def get_admitted(create: bool) -> AsyncIterator[Group]:
+    async def _get_admitted(self, create: bool) -> AsyncIterator[Group]:
+        service = self._service
         async with contextlib.AsyncExitStack() as block:
             service.credentials = sampled("credentials", lambda: secrets.token_hex(16), "")
+            self._has_old_credentials = False
             while True:
                 with contextlib.suppress(WrongCredentials):
                     group = await block.enter_async_context(service._lifecycle.join(create))
                     break
-                try:
-                    with contextlib.suppress(Unanswered), inside(()):
-                        service.credentials = await service.call(ADMIT, own, returns=str)
-                except EntryFailed as error:
-                    raise WrongCredentials(f"cannot join {service.name!r}: {error}") from None
+                with contextlib.suppress(Unanswered), inside(()):
+                    service.credentials = await self._next_credentials()
+                    self._has_old_credentials = service.credentials == self._own
             yield group
 
-    service._member.hooks.get_admitted = get_admitted
+    async def _next_credentials(self) -> str:
+        """Return those of the group, or the joiner's own if the oldest member has no check."""
+        service = self._service
+        try:
+            with contextlib.suppress(Refused):  # the member that has named the entries lacks this one
+                return await service.call(ADMIT, self._own, returns=str)
+            caller = await service._caller()
+            watch = await caller.watches.of(service.name)
+            credentials: str = (await caller.ask(watch, ADMIT, self._own, "cbcast", 1, str))[0].body
+        except EntryFailed as error:
+            if not all(reason.startswith(f"unknown entry {ADMIT!r}") for reason in error.replies.errors.values()):
+                raise WrongCredentials(f"cannot join {service.name!r}: {error}") from None
+            if service.credentials == self._own:
+                problem = f"cannot join {service.name!r}: its oldest member has no check_joins yet"
+                raise WrongCredentials(f"{problem}, so pass the credentials that it has") from None
+            return self._own
+        return credentials

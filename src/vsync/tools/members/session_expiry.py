@@ -19,6 +19,7 @@ from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.lineage import tell_lineage
 from vsync.tools.members.presence import RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
+from vsync.tools.rpc.background import until_accepted
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.replies import CallFailed, Unanswered
 from vsync.tools.rpc.request import Request
@@ -111,7 +112,7 @@ class SessionExpiry:
 
     async def _release(self, item: str, owner: str) -> None:
         with contextlib.suppress(Excluded, Refused, CallFailed):  # this member is leaving
-            await self.holdings[item].release(owner)
+            await until_accepted(lambda: self.holdings[item].release(owner))
 
     def _forget(self, owner: str) -> asyncio.Task[None]:
         self._absences.end(owner)

@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -23,6 +23,7 @@ from vsync.node import Refused, View
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.replica import Replica
+from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.replies import NO_SPACE, NoSpace
 from vsync.types import Address
@@ -55,8 +56,14 @@ class SpaceAlarm:
         self.is_raised = asyncio.Event()
         self._member = member
         self._checks: dict[Replica, Callable[[object, Address], None]] = {}
+        self._renewals: dict[str, Callable[[Any], bool]] = {}  # by item: whether a change is one
         member.states.transient[STATE] = self
         member.hooks.on_views.append(self._view_changed)
+
+    def accept_renewals(self, item: str, is_renewal: Callable[[Any], bool]) -> None:
+        """Take these changes of an item, too. Lifetimes run on during an alarm, so a refusal would delete live keys."""
+        rules = self._member.share(UpgradedMembers).rules
+        self._renewals[item] = lambda change: rules.apply() and is_renewal(change)
 
     def deliver(self, sender: Address, report: Report) -> None:
         """Apply the GBCAST of a member."""
@@ -98,6 +105,8 @@ class SpaceAlarm:
         adds_nothing = getattr(replica.data, "adds_nothing", None)
         if not self.raised or (adds_nothing and adds_nothing(change)):
             return ""
+        if replica.name in self._renewals and self._renewals[replica.name](change):
+            return ""
         nodes = " and ".join(sorted(self.raised.values()))
         return (
             f"{NO_SPACE} at {nodes}, so {self._member.name!r} takes only deletions. Delete data, or free or enlarge "
@@ -118,6 +127,8 @@ class SpaceAlarm:
             self.is_raised.clear()
             return
         self.is_raised.set()
+        if self._renewals:
+            self._member.share(UpgradedMembers).rules.need()
         for replica in self._member.states.replicas.values():
             self._checks[replica] = partial(self.check, replica)
             replica.checks.append(self._checks[replica])

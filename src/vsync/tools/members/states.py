@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from vsync.node.client.state import Chunks, Confirm, Transferable, run_synchronously, transferable
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
-from vsync.node.values.events import Refused
+from vsync.node.values.events import Refused, State, WrongCredentials
 from vsync.tools.members.prefetch import Prefetch
 from vsync.tools.members.replica import Replica
 from vsync.types import Address
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 END, ESCAPE = b"", b"\\"
 _SPECIAL: Final = (END, ESCAPE)
+NOT_ADMITTED: Final = "check_joins"
+"""The only state that a joiner gets if it has not passed that check. An older release finds that it lacks the tool."""
 
 
 class AttributeState:
@@ -83,7 +85,7 @@ class ToolStates:
     def transferable(self) -> Transferable:
         """The states of all tools, as a joiner gets them. A subclass of ``Service`` may have its own ``save``."""
         service = self.member.service
-        state = Transferable(service, self.member.name) if service._has_own_save else ServiceState(self.member)
+        state = _GuardedState(self.member, service) if service._has_own_save else ServiceState(self.member)
         state.takes_turns = True
         return state
 
@@ -111,13 +113,31 @@ class ToolStates:
         self.member.waiters.wake_all()
 
 
-class ServiceState(Transferable):
+class _GuardedState(Transferable):
+    """A state that only an admitted joiner gets; see ``protection``."""
+
+    def __init__(self, member: MemberInterface, state: State) -> None:
+        super().__init__(state, member.name)
+        self._member = member
+
+    def refusal_for(self, joiner: Address) -> bytes | None:
+        return None if self._member.hooks.is_admitted(joiner) else encoded({NOT_ADMITTED: b""})
+
+    async def load_whole(self, data: bytes) -> None:
+        self._check_is_state(data)
+        await super().load_whole(data)
+
+    def _check_is_state(self, data: bytes) -> None:
+        if data == encoded({NOT_ADMITTED: b""}):
+            raise WrongCredentials(f"cannot join {self._name!r}: its members have check_joins, so add that here too")
+
+
+class ServiceState(_GuardedState):
     """Transfers the ``states`` of a service. Loading raises ``Refused`` if the tools do not fit; see ``rollout``."""
 
     def __init__(self, member: MemberInterface) -> None:
-        super().__init__(member.states, member.name)
+        super().__init__(member, member.states)
         self.has_chunks = True
-        self._member = member
 
     async def save_whole(self) -> bytes:
         states = self._states()
@@ -145,6 +165,7 @@ class ServiceState(Transferable):
                 yield END
 
     async def load_whole(self, data: bytes) -> None:
+        self._check_is_state(data)
         given = self._decoded(data, dict[str, bytes])
         for name, state in self._states_named(given).items():
             await state.load_whole(given[name])

@@ -6,12 +6,17 @@ that with two ordered requests: all members answer the first with their view, an
 only in that view, so a joiner is never covered, and all members decide alike on each update. Each release that adds
 changes has an entry of its own for this, an ``Upgrade``, which the members of earlier releases lack.
 
+Some *rules* have changed since release 0.7.0, too: which requests the filters see, and what a space alarm refuses. No
+caller can be relied on to confirm those, so the oldest member does. And since a join must not suspend an access check,
+a joiner announces itself beforehand, and gets the list of announced processes with the state.
+
 Unlike ``rollout``, this does not shut out older members. They can join as long as they can read the state.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import enum
 from collections import defaultdict
 from functools import partial
@@ -19,16 +24,20 @@ from typing import Final
 
 from vsync.messages import Primitive
 from vsync.node import Refused
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.interface import MemberInterface
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import ALL, EntryFailed, Replies
+from vsync.tools.rpc.replies import ALL, CallFailed, EntryFailed, Replies
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 CONFIRM: Final = OWN + "confirm upgrade"
+ANNOUNCE: Final = OWN + "announce upgraded joiner"
+JOINERS_MAX: Final = 64
+"""How many announcements are kept of processes that are no members."""
 
 
 class Upgrade(enum.Enum):
@@ -55,6 +64,7 @@ class UpgradedMembers:
             member.add_entry(upgrade.value, Entry(handler=partial(self._confirm, upgrade), body=int), "abcast")
         member.hooks.on_views.append(lambda view: self._forget_those_who_left())
         member.hooks.on_rejoin.append(self._confirmed.clear)
+        self.rules = NewRules(member, self)
 
     def are_all(self, upgrade: Upgrade = Upgrade.AFTER_0_2) -> bool:
         """Whether that covers the current view."""
@@ -73,6 +83,76 @@ class UpgradedMembers:
                 self._confirmed[each] = set(view.members)
         request.rank = 0  # a successor that has no rank yet applies updates, too
         return view.number, self.are_all(upgrade)
+
+
+class NewRules:
+    """Whether the members decide by the rules that 0.7.0 lacks. As a state, it is the processes known to have them."""
+
+    def __init__(self, member: MemberInterface, upgraded: UpgradedMembers) -> None:
+        self._member, self._upgraded = member, upgraded
+        self._known: list[Address] = []  # all members and the announced joiners; or else empty
+        self._are_needed = False
+        member.add_entry(ANNOUNCE, Entry(handler=self._announced, body=None), "abcast")
+        member.states.transient[ANNOUNCE] = self
+        member.states.optional.add(ANNOUNCE)
+        member.hooks.before_joining.append(self._announce)
+        member.hooks.on_views.append(lambda view: self._view_changed())
+        member.hooks.background.append(self._keep_confirming)
+
+    def apply(self) -> bool:
+        """Whether they apply to the ordered request that is being served. That is the same at all members."""
+        return bool(self._known) or self._upgraded.are_all(Upgrade.AFTER_0_7)
+
+    def need(self) -> None:
+        """Have them confirmed from now on, although the service may have no filter."""
+        self._are_needed = True
+        self._member.waiters.wake(self)
+
+    def __bool__(self) -> bool:
+        return bool(self._known)
+
+    def clear(self) -> None:
+        self._known = []
+
+    def save(self) -> bytes:
+        return encoded(self._known)
+
+    def load(self, data: bytes) -> None:
+        self._known = decoder_of(list[Address])(data)
+
+    async def _announce(self) -> None:
+        member = self._member
+        self.clear()
+        # With a ``save`` of its own, a service has no optional states, so the list would shut out older members.
+        if member.entries.filters and not member.service._has_own_save:
+            caller = Caller.of(await member.service.node._running())
+            with contextlib.suppress(CallFailed):  # there are no members, or older ones
+                await caller.notify_service(member.name, ANNOUNCE)
+
+    def _announced(self, request: Request[None]) -> bool:
+        if self.apply():
+            members = self._member.group.view.members
+            joiners = [each for each in (*self._known, request.sender) if each not in members]
+            self._known = [*members, *joiners[-JOINERS_MAX:]]
+        return True
+
+    def _view_changed(self) -> None:
+        if not set(self._known).issuperset(self._member.group.view.members):
+            self.clear()
+        self._member.waiters.wake(self)
+
+    async def _keep_confirming(self) -> None:
+        member, asked_in = self._member, 0
+
+        def is_due() -> bool:
+            view = member.group.view
+            return view.rank == 0 and view.number != asked_in and bool(self._are_needed or member.entries.filters)
+
+        while True:
+            await member.until(is_due, topic=self)
+            asked_in = member.group.view.number
+            with contextlib.suppress(CallFailed):
+                await upgraded_view(member.caller, member.watch, upgrade=Upgrade.AFTER_0_7, ask_again=True)
 
 
 class _Finding:

@@ -1,5 +1,10 @@
 """The decisions of access control. Each fails closed: an error, or an answer that is none, refuses.
 
+A request is either the application's, which has to pass the filters, or a tool's *upkeep*, which they do not see: an
+expiry, a release, an abort. Refusing upkeep would protect nothing, and leave something taken for ever. The members tell
+the two apart by the sender, the body and their replicated state (``Entries.upkeep``, ``Attachments.check``). No request
+carries a mark for it, which any sender could set.
+
 Python takes most objects for true, also a coroutine that nobody has awaited, or a method that nobody has called. So a
 check that was meant to say no would admit everybody. Every answer therefore goes through ``is_yes``.
 
@@ -41,9 +46,9 @@ def passes_filters(filters: Iterable[Callable[[Request], object]], request: Requ
     return True
 
 
-def check_credentials(required: str, shown: str) -> None:
+def check_credentials(required: str, shown: str, *, is_admitted: bool = True) -> None:
     """Raise ``Refused`` unless a process that asks for the state of a service could join it."""
-    if required and shown != required:
+    if (required and shown != required) or not is_admitted:
         raise Refused("the service needs credentials, and these are missing or wrong")
 
 

@@ -9,9 +9,12 @@ from typing import Any, Final
 
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.values.events import Excluded
+from vsync.tools.rpc.replies import CallFailed
 
 RETRY_SECONDS: Final = 0.2
 """The pause before a tool looks again for a group that does not exist."""
+REFUSED_SECONDS: Final = 1
+"""The pause before a member repeats upkeep that has failed."""
 
 Work = Callable[[], Awaitable[object]]
 
@@ -46,6 +49,15 @@ async def in_background(*works: Work) -> AsyncIterator[None]:
         await asyncio.gather(*tasks, return_exceptions=True)
     if errors:
         raise errors[0]
+
+
+async def until_accepted(upkeep: Work) -> None:
+    """Repeat a member's idempotent request until it succeeds. Beside a member of 0.7.0, a filter can refuse it."""
+    while True:
+        with contextlib.suppress(CallFailed):
+            await upkeep()
+            return
+        await asyncio.sleep(REFUSED_SECONDS)
 
 
 class DetachedTasks:

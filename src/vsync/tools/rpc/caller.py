@@ -158,6 +158,10 @@ class Caller:
         number = self.post(watch, entry, body, kind, wants_replies=bool(wants))
         return await self._wait_for_replies(number, call) if wants else Replies()
 
+    async def notify_service(self, name: str, entry: str) -> None:
+        """Find a service, send it an ordered request without a body, and wait for one reply. Raises as ``ask`` does."""
+        await self.ask(await self.watches.of(name), entry, None, "abcast", 1)
+
     async def ask_listed(
         self, to: WatchedDestinations, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any
     ) -> Replies:

@@ -84,7 +84,7 @@ def reason_of(error: BaseException) -> str:
 
 
 class Entries:
-    """The entries, filters and tasks of one member. The tools' own entries bypass the filters.
+    """The entries, filters and tasks of one member. The tools' upkeep bypasses the filters; see ``access``.
 
     ``on_update`` is called for each update with whether it raised, before the update is answered.
     ``on_unknown`` is called with a request for an entry that this member lacks, before that is refused.
@@ -97,6 +97,7 @@ class Entries:
         self._on_update = on_update
         self.required: dict[str, Primitive | None] = {}
         self.filters: list[Handler] = []
+        self.upkeep: dict[str, Callable[[Request], bool]] = {}  # for the entries that also get upkeep: recognizes it
         self.tasks: dict[asyncio.Task[None], bool] = {}  # with whether each ``is_work``
         self.accepts: Callable[[Request], bool] = lambda request: True  # whether to begin work, or to decline it
         self.always_served: set[str] = set()  # entries of tools that are no work, although their names are not OWN
@@ -181,9 +182,14 @@ class Entries:
             await asyncio.wait(tasks, timeout=self.cancel_seconds)
 
     def _filtered(self, request: Request) -> Any:
-        if self.filters and not request.entry.startswith(OWN) and not passes_filters(self.filters, request):
+        if self.filters and not self._is_upkeep(request) and not passes_filters(self.filters, request):
             return None
         return self._entries[request.entry].handler(request)
+
+    def _is_upkeep(self, request: Request) -> bool:
+        """An own entry that carries a request of the application shows that to the filters itself."""
+        recognize = self.upkeep.get(request.entry)
+        return recognize(request) if recognize else request.entry.startswith(OWN)
 
     def _start(self, work: Any, request: Request, seconds: float | None) -> None:
         is_work = self.is_work(request.entry)

@@ -26,6 +26,9 @@ class Hooks:
     enter: Callable[[], AbstractAsyncContextManager[object]] | None = None
     # In place of the plain join (``check_joins``, ``Election``). Its argument says whether it may create the group.
     get_admitted: Callable[[bool], AbstractAsyncContextManager[Group]] | None = None
+    before_joining: list[Work] = Factory(list)  # these run before each attempt to join the group
+    # Whether a process that has shown the group's credentials may have the state (``check_joins``).
+    is_admitted: Callable[[Address], bool] = lambda process: True
     # These run before the first event, if no member gave this one a state.
     on_create: list[Work] = Factory(list)
     # In a migration, a successor waits for these before it takes its rank. Each gets the member that it replaces.
