@@ -8,12 +8,18 @@
 (* that are not participants send a null reply. The caller waits for one    *)
 (* reply, or until each member has sent a null reply or failed.             *)
 (*                                                                          *)
+(* A member that is told to stop finishes the action if it has begun it.    *)
+(* Otherwise it declines when its turn comes, and the next one acts. It may *)
+(* also leave before it has seen the request. So it says farewell, which    *)
+(* tells the cohorts that it leaves no action half done.                    *)
+(*                                                                          *)
 (* Virtual synchrony is assumed: a multicast reaches all its destinations   *)
 (* before the failure of its sender, or none. So replies and failures are   *)
 (* one sequence here, which each process reads at its own pace.             *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.2 and 6.                      *)
 (* Python: src/vsync/tools/members/cohorts.py,                              *)
+(* src/vsync/tools/members/interface/life.py,                               *)
 (* src/vsync/tools/rpc/replies.py                                           *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
@@ -24,12 +30,14 @@ CONSTANTS
     Caller
 
 VARIABLES
-    events,        \* replies, null replies and failures, each with its readers
+    events,        \* answers, farewells and failures, each with its readers
     read,          \* how far each process has read them
-    crashed,       \* the members that have stopped
-    acting         \* the participants that have begun to act
+    crashed,       \* the members that have crashed or left
+    acting,        \* the participants that have begun to act
+    stopping,      \* the members that have been told to stop
+    draining       \* those of them that had begun to act by then
 
-vars == <<events, read, crashed, acting>>
+vars == <<events, read, crashed, acting, stopping, draining>>
 
 Everybody   == Member \cup {Caller}
 Participant == {Line[i] : i \in DOMAIN Line}
@@ -43,38 +51,45 @@ Seen(p, kind) ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The participants that p considers failed.                                *)
-Gone(p) == Seen(p, "fail")
+(* The members from which p expects nothing more.                           *)
+Gone(p) == Seen(p, "fail") \cup Seen(p, "decline")
 
-(* All before p have failed, and none of them has replied.                  *)
+(* All before p are gone, and none of them has replied.                     *)
 Coordinates(p) ==
     /\ Seen(p, "reply") = {}
     /\ \E i \in DOMAIN Line : Line[i] = p /\ \A j \in 1..(i - 1) : Line[j] \in Gone(p)
 
+(* One before p may have begun the action. If that must not be repeated, p  *)
+(* has to find out its outcome first.                                       *)
+Cleared(p) == Seen(p, "decline") \cup Seen(p, "farewell")
+InDoubt(p) == \E i \in DOMAIN Line : Line[i] = p /\ \E j \in 1..(i - 1) : Line[j] \notin Cleared(p)
+
+Accepts(p) == p \notin stopping
 ReplyGoesTo == Everybody
 PassesOver(p) == p \notin Participant
 
 (* The call has ended: with a reply, or with an error.                      *)
 Answered   == Seen(Caller, "reply") # {}
-Unanswered == ~ Answered /\ Member \subseteq Seen(Caller, "null") \cup Seen(Caller, "fail")
+Unanswered == ~ Answered /\ Member \subseteq Seen(Caller, "null") \cup Gone(Caller)
 
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
 CohortInit ==
-    events = <<>> /\ read = [p \in Everybody |-> 0] /\ crashed = {} /\ acting = {}
+    /\ events = <<>> /\ read = [p \in Everybody |-> 0]
+    /\ crashed = {} /\ acting = {} /\ stopping = {} /\ draining = {}
 
 Say(kind, p, to) ==
     /\ p \notin Made(kind)
     /\ events' = Append(events, Event(kind, p, to))
-    /\ UNCHANGED <<read, crashed, acting>>
+    /\ UNCHANGED <<read, crashed, acting, stopping, draining>>
 
 (* Member p takes itself for the coordinator, and begins the work.          *)
 Act(p) ==
     /\ p \notin crashed \cup acting
-    /\ Coordinates(p)
+    /\ Coordinates(p) /\ Accepts(p)
     /\ acting' = acting \cup {p}
-    /\ UNCHANGED <<events, read, crashed>>
+    /\ UNCHANGED <<events, read, crashed, stopping, draining>>
 
 (* Member p replies.                                                        *)
 Reply(p)    == p \in acting \ crashed /\ Say("reply", p, ReplyGoesTo)
@@ -89,13 +104,35 @@ Exclude(p)  == p \in crashed /\ Say("fail", p, Everybody)
 Read(p) ==
     /\ p \notin crashed /\ read[p] < Len(events)
     /\ read' = [read EXCEPT ![p] = @ + 1]
-    /\ UNCHANGED <<events, crashed, acting>>
+    /\ UNCHANGED <<events, crashed, acting, stopping, draining>>
 
 (* Member p crashes.                                                        *)
-Crash(p) == crashed' = crashed \cup {p} /\ UNCHANGED <<events, read, acting>>
+Crash(p) == crashed' = crashed \cup {p} /\ UNCHANGED <<events, read, acting, stopping, draining>>
+
+(* Member p is told to stop.                                                *)
+Stop(p) ==
+    /\ p \notin crashed \cup stopping
+    /\ stopping' = stopping \cup {p}
+    /\ draining' = draining \cup ({p} \cap acting)
+    /\ UNCHANGED <<events, read, crashed, acting>>
+
+(* It is the turn of p, which leaves the action to the next participant.    *)
+Decline(p) ==
+    /\ ~ Accepts(p) /\ p \notin crashed \cup acting
+    /\ Coordinates(p)
+    /\ Say("decline", p, Everybody)
+
+(* Member p leaves. That is no part of Work: other requests may keep it for *)
+(* any time, and this call must not wait for them.                          *)
+Leave(p) ==
+    /\ p \in stopping \ crashed
+    /\ p \in draining => p \in Made("reply")
+    /\ crashed' = crashed \cup {p}
+    /\ events' = Append(events, Event("farewell", p, Member))
+    /\ UNCHANGED <<read, acting, stopping, draining>>
 
 Work ==
-    \/ \E p \in Member : Act(p) \/ Reply(p) \/ PassOver(p) \/ Exclude(p)
+    \/ \E p \in Member : Act(p) \/ Reply(p) \/ PassOver(p) \/ Decline(p) \/ Exclude(p)
     \/ \E p \in Participant \cup {Caller} : Read(p)
 
 (****************************************************************************)
@@ -108,8 +145,20 @@ OneReplyInv ==
     /\ Cardinality({i \in DOMAIN events : events[i].kind = "reply"}) <= 1
     /\ Cardinality(acting \ crashed) <= 1
 
-(* The caller gets an error only if all participants have failed.           *)
-ErrorInv == Unanswered => Participant \subseteq crashed /\ Made("reply") = {}
+(* The caller gets an error only if all participants fail or stop.          *)
+ErrorInv == Unanswered => Participant \subseteq crashed \cup stopping /\ Made("reply") = {}
+
+(* Clean Stop. Only a crash cuts an action off, or lets it run again.       *)
+Failed == crashed \ Made("farewell")
+CleanStopInv ==
+    /\ acting \cap Made("farewell") \subseteq Made("reply")
+    /\ Cardinality(acting \ Failed) <= 1
+
+(* A coordinator is in doubt if another has acted, and only after a crash.  *)
+KnownOutcomeInv ==
+    \A p \in Participant \ crashed : Coordinates(p) /\ Accepts(p) =>
+        /\ acting \ {p} # {} => InDoubt(p)
+        /\ InDoubt(p) => Failed # {}
 
 (* The Call Ends. When no work is left, the caller has a reply or an error. *)
 (* The amount of work is finite, so this is a state formula.                *)
@@ -118,9 +167,9 @@ CallEndsInv == (~ ENABLED <<Work>>_vars) => Answered \/ Unanswered
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)
-CoordinatorCohortNext == Work \/ \E p \in Member : Crash(p)
+CoordinatorCohortNext == Work \/ \E p \in Member : Crash(p) \/ Stop(p) \/ Leave(p)
 
 CoordinatorCohortSpec == CohortInit /\ [][CoordinatorCohortNext]_vars
 
-THEOREM CoordinatorCohortSpec => [](OneReplyInv /\ ErrorInv /\ CallEndsInv)
+THEOREM CoordinatorCohortSpec => [](OneReplyInv /\ ErrorInv /\ CleanStopInv /\ KnownOutcomeInv /\ CallEndsInv)
 =============================================================================

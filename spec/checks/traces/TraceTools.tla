@@ -38,7 +38,8 @@ C(a) == INSTANCE CoordinatorCohort WITH
     Member <- Set(a.members), Line <- a.line, Caller <- 0,
     events <- [i \in DOMAIN state.events |->
                 [kind |-> state.events[i][1], by |-> state.events[i][2], to |-> {a.p}]],
-    read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {}
+    read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {},
+    stopping <- {}, draining <- {}
 (* The logs are recorded in the order of how far they go.                   *)
 
 Allowed(action, a) ==

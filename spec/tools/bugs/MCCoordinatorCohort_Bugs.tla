@@ -17,4 +17,11 @@ Silent(p) == FALSE
 
 (* Cohorts send null replies: the caller gives up although one takes over.  *)
 CohortsPass(p) == p # Line[1]
+
+(* A stopping member begins new actions, and cuts them off when it leaves.  *)
+KeepsAccepting(p) == TRUE
+
+(* A member that leaves counts as crashed: the outcome of an action that    *)
+(* nobody has begun is unknown.                                             *)
+NoFarewell(p) == Seen(p, "decline")
 =============================================================================

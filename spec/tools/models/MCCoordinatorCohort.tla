@@ -11,6 +11,7 @@ Three == <<1, 2, 3>>
 Spec == CohortInit /\ [][Work \/ \E p \in Member : Crash(p)]_vars
 
 SometimesLastRepliesInv == ~ (acting = Participant /\ Seen(Caller, "reply") = {Len(Line)})
+SometimesHandedOnInv == ~ (Answered /\ Made("decline") # {} /\ crashed = {})
 SometimesUnansweredInv == ~ Unanswered
 
 (* When no work is left that changes anything, the caller has read a reply, *)
