@@ -109,3 +109,39 @@ async def test_a_launched_command_may_clean_up_when_its_launcher_ends(live: Live
         await tools.launch(node, "command")
         await until((live.folder / "ready").exists)
     assert (live.folder / "clean").exists()
+
+
+@cluster_test(worlds=("virtual",))
+async def test_concurrent_launches_spread_out_and_pass_over_full_launchers(live: Live) -> None:
+    """First those of one process, then those of several, which know nothing of each other."""
+    nodes = await live.start()
+    a, b, c = (tools.Launcher(node, {"wait": lambda node: asyncio.Event().wait()}, limit=2) for node in nodes)
+    async with a, b, c:
+        for callers in ([nodes[0]] * 3, nodes):
+            assert sorted(await asyncio.gather(*(tools.launch(each, "wait") for each in callers))) == live.addresses
+
+
+@cluster_test(size=2, worlds=("virtual",))
+async def test_a_stopped_launcher_waits_for_a_job_but_not_for_ever(live: Live) -> None:
+    """New programs go to the other launcher, although that has no fewer."""
+    one, two = await live.start()
+    programs = {"sleep": lambda node, seconds: asyncio.sleep(float(seconds))}
+    async with tools.Launcher(one, programs) as launcher, tools.Launcher(two, programs):
+        for seconds in ("2", "1000"):
+            await tools.start_program(two, "sleep", seconds, at=one.address)
+        launcher.stop()
+        assert {(await tools.start_program(two, "sleep", "1000")).at for _ in range(3)} == {two.address}
+        await launcher.serve()
+        assert len(launcher.processes) == 1
+    assert not launcher.processes
+
+
+@cluster_test(size=1, worlds=("real",))
+async def test_a_command_is_stopped_with_its_children(live: Live) -> None:
+    """The child of a shell gets SIGTERM, and the time to clean up."""
+    (node,), file = await live.start(), live.folder / "child"
+    child = """trap 'sleep 0.1; echo stopped > "$0"; exit' TERM; touch "$0"; sleep 20 & wait"""
+    async with tools.Launcher(node, {"script": ["sh", "-c", 'sh -c "$0" "$1"; true', child, str(file)]}):
+        script = await tools.start_program(node, "script")
+        await until(file.exists)
+        assert (await script.stop(), file.read_text()) == (-15, "stopped\n")

@@ -410,6 +410,28 @@ def test_a_blocking_member_stops_waiting_for_its_cluster() -> None:
             pass
 
 
+def test_a_stopped_blocking_member_finishes_its_tasks_and_serves_its_own_calls(socket: str) -> None:
+    """As one for asyncio does."""
+    finished = []
+
+    async def work(request: tools.Request[int]) -> int:
+        service.stop()
+        await asyncio.sleep(0.05)
+        finished.append(request.body)
+        return request.body
+
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service = blocking.Service(node, "b")
+        service.add(lambda inner: inner.entry(work))
+        with service:
+            service.send("work", 1)
+            service.serve()
+            assert finished == [1]
+            assert service.call("work", 2) == 2
+            service.send("work", 3)
+    assert finished == [1, 2, 3]
+
+
 def test_a_watch_of_a_blocking_member_ends_with_its_block(socket: str) -> None:
     """The read that waits and a later one both say so."""
     with serving(socket), blocking.Node(socket=socket) as node:

@@ -1,0 +1,226 @@
+"""The life of a membership: what a request gets while a member joins or stops.
+
+Spec: CoordinatorCohort (Stop, Decline, Leave).
+"""
+
+import asyncio
+from collections import Counter
+from random import Random
+
+import pytest
+
+import vsync
+from support import effort
+from support.node_clusters import VIRTUAL, Live, Log, cluster_test, until
+from support.services import services, serving
+from vsync import tools
+from vsync.testing import simulate
+from vsync.tools import Request, Service
+
+
+async def sleep(request: Request[float]) -> int:
+    await asyncio.sleep(request.body)
+    return request.rank
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_request_to_a_single_joiner_waits_for_its_state(live: Live) -> None:
+    """The joiner's process has made no call yet."""
+
+    class Slow(Log):
+        async def load(self, data: bytes) -> None:
+            await asyncio.sleep(1)
+
+    one, two, _ = await live.start()
+    first = serving(one, lambda service: service.entry(sleep), state=Slow())
+    await until(lambda: first.members)
+    serving(two, lambda service: service.entry(sleep), state=Slow())
+    await until(lambda: len(first.members) == 2)
+    assert await tools.Destinations(one, [("s", first.members[1])]).call("sleep", 0) == 1
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_stopping_member_declines_work_and_keeps_its_replica(live: Live) -> None:
+    """No caller waits for it to leave. It gets the result of an action that it has declined."""
+    copies = []
+
+    def build(service: Service) -> tools.Map:
+        service.entry(sleep)
+        tools.external(service, name="act", got_reply=lambda request, result: copies.append(service.rank))(sleep)
+        return tools.Map(service, "m", int)
+
+    (a, b, c), client = await services(live, build)
+    running = asyncio.create_task(client.call("act", 5))
+    await asyncio.sleep(0.1)
+    c.stop()
+    replies = await client.ask("sleep", 0)
+    assert (replies.bodies, replies.failed) == ([0, 1], [c.me])
+    assert await client.call("act", 0) == 0
+    await a.tool.put("k", 1)
+    assert (await c.tool.get("k"), sorted(copies)) == (1, [1, 2])
+    a.stop()
+    b.stop()
+    with pytest.raises(tools.Unanswered):
+        await client.call("act", 0)
+    assert await tools.Map(client, "m", int).get("k") == 1
+    assert not running.done()
+    assert await running == 2
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_an_outcome_stays_unknown_if_a_stopping_cohort_passes_it_on(live: Live) -> None:
+    """The coordinator has crashed in the middle of the action."""
+    (a, _, c), client = await services(live, lambda s: (s.entry(sleep), tools.external(s, name="act")(sleep)))
+    await client.send("sleep", 10)
+    asyncio.get_running_loop().call_later(0.2, a.stop)
+    asyncio.get_running_loop().call_later(0.4, c.node.abort)
+    with pytest.raises(tools.EntryFailed, match="is unknown"):
+        await client.call("act", 1)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_cancelling_a_stopping_member_cuts_its_action_off(live: Live) -> None:
+    """It says no farewell, so the action is not repeated."""
+    (*_, c), client = await services(live, lambda service: tools.external(service)(sleep))
+    asyncio.get_running_loop().call_later(0.2, c.stop)
+    asyncio.get_running_loop().call_later(0.4, c.task.cancel)
+    with pytest.raises(tools.EntryFailed, match="is unknown"):
+        await client.call("sleep", 1)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_own_calls_work_while_all_stop_and_do_not_prevent_that(nodes: int) -> None:
+    """Each action calls another one, and each member keeps asking for more."""
+    begun, ended = [], []
+
+    async def main(node: vsync.Node) -> int:
+        service = Service(node, "s")
+
+        @tools.external(service)
+        async def count(request: Request[int]) -> int:
+            begun.append(request.id)
+            await asyncio.sleep(0.2)
+            result = request.body and 1 + await asyncio.create_task(service.call("count", request.body - 1))
+            ended.append(request.id)
+            return result
+
+        async def keep_asking() -> None:
+            while service.is_open:
+                await service.send("count", 1)
+                await asyncio.sleep(0.15)
+
+        async with asyncio.TaskGroup() as tasks, service:
+            await service.until(lambda: len(service.members) == nodes)
+            tasks.create_task(keep_asking())
+            asyncio.get_running_loop().call_later(0.5, service.stop)
+            await service.serve()
+            return await service.call("count", 2)
+
+    assert list(simulate(main, nodes=nodes, seconds=10).results.values()) == [2] * nodes
+    assert sorted(begun) == sorted(set(ended))
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_stopping_member_finishes_its_scheduled_action(live: Live) -> None:
+    """It leaves the next one to another member."""
+    steps = []
+
+    def build(service: Service) -> tools.Scheduler:
+        async def act(name: str) -> None:
+            service.stop()
+            await asyncio.sleep(1)
+            steps.append((name, service.me.site))
+
+        return tools.Scheduler(tools.Clock(service), "jobs", act)
+
+    (_, b, c), _ = await services(live, build)
+    for name in "xy":
+        await c.tool.set(name, 0, name)
+    await b.task
+    assert (steps, await c.tool.pending()) == ([("x", 1), ("y", 2)], {})
+
+
+class Rolling:
+    """Under steady load, each of three members is stopped and restarted, and then migrated twice."""
+
+    def __init__(self, nodes: list[vsync.Node], chance: Random) -> None:
+        self.nodes, self.chance = nodes, chance
+        self.begun, self.ended = Counter(), Counter()
+        self.calls, self.is_over = 0, False
+        self.tasks = asyncio.TaskGroup()
+
+    async def member(self, node: vsync.Node, old: Service | None, joined: asyncio.Future) -> None:
+        async with node.spawn() as process:
+            service = Service(process, "s")
+            locks, migration = tools.Semaphores(service), tools.Migration(service)
+
+            async def act(request: Request[int]) -> int:
+                self.begun[request.body] += 1
+                await locks.acquire(str(request.body))
+                try:
+                    await asyncio.sleep(self.chance.uniform(0, 0.15))
+                finally:
+                    locks.release(str(request.body))
+                self.ended[request.body] += 1
+                return request.body
+
+            tools.coordinated(service, name="print")(act)
+            tools.external(service, name="pay")(act)
+            migration.resumes("pay")(act)  # a cohort has deferred nothing, so its successor must not act
+            async with migration.replacing(old.me) if old else service:
+                joined.set_result(service)
+                await service.serve()
+
+    async def start(self, node: vsync.Node, old: Service | None = None) -> Service:
+        joined = asyncio.get_running_loop().create_future()
+        task = self.tasks.create_task(self.member(node, old, joined))
+        service = await joined
+        service.task = task
+        return service
+
+    async def load(self) -> None:
+        async with asyncio.TaskGroup() as calls:
+            while not self.is_over:
+                client = tools.Client(self.chance.choice(self.nodes), "s")
+                calls.create_task(client.call(self.chance.choice(["print", "pay"]), self.calls))
+                self.calls += 1
+                await asyncio.sleep(self.chance.uniform(0, 0.04))
+
+    async def run(self) -> None:
+        async with asyncio.timeout(60), self.tasks:
+            members = [await self.start(node) for node in self.nodes]
+            load = self.tasks.create_task(self.load())
+            for index, node in enumerate(self.nodes):
+                await asyncio.sleep(0.1)
+                members[index].stop()
+                await members[index].task
+                members[index] = await self.start(node)
+            for index in (0, 0, 1, 1, 2, 2):
+                await asyncio.sleep(0.1)
+                old = members[index]
+                members[index] = await self.start(self.chance.choice(self.nodes), old)
+                await old.task
+            self.is_over = True
+            await load
+            assert self.begun == self.ended == Counter(range(self.calls))
+            locks = tools.Semaphores(tools.Client(self.nodes[0], "s"))
+            await asyncio.gather(*(locks.acquire(str(number)) for number in range(self.calls)))
+            for each in members:
+                each.stop()
+
+
+@pytest.mark.parametrize("seed", effort.seeds(1, 100))
+def test_a_rolling_stop_and_migration_lose_nothing(seed: int) -> None:
+    """Each call succeeds, each action runs once and to its end, and no lock is left."""
+
+    async def roll(cluster) -> None:
+        await asyncio.sleep(1)
+        await Rolling(list(cluster.nodes.values()), cluster.chance).run()
+
+    simulate(lambda node: node.ready(), faults=roll, seed=seed, seconds=70)
+
+
+@cluster_test(worlds=("real",))
+async def test_a_rolling_stop_and_migration_lose_nothing_on_real_nodes(live: Live) -> None:
+    """The same, over sockets."""
+    await Rolling(await live.start(), Random(effort.seed())).run()
