@@ -151,7 +151,8 @@ def _require_distinct_names(proof: Proof) -> None:
     of the same name, so the action would be checked for that one value only.
     """
     formulas = [each.name for each in proof.assumes]
-    formulas += [each.name for each in (*proof.invariants, *proof.lemmas, *proof.guarantees)]
+    formulas += [each.name for each in (*proof.invariants, *proof.lemmas)]
+    formulas += [each.name for each in proof.guarantees if each not in (*proof.invariants, *proof.lemmas)]
     system = proof.system or proof
     declared = [each.name for each in system.relations]
     declared += [each.name for each in system.functions]
