@@ -43,11 +43,12 @@ UNUSED = {("0.2.0/docs/start/fault-testing.md", "book.py")}
 
 
 def cases():
-    """The gate runs each program once. If a later manual has it too, with other commands, the long tier runs both."""
+    """The gate runs those programs of the last release that today's manual lacks. The long tier runs all."""
     seen = {python_code(example) for each in manual() for example in each.examples}
+    last = released_examples()[-1].name.partition("/")[0]
     for example in reversed(released_examples()):
         code = python_code(example)
-        markers = [pytest.mark.long] if code in seen else []
+        markers = [pytest.mark.long] if code in seen or not example.name.startswith(last) else []
         seen.add(code)
         text = "".join(block.text for block in example.blocks)
         if "127.0.0.1" in text:
