@@ -459,7 +459,7 @@ def test_an_interrupted_block_abandons_its_semaphore(in_session: bool, is_upgrad
 
 
 @cluster_test(worlds=ONE_WORLD)
-async def test_a_task_begins_no_second_transaction_in_a_store(live: Live) -> None:
+async def test_a_snapshot_does_not_wait_for_the_transaction_of_its_task(live: Live) -> None:
     """That includes the stores which a transaction reaches by `on`."""
     _, client = await services(live, two_stores, 1)
     x, y = two_stores(client)
@@ -470,6 +470,23 @@ async def test_a_task_begins_no_second_transaction_in_a_store(live: Live) -> Non
         with pytest.raises(vsync.Refused, match="already has a transaction"):
             await y.snapshot()
     assert await y.snapshot() == {"k": "v"}
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_transaction_is_refused_only_the_locks_of_one_that_encloses_it(live: Live) -> None:
+    """It may use other keys, and share a read."""
+    _, client = await services(live, two_stores, 1)
+    x, y = two_stores(client)
+    async with x.transaction() as first:
+        await first.on(y).put("written", "v")
+        await first.on(y).get("read")
+        await first.on(y).scan("dir/")
+        async with y.transaction() as second:
+            await second.put("other", "v")
+            await second.get("read")
+            for call in second.get("written"), second.scan("w"), second.put("read", "v"), second.put("dir/", "v"):
+                with pytest.raises(vsync.Refused, match="already has a transaction"):
+                    await call
 
 
 @pytest.mark.parametrize("kind", ["acquire", "hold", "hold in a session", "transaction", "get"])

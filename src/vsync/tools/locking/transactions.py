@@ -14,7 +14,7 @@ import contextlib
 import copy
 from collections import ChainMap, defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal, TypeVar, cast
 
 from sortedcontainers import SortedSet
 
@@ -59,6 +59,7 @@ WRITES_BYTES_MAX: Final = BODY_BYTES_MAX - 64
 """A commit is one message."""
 
 U = TypeVar("U")
+Mode = Literal["read", "write", "scan"]
 
 
 class _Family:
@@ -67,7 +68,7 @@ class _Family:
     def __init__(self, attachment: Attachment, home: str) -> None:
         self.attachment, self.home = attachment, home
         self.calls: ServiceCalls | None = None  # of the ``tools.Session`` in whose block it has begun
-        self.stores = {home}  # and those in which it has asked for a lock
+        self.enclosing: list[_Work] = []  # the transactions of its task that had locks in its home when it began
         self.age = 0
         self.for_update: frozenset[tuple[str, str]] = frozenset()  # the upgrades of earlier attempts
         self.reads: set[tuple[str, str]] = set()  # stores and keys
@@ -111,6 +112,7 @@ class _Work:
         self.family, self.path, self.parent = family, path, parent
         self.writes: ChainMap[tuple[str, str], bytes | None] = parent.writes.new_child() if parent else ChainMap()
         self.locks: dict[tuple[str, str, bool], bool] = {}  # by store, key and whether that is a prefix: if it writes
+        self.held: dict[str, set[tuple[str, Mode]]] = {}  # by store: those, and the locks of committed children
         self.children: dict[_Work, None] = {}
         self.waiting: dict[asyncio.Future[int | None], None] = {}  # the outcomes of its requests
         self.has_ended = False
@@ -124,24 +126,36 @@ class _Work:
         for child in self.children:
             child.end()
 
+    def has_locks_in(self, store: str) -> bool:
+        """Whether it or an ancestor holds a lock there."""
+        return store in self.held or bool(self.parent and self.parent.has_locks_in(store))
+
+    def check_admits(self, store: str, key: str, mode: Mode) -> None:
+        """Raise ``Refused`` if another transaction in its block would wait for it. No member sees that deadlock."""
+        if self.parent:
+            self.parent.check_admits(store, key, mode)
+        held = self.held.get(store)
+        if self.has_ended or not held:
+            return
+        if mode == "scan":
+            conflicts = any(how == "write" and each.startswith(key) for each, how in held)
+        else:
+            is_read = (key, "read") in held or any((key[:length], "scan") in held for length in range(len(key) + 1))
+            conflicts = (key, "write") in held or (mode == "write" and is_read)
+        if conflicts:
+            raise Refused(f"this task already has a transaction, whose locks block the {mode} of {key!r}: use nested()")
+        Log(self.family.attachment.caller.process.settings.address).warn_once(
+            "two transactions of one task use the same store, and may deadlock with a third one unnoticed",
+            remedy="use one transaction, with on() or nested()",
+        )
+
 
 class _Users:
     """What the handles of all stores share in an attachment: the open transactions of each task, and the retries."""
 
     def __init__(self) -> None:
-        self.of_task: dict[object, list[_Family]] = {}
+        self.of_task: dict[object, list[_Work]] = {}
         self.retries = defaultdict[str, Retries](Retries)  # by store
-
-    def check_has_none_in(self, store: str) -> None:
-        """Raise ``Refused`` if this task has a transaction there. The members could not see it wait for itself."""
-        families = [each for each in self.of_task.get(asyncio.current_task(), ()) if store in each.stores]
-        if families:
-            if all(each.home != store for each in families):
-                Log(families[0].attachment.caller.process.settings.address).warn_of_change(
-                    "a task cannot begin a transaction in a store that its open one uses by on(), as it could in 0.7.0",
-                    "use one transaction, with on() or nested()",
-                )
-            raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
 
 
 class Store(Generic[T]):
@@ -200,8 +214,8 @@ class Store(Generic[T]):
         else:
             attachment = self._attachment = await self._reach()
         users: _Users = attachment.shared.setdefault(Store, _Users())
-        if not parent:
-            users.check_has_none_in(self._name)
+        if not parent and any(each.family.home == self._name for each in users.of_task.get(task, ())):
+            raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
         path = (*(parent._work.path if parent else ()), next(attachment.caller.tickets))
         transaction, commits = Transaction(self, path, parent), False
         work, family = transaction._work, transaction._work.family
@@ -210,7 +224,8 @@ class Store(Generic[T]):
         else:
             family.age, family.for_update = users.retries[self._name].take(task)
             family.calls = calls_of(self.service)
-        users.of_task.setdefault(task, []).append(family)
+            family.enclosing = [each for each in users.of_task.get(task, ()) if each.has_locks_in(self._name)]
+        users.of_task.setdefault(task, []).append(work)
         try:
             yield transaction
             with family.interruptible():
@@ -218,13 +233,15 @@ class Store(Generic[T]):
             work.end()
             if work.parent:
                 work.parent.writes.update(work.writes.maps[0])
+                for store, held in work.held.items():
+                    work.parent.held.setdefault(store, set()).update(held)
             else:
                 async with until_lost(self.service.node):
                     await _commit(work, self.service)
             commits = True
         finally:
             work.end()
-            users.of_task[task].remove(family)
+            users.of_task[task].remove(work)
             if not users.of_task[task]:
                 del users.of_task[task]
             if work.parent:
@@ -244,7 +261,7 @@ class Store(Generic[T]):
             The values by key.
 
         Raises:
-            Refused: The service is not a member, or a client's task has a transaction in this store.
+            Refused: The service is not a member, or a client's task has an open transaction that it could wait for.
             CallFailed: The service refuses this client, or all its members have failed.
             Excluded: This process has failed.
         """
@@ -285,9 +302,11 @@ class Store(Generic[T]):
         transaction._check_usable()
         work, id = transaction._work, (self._name, key, is_prefix)
         family, attachment = work.family, work.family.attachment
-        family.stores.add(self._name)
         writes = not is_prefix and family.needs_write_lock(self._name, key, writes)
         if id not in work.locks or writes > work.locks[id]:
+            mode: Mode = "scan" if is_prefix else "write" if writes else "read"
+            for each in family.enclosing:
+                each.check_admits(self._name, key, mode)
             if is_prefix or self._name != family.home:
                 await Attachment.of(self.service, end_entry(self._name))
                 await attachment.attach()
@@ -309,6 +328,7 @@ class Store(Generic[T]):
                 family.age = family.age or outcome or 0
                 raise Deadlock(f"waiting for {key!r} would deadlock: let the transaction abort, and retry it")
             work.locks[id] = writes or work.locks.get(id, False)
+            work.held.setdefault(self._name, set()).add((key, mode))
         if attachment.member:
             await attachment.member.doubts.settled()
             transaction._check_usable()
