@@ -256,3 +256,50 @@ def test_a_blocking_member_takes_a_lock_after_the_loss_of_its_session() -> None:
             counter.add()
         tokens.append(token)
     assert tokens
+
+
+@two_nodes
+async def test_edits_of_its_key_do_not_keep_the_session_of_a_failed_holder(live: Live) -> None:
+    """They come more often than its timeout."""
+    (member, _), _ = await services(live, lambda service: tools.Map(service, "m", int))
+    with contextlib.suppress(vsync.Excluded):
+        async with member.node.spawn() as holder, tools.Session(holder, timeout=3) as session:
+            await tools.Map(tools.Client(holder, "s"), "m", int).put("k", 0, ephemeral=session)
+            holder.abort()
+            await asyncio.sleep(1)
+    edits = []
+    for value in range(4):
+        record = await member.tool.record("k")
+        edits.append(record is not None and await member.tool.compare_and_set("k", record, value, keep_lifetime=True))
+        await asyncio.sleep(2)
+    assert edits == [True, True, False, False]
+
+
+def test_a_joiner_with_a_filter_keeps_the_last_holder_of_a_state_from_exclusion() -> None:
+    """The holder is still saving for a joiner that has given up, so it cannot answer the announcement."""
+
+    class Slow:
+        data, seconds = b"", 0
+
+        async def save(self) -> bytes:
+            seconds, self.seconds = self.seconds, 0
+            await asyncio.sleep(seconds)
+            return self.data
+
+        def load(self, data: bytes) -> None:
+            self.data = data
+
+    async def main(node: vsync.Node) -> bytes:
+        state = Slow()
+        service = tools.Service(node, "s", state=state)
+        tools.Counter(service, "c")
+        service.filter(lambda request: True)
+        await asyncio.sleep(2 * node.number)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(1 if node.number == 2 else None), service:
+                if node.number == 1:
+                    state.data, state.seconds = b"kept", 35
+                    await service.serve()
+        return state.data
+
+    assert simulate(main, seconds=42).results[3] == b"kept"

@@ -39,6 +39,15 @@ async def test_a_request_to_a_single_joiner_waits_for_its_state(live: Live) -> N
     assert await tools.Destinations(one, [("s", first.members[1])]).call("sleep", 0) == 1
 
 
+@cluster_test(1, worlds=VIRTUAL)
+async def test_an_action_that_is_sent_to_a_single_member_needs_no_reply(live: Live) -> None:
+    """It has no cohorts, and its caller does not wait."""
+    (member,), _ = await services(live, lambda service: tools.coordinated(service)(sleep))
+    await tools.Destinations(member.node, [("s", member.me)]).send("sleep", 0)
+    await asyncio.sleep(1)
+    assert "an entry failed" not in live.caplog.text
+
+
 @cluster_test(worlds=VIRTUAL)
 async def test_a_stopping_member_declines_work_and_keeps_its_replica(live: Live) -> None:
     """No caller waits for it to leave. It gets the result of an action that it has declined."""

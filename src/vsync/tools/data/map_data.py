@@ -307,10 +307,12 @@ class MapData:
             self._signals.wake_all(self.revision - 1)
 
     def _insert(self, row: Row) -> None:
+        old = self.rows.get(row.key)
         self.rows[row.key] = row if row.passed_ms is None else replace(row, passed_ms=None)
         if row.owner:
             self.owners.setdefault(row.owner, set()).add(row.key)
-            self._signals.on_owner(row.owner)
+            if not old or old.owner != row.owner:  # anybody may edit a key, which must not prolong its session
+                self._signals.on_owner(row.owner)
         if row.ttl:
             self.lifetimes.begin(row.key, row.revision, row.ttl)
         if row.ttl > RENEWAL_SECONDS:

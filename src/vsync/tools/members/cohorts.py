@@ -331,5 +331,6 @@ class _Cohort:
 
     async def _act(self, action: Handler, request: Request) -> None:
         result = await result_of(action, request)
-        if self.service.is_open and not request._is_deferred:
+        is_awaited = request.wants_replies or not request._is_single  # by the caller, or by the cohorts
+        if is_awaited and self.service.is_open and not request._is_deferred:
             request.reply(result)

@@ -36,6 +36,8 @@ from vsync.types import Address
 
 CONFIRM: Final = OWN + "confirm upgrade"
 ANNOUNCE: Final = OWN + "announce upgraded joiner"
+ANNOUNCE_SECONDS: Final = 1
+"""How long a joiner waits for an answer. The last holder of a state may be slow, and is kept only once a join waits."""
 JOINERS_MAX: Final = 64
 """How many announcements are kept of processes that are no members."""
 
@@ -126,8 +128,9 @@ class NewRules:
         # With a ``save`` of its own, a service has no optional states, so the list would shut out older members.
         if member.entries.filters and not member.service._has_own_save:
             caller = Caller.of(await member.service.node._running())
-            with contextlib.suppress(CallFailed):  # there are no members, or older ones
-                await caller.notify_service(member.name, ANNOUNCE)
+            with contextlib.suppress(CallFailed, TimeoutError):  # there are no members, or older or slow ones
+                async with asyncio.timeout(ANNOUNCE_SECONDS):
+                    await caller.notify_service(member.name, ANNOUNCE)
 
     def _announced(self, request: Request[None]) -> bool:
         if self.apply():
