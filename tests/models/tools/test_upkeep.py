@@ -74,6 +74,25 @@ async def test_a_refused_client_takes_nothing_new_and_gives_back_what_it_holds(l
 
 
 @virtual
+async def test_a_client_that_retries_a_refused_transaction_is_slowed_down(live: Live) -> None:
+    """One of release 0.7.0 does that. It gets its answer even if the only member is replaced meanwhile."""
+    (a,), client = await services(live, shop, 1)
+    store = tools.Store(client, "t")
+    await store.snapshot()
+    await a.tool.open.set(False)
+    with pytest.raises(EntryFailed, match="filter"):
+        await asyncio.wait_for(store.snapshot(), 0.3)
+    retry = asyncio.create_task(store.snapshot())
+    await asyncio.sleep(0.3)
+    assert not retry.done()
+    b = serving(live.nodes[2], shop)
+    await until(lambda: b.is_open)
+    a.stop()
+    with pytest.raises(EntryFailed, match="filter"):
+        await retry
+
+
+@virtual
 async def test_a_client_cannot_pass_its_change_off_as_upkeep(live: Live) -> None:
     """That holds even at the node of the key's owner."""
     (a, _), _ = await services(live, shop, 2)

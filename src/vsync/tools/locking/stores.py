@@ -9,12 +9,14 @@ Paper: Birman and Joseph 1987, section 3.11.
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 from collections.abc import Container, Iterable
 from typing import Final
 
 from msgspec import Struct
 
-from vsync.node import Refused
+from vsync.node import Excluded, Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.data.boards import Table, check_change, replicated_table
 from vsync.tools.data.listings import Listings
@@ -27,6 +29,7 @@ from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.members.upgrades import UpgradedMembers
+from vsync.tools.rpc.background import REFUSED_SECONDS
 from vsync.tools.rpc.envelopes import NOTHING, OWN
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -90,6 +93,38 @@ def end_entry(store: str) -> str:
     return f"{OWN}end {store}"
 
 
+class _Refusals:
+    """Tells clients that a filter refuses their locks. After a refusal, the next ones wait for the end of a pause.
+
+    A client of release 0.7.0 takes each outcome but a grant for a deadlock, and retries at once.
+    """
+
+    def __init__(self, member: MemberInterface, attachments: Attachments) -> None:
+        self._member, self._attachments = member, attachments
+        self._held: dict[Address, list[int]] = {}  # for each client with a pause, the numbers of its requests
+        self._timer: asyncio.TimerHandle | None = None
+        member.hooks.on_views.append(lambda view: self._end_pauses())  # a joiner could not answer in its place
+
+    def add(self, request: Request, reason: str) -> None:
+        client, number = request.sender, request._ask.number
+        if client in self._held:
+            self._held[client].append(number)
+            return
+        self._timer = self._timer or asyncio.get_running_loop().call_later(REFUSED_SECONDS, self._end_pauses)
+        self._held[client] = []
+        self._attachments.tell(client, number, FILTERED)
+
+    def _end_pauses(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        held, self._held, self._timer = self._held, {}, None
+        with contextlib.suppress(Excluded, Refused):  # the clients see this member leave
+            self._member.status.check_open()
+            for client, numbers in held.items():
+                for number in numbers:
+                    self._attachments.tell(client, number, FILTERED)
+
+
 class Stores:
     """The stores of one member."""
 
@@ -105,7 +140,8 @@ class Stores:
         attachments.add_entry(WITHDRAW, self._withdraw)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
-        attachments.check(LOCK, self._refuse_lock)
+        self._refusals = _Refusals(member, attachments)
+        attachments.check(LOCK, self._refusals.add)
         attachments.check(READ)
         attachments.check(COMMIT)
         member.share(ResultMemory).own_entries.add(COMMIT)
@@ -131,7 +167,7 @@ class Stores:
         self._tables[name] = table = replicated_table(service, name)
         table._replica.checks.append(check_sender)
         self._attachments.add_entry(lock_entry(name), lock)
-        self._attachments.check(lock_entry(name), self._refuse_lock)
+        self._attachments.check(lock_entry(name), self._refusals.add)
         self._attachments.add_entry(end_entry(name), end)
         service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)
         self._member.rollout.guard(f"locks {name}", lock_entry(name), end_entry(name))
@@ -165,9 +201,6 @@ class Stores:
             raise Refused("this request for a lock is malformed")
         lock = Lock(request.sender, x.path, x.key, x.writes, request._ask.number, x.store, x.home, x.is_prefix, x.age)
         self._tell(self._locks.ask(lock))
-
-    def _refuse_lock(self, request: Request, reason: str) -> None:
-        self._attachments.tell(request.sender, request._ask.number, FILTERED)
 
     def _withdraw(self, request: Request[Withdrawal]) -> bool:
         """Reply whether it takes effect; see ``withdrawals``."""
