@@ -193,15 +193,19 @@ class _Member:
         try:
             async with in_background(lambda: served(self._serve, node.spawn()), self._drain_when_stopped):
                 await self.joined()
-                yield
-                if self._life:
-                    await self._life.finish()
+                async with contextlib.AsyncExitStack() as block:
+                    block.push_async_exit(self._finish_work)
+                    yield
         except Exception as error:
             reason = f"{type(error).__name__}: {error}"
             raise
         finally:
             self._ended = reason
             self._is_decided.set()
+
+    async def _finish_work(self, kind: type[BaseException] | None, *error: object) -> None:
+        if self._life:
+            await self._life.finish(kind)
 
     async def _drain_when_stopped(self) -> None:
         with contextlib.suppress(_StoppedEarly):

@@ -4,6 +4,7 @@ Spec: CoordinatorCohort (Stop, Decline, Leave).
 """
 
 import asyncio
+import contextlib
 from collections import Counter
 from random import Random
 
@@ -147,6 +148,93 @@ async def test_a_stopping_member_finishes_its_scheduled_action(live: Live) -> No
         await c.tool.set(name, 0, name)
     await b.task
     assert (steps, await c.tool.pending()) == ([("x", 1), ("y", 2)], {})
+
+
+@cluster_test(1, worlds=VIRTUAL)
+async def test_a_replaced_member_runs_scheduled_actions_until_its_block_ends(live: Live) -> None:
+    """Its last entry waits for one, and so does the rest of its block."""
+    (node,), rung = await live.start(), asyncio.Queue()
+
+    def build(service: Service) -> tuple[tools.Migration, tools.Scheduler]:
+        service.entry(wait)
+        return tools.Migration(service), tools.Scheduler(tools.Clock(service), "jobs", rung.put_nowait)
+
+    async def wait(request: Request) -> str:
+        await old.until(lambda: old.me not in old.members)
+        await scheduler.set("k", 0, "entry")
+        return await rung.get()
+
+    old = Service(node, "s")
+    _, scheduler = build(old)
+    async with old, node.spawn() as process, asyncio.timeout(10):
+        call = asyncio.create_task(old.call("wait"))
+        await asyncio.sleep(1)
+        async with build(Service(process, "s"))[0].replacing(old.me):
+            await old.serve()
+            await scheduler.set("k", 0, "block")
+            assert (await call, await rung.get()) == ("entry", "block")
+
+
+@pytest.mark.parametrize("end", ["return", "error", "sigterm"])
+def test_a_stop_under_a_steady_schedule_ends_and_cuts_off_nothing(end: str) -> None:
+    """The actions ask their own member for work, so that it always has some."""
+    steps = Counter()
+
+    async def main(node: vsync.Node) -> None:
+        service = Service(node, "s")
+        service.entry(sleep)
+
+        @service.entry
+        async def work(request: Request) -> None:
+            await asyncio.sleep(1)
+            steps["worked"] += 1
+
+        async def act(argument: None) -> None:
+            steps["begun"] += 1
+            await service.send("work")
+            await service.call("sleep", 0.3)
+            steps["ended"] += 1
+
+        scheduler = tools.Scheduler(tools.Clock(service), "jobs", act)
+        with contextlib.suppress(asyncio.CancelledError, KeyError):
+            async with service:
+                await scheduler.set("k", 0, every=0.001)
+                stop = asyncio.current_task().cancel if end == "sigterm" else service.stop
+                asyncio.get_running_loop().call_later(1, stop)
+                try:
+                    await service.serve()
+                except asyncio.CancelledError:
+                    service.stop()
+                    await asyncio.wait_for(service.serve(), 20)
+                    raise
+                if end == "error":
+                    raise KeyError
+
+    assert simulate(main, nodes=1, seconds=15).results == {1: None}
+    assert steps["begun"] == steps["ended"] == steps["worked"] > 2
+
+
+@pytest.mark.parametrize(("timeout", "seconds"), [(None, 60), (5, 5)])
+def test_the_wait_for_a_scheduled_action_is_limited(timeout: int | None, seconds: int, caplog) -> None:
+    """A cancellation ends it earlier."""
+
+    async def main(node: vsync.Node) -> int:
+        service, now = Service(node, "s"), asyncio.get_running_loop().time
+
+        async def act(argument: None) -> None:
+            service.stop()
+            await asyncio.Event().wait()
+
+        scheduler, start = tools.Scheduler(tools.Clock(service), "jobs", act), now()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(timeout), service:
+                await scheduler.set("k", 0)
+                await service.serve()
+                await asyncio.sleep(timeout or 0)
+        return round(now() - start)
+
+    assert simulate(main, nodes=1, seconds=70).results == {1: seconds}
+    assert caplog.text.count("scheduled action is cut off") == (timeout is None)
 
 
 class Rolling:

@@ -95,6 +95,9 @@ class Scheduler:
     Actions run one at a time, in the order of their times. One that raises is logged, and counts as done. The calls are
     linearizable, and may raise ``CallFailed`` and ``Excluded``.
 
+    After ``Service.stop``, the oldest member runs actions until its block ends, which waits up to 60 seconds for the
+    last one. An action that takes longer is cancelled with a warning, and the next member runs it again.
+
     Args:
         clock: The clock of a service that has not joined yet, or of a client.
         name: The name of the scheduler, unique among those of the service.
@@ -184,7 +187,7 @@ class Scheduler:
             await hosted.durable()  # else an action could run although a restart shows that it was never scheduled
             if hosted.data.actions.get(key) != due:  # it was cancelled or replaced meanwhile
                 continue
-            if service._member.life.is_stopping:  # the next member runs it
+            if service._member.life.is_ending:  # the next member runs it
                 return
             with service._member.life.working():
                 try:

@@ -3,7 +3,7 @@
 - *Joining.* The request waits, and is served once the member has its state.
 - *Serving.* The request is served.
 - *Stopping*, from ``Service.stop`` on. The member finishes its *work*: the application's ``async`` entries and its
-  coordinated and scheduled actions. It *declines* a request for new work: the caller counts it as having left, and the
+  coordinated actions. It *declines* a request for new work: the caller counts it as having left, and the
   next cohort acts. It serves all other requests, so its replica stays right, and its tools keep working.
 - *Gone*, from the end of its block on. Any remaining task is cancelled, and the callers see the member leave.
 
@@ -11,6 +11,9 @@ A stopping member still does the work for which its own process asks. A running 
 be no other member. But then a process that keeps calling would never stop. So ``drain`` has two rounds. The first waits
 for the work that is running. The second waits for the work that has begun meanwhile, and accepts only the calls for
 which that waits in turn.
+
+Scheduled actions are *background work*, which no other member takes over before this one has left. So it begins them
+until its block is ending, and then waits for those that are running, and for the work that they have asked for.
 
 Spec: CoordinatorCohort (Stop, Decline, Leave).
 """
@@ -20,14 +23,18 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, Final
 
 from vsync.node import Excluded, Refused
+from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import Ask
 from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
     from vsync.tools.members.interface import MemberInterface
+
+_BACKGROUND_WORK: Final[ContextVar[asyncio.Future[None] | None]] = ContextVar("background work", default=None)
 
 
 class Life:
@@ -35,9 +42,12 @@ class Life:
 
     def __init__(self, member: MemberInterface) -> None:
         self.is_stopping = False
+        self.is_ending = False  # whether its block is, so that it begins no background work
+        self.owner: asyncio.Task[Any] | None = None  # the task that runs its block
         self.drain_seconds: float | None = None  # limits the first round, if tasks may run for ever
         self._member = member
         self._background_work: set[asyncio.Future[None]] = set()
+        self._background_requests = 0  # how often that has asked for work since the stop
         self._has_sent = False  # whether its process has asked for work without waiting for it
         self._second_rounds = 0  # how many tasks are in that round
         self._late: set[int] = set()  # the numbers of the own requests that it declines in that round
@@ -54,13 +64,15 @@ class Life:
 
     @contextlib.contextmanager
     def working(self) -> Iterator[None]:
-        """Mark work that no request has begun, so that ``drain`` waits for it. Begin none if it ``is_stopping``."""
+        """Mark background work, so that a stopping member waits for it. Begin none if it ``is_ending``."""
         ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._background_work.add(ended)
+        token = _BACKGROUND_WORK.set(ended)
         try:
             yield
         finally:
-            self._background_work.remove(ended)
+            _BACKGROUND_WORK.reset(token)
+            self._background_work.discard(ended)
             ended.set_result(None)
 
     def stop(self) -> None:
@@ -70,22 +82,43 @@ class Life:
         self._member.waiters.wake_all()
 
     async def drain(self) -> None:
-        """Wait until a stopping member has no work."""
+        """Wait until a stopping member has only background work."""
         self._watch_own_requests()  # it may have joined since it was stopped
-        running = [*self._member.entries.tasks, *self._background_work]
+        running = list(self._member.entries.tasks)
         if running:
             await asyncio.wait(running, timeout=self.drain_seconds)
         await self._finish_own_work()
+        if self.owner and self.owner.cancelling():  # as at SIGTERM: the end of the block will not wait
+            await self._finish_background_work()
         self._has_drained = True
 
-    async def finish(self) -> None:
-        """At the regular end of the block, wait for the work that has begun since ``drain``, and accept no more."""
-        if self._has_drained:
-            await self._finish_own_work()
-        self._is_leaving = True
+    async def finish(self, error: type[BaseException] | None) -> None:
+        """At the end of the block, wait for the work that has begun since ``drain``, and accept no more."""
+        if error is None:
+            if self._has_drained:
+                await self._finish_own_work()
+            if self.is_stopping:
+                await self._finish_background_work()
+            self._is_leaving = True
+        elif self._has_drained and not issubclass(error, (asyncio.CancelledError, GeneratorExit)):
+            await self._finish_background_work()
+
+    async def _finish_background_work(self) -> None:
+        self.is_ending = True
+        has_work = bool(self._background_work or self._background_requests)
+        if not has_work or self._member.status.is_excluded:
+            return
+        if self._background_work:
+            await asyncio.wait(self._background_work, timeout=SECONDS)
+        if self._background_work:
+            self._background_work.clear()
+            event = "a scheduled action is cut off as its member stops, and may run again"
+            self._member.log.warning(event, seconds=SECONDS, remedy="let the action put long work into a queue")
+        await self._finish_own_work()
 
     async def _finish_own_work(self) -> None:
         self._second_rounds += 1
+        requests_before = self._background_requests
         try:
             if self._has_sent:
                 self._has_sent = False
@@ -93,6 +126,8 @@ class Life:
                     await self._member.drained()
             while work := [task for task, is_work in self._member.entries.tasks.items() if is_work]:
                 await asyncio.wait(work)
+                if self._background_requests > requests_before:  # a steady schedule would keep this round going
+                    break
         finally:
             self._second_rounds -= 1
             if not self._second_rounds:
@@ -107,7 +142,9 @@ class Life:
         if not entries.is_work(ask.entry):
             return
         is_awaited_by_work = ask.wants_replies and entries.is_in_task()
-        if self._second_rounds and not is_awaited_by_work:
+        is_of_background = _BACKGROUND_WORK.get() in self._background_work
+        self._background_requests += is_of_background
+        if self._second_rounds and not (is_awaited_by_work or is_of_background):
             self._late.add(ask.number)
         elif not ask.wants_replies:
             self._has_sent = True
