@@ -210,6 +210,8 @@ async def _confirm(caller: Caller, watch: GroupWatch, entry: str) -> int:
             replies: Replies[tuple[int, bool]] = await caller.ask(watch, entry, view, "abcast", ALL, tuple[int, bool])
         except EntryFailed:
             return 0
+        if not replies:  # only members that a migration has replaced are left
+            return 0
         view, is_confirmed = replies[0].body
         if is_confirmed:
             return view
