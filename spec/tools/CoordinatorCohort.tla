@@ -64,6 +64,9 @@ Coordinates(p) ==
 Cleared(p) == Seen(p, "decline") \cup Seen(p, "farewell")
 InDoubt(p) == \E i \in DOMAIN Line : Line[i] = p /\ \E j \in 1..(i - 1) : Line[j] \notin Cleared(p)
 
+(* The code accepts more: a stopping member may act for its own process,    *)
+(* if no cohort follows it, or beside a cohort of release 0.7.0. For such a *)
+(* request, Stop(p) stands for a later moment, after Act(p).                *)
 Accepts(p) == p \notin stopping
 ReplyGoesTo == Everybody
 PassesOver(p) == p \notin Participant

@@ -16,10 +16,12 @@ from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
+from vsync.tools.members.interface import ENDING
 from vsync.tools.members.interface.life import Life
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.enclosing import until_lost
+from vsync.tools.rpc.entries import SECONDS
 
 Setup = Callable[[tools.Service], object]
 
@@ -77,6 +79,8 @@ class Service(Client):
         if self._member:
             raise Refused(f"this service has joined {self._name!r} already: make another one for a second member")
         self._member = member = _Member(self._name, self._credentials, self._setups, self._stopped)
+        if self._node._timeout is not None:  # leaving has to fit into that, too
+            member.call_seconds = min(SECONDS, self._node._timeout / 2)
         holding = self._node._holding(member.running, self._timeout, self._stopped)
         try:
             _, self._is_over = self._block.enter_context(holding)
@@ -96,7 +100,7 @@ class Service(Client):
     def serve(self) -> None:
         """Wait until ``stop`` is called and the running tasks have ended, or until an error ends the member.
 
-        Outside a ``with`` block, it joins and leaves, too.
+        Outside a ``with`` block, it joins and leaves, too. It gives up on a task after 60 seconds, with a warning.
 
         Raises:
             Excluded: This is a forked child of the member, which would wait without serving.
@@ -121,7 +125,7 @@ class Service(Client):
         async def run(node: asynchronous.Node) -> T:
             async with until_lost(node) if member.is_joining else contextlib.nullcontext():
                 await member.joined()
-            async with member.guard():
+            async with member.guard(), member.calling():
                 return await work(member.service)
 
         return self._node.run(run)
@@ -148,6 +152,8 @@ class _Member:
 
     def __init__(self, name: str, credentials: str, setups: Sequence[Setup], stopped: Outcome[None]) -> None:
         self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
+        self.call_seconds: float = SECONDS  # how long the end of the block waits for the calls of other threads
+        self._calls: set[asyncio.Future[None]] = set()
         self._stopped = stopped
         self._life: Life | None = None  # that of its latest membership
         self._name, self._credentials, self._setups = name, credentials, setups
@@ -187,6 +193,17 @@ class _Member:
             raise
 
     @contextlib.asynccontextmanager
+    async def calling(self) -> AsyncIterator[None]:
+        """Mark a call by the member's process, which would fail if that ended."""
+        ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._calls.add(ended)
+        try:
+            yield
+        finally:
+            self._calls.remove(ended)
+            ended.set_result(None)
+
+    @contextlib.asynccontextmanager
     async def running(self, node: asynchronous.Node) -> AsyncIterator[None]:
         """Join, and be a member for the duration of a block."""
         reason = "its block is over, or its node was closed"
@@ -204,6 +221,11 @@ class _Member:
             self._is_decided.set()
 
     async def _finish_work(self, kind: type[BaseException] | None, *error: object) -> None:
+        if kind is None and self._calls:
+            _, pending = await asyncio.wait(self._calls, timeout=self.call_seconds)
+            if pending:
+                event, remedy = "a call is cut off as its member leaves", "make long calls with a blocking.Client"
+                self.service._member.log.warning(event, seconds=self.call_seconds, remedy=remedy)
         if self._life:
             await self._life.finish(kind)
 
@@ -220,11 +242,14 @@ class _Member:
         service = self.service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
         self._life = service._member.life
+        self._life.drain_seconds = SECONDS
         if self._stopped.is_done:
             service.stop()
         async with service:
             self._is_decided.set()
             try:
+                await service._member.until(lambda: service._is_stopped, topic=ENDING)  # an entry may stop it, too
+                self._stopped.fail(_StoppedEarly(f"stop() was called during the join of {self._name!r}"))
                 await asyncio.Event().wait()
             finally:
                 self._is_decided.clear()

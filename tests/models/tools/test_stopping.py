@@ -17,6 +17,7 @@ from support.services import services, serving
 from vsync import tools
 from vsync.testing import simulate
 from vsync.tools import Request, Service
+from vsync.tools.members.upgrades import Upgrade
 
 
 async def sleep(request: Request[float]) -> int:
@@ -60,9 +61,13 @@ async def test_a_stopping_member_declines_work_and_keeps_its_replica(live: Live)
         return tools.Map(service, "m", int)
 
     (a, b, c), client = await services(live, build)
-    running = asyncio.create_task(client.call("act", 5))
+    await client.send("act", 0.5)
     await asyncio.sleep(0.1)
     c.stop()
+    assert await client.call("act", 0) == 0
+    running = asyncio.create_task(c.call("act", 5))
+    await asyncio.sleep(1)  # the first round is over
+    copies.clear()
     replies = await client.ask("sleep", 0)
     assert (replies.bodies, replies.failed) == ([0, 1], [c.me])
     assert await client.call("act", 0) == 0
@@ -70,6 +75,7 @@ async def test_a_stopping_member_declines_work_and_keeps_its_replica(live: Live)
     assert (await c.tool.get("k"), sorted(copies)) == (1, [1, 2])
     a.stop()
     b.stop()
+    await asyncio.sleep(0.1)
     with pytest.raises(tools.Unanswered):
         await client.call("act", 0)
     assert await tools.Map(client, "m", int).get("k") == 1
@@ -235,6 +241,85 @@ def test_the_wait_for_a_scheduled_action_is_limited(timeout: int | None, seconds
 
     assert simulate(main, nodes=1, seconds=70).results == {1: seconds}
     assert caplog.text.count("scheduled action is cut off") == (timeout is None)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_stopping_member_serves_what_no_other_can_do_in_its_place(live: Live) -> None:
+    """That is its share of a quorum, an action without cohorts, and the entry for which its task waits."""
+
+    def build(service: Service) -> None:
+        opened = asyncio.Event()
+        service.entry(lambda request: opened.wait(), name="wait", seconds=None)
+        service.entry(sleep, quorum=2)
+        tools.coordinated(service, name="act", participants=lambda request: request.members[:1])(sleep)
+
+        @service.entry
+        async def release(request: Request) -> None:
+            opened.set()
+
+    (oldest, *_), client = await services(live, build)
+    await client.send("wait")
+    await asyncio.sleep(0.1)
+    oldest.stop()
+    assert (await client.ask("sleep", 0, wants=tools.QUORUM)).bodies == [0, 1]
+    assert await client.call("act", 0) == 0
+    await client.send("release")
+    await asyncio.wait_for(oldest.task, 1)
+
+
+@pytest.mark.parametrize(("begins", "seconds"), [("before", 100), ("during", 60), ("after", 60)])
+def test_only_work_from_before_the_drain_is_awaited_without_limit(begins: str, seconds: int, caplog) -> None:
+    """No task is waited for twice."""
+
+    async def main(node: vsync.Node) -> int:
+        service, now = Service(node, "s"), asyncio.get_running_loop().time
+        tools.coordinated(service, seconds=None)(sleep)
+        async with service:
+            start = now()
+            service.stop()
+            if begins == "after":
+                await service.serve()
+            await service.send("sleep", 100)
+            if begins == "before":
+                await service.caught_up()
+            if begins != "after":
+                await service.serve()
+        return round(now() - start)
+
+    assert simulate(main, nodes=1, seconds=110).results == {1: seconds}
+    assert caplog.text.count("no longer waits") == (begins != "before")
+
+
+@cluster_test(1, worlds=VIRTUAL)
+async def test_steady_own_calls_are_served_until_serve_returns(live: Live) -> None:
+    """They overlap, so the member always has a task."""
+
+    async def keep_calling(seconds: float) -> None:
+        while not is_over:
+            await service.call("sleep", seconds)
+
+    service, is_over = Service(*await live.start(), "s"), False
+    service.entry(sleep)
+    async with asyncio.timeout(5), service, asyncio.TaskGroup() as tasks:
+        for seconds in (0.07, 0.3):
+            tasks.create_task(keep_calling(seconds))
+        asyncio.get_running_loop().call_later(1, service.stop)
+        await service.serve()
+        is_over = True
+
+
+@cluster_test(2, worlds=VIRTUAL)
+async def test_an_external_action_is_not_left_to_a_cohort_of_0_7_0(live: Live) -> None:
+    """The other member poses as one: it cannot confirm the upgrade."""
+    one, two = await live.start()
+    new, old = Service(one, "s"), Service(two, "s")
+    for each in (new, old):
+        tools.external(each)(sleep)
+    del old._member.entries.required[Upgrade.AFTER_0_7.value]
+    async with new, old, one.spawn() as process:
+        new.stop()
+        await new.serve()
+        assert await tools.Client(process, "s").call("sleep", 0) == new.rank
 
 
 class Rolling:

@@ -410,6 +410,38 @@ def test_a_blocking_member_stops_waiting_for_its_cluster() -> None:
             pass
 
 
+@pytest.mark.parametrize("by_its_entry", [False, True])
+def test_a_stopped_blocking_member_gives_up_on_a_task(socket: str, by_its_entry: bool, monkeypatch, caplog) -> None:
+    """The entry stops the underlying service."""
+    monkeypatch.setattr("vsync.blocking.service.SECONDS", 0.05)
+
+    def build(inner: tools.Service) -> None:
+        @tools.coordinated(inner, seconds=None)
+        async def endless(request: tools.Request) -> None:
+            (inner if by_its_entry else service).stop()
+            await asyncio.Event().wait()
+
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
+        service = blocking.Service(node, "b")
+        service.add(build)
+        with service:
+            service.send("endless")
+            thread.submit(service.serve).result(10)
+    assert caplog.text.count("no longer waits") == 1
+
+
+def test_the_block_of_a_member_waits_for_the_call_of_another_thread(socket: str) -> None:
+    """The member's process makes that call."""
+    begun = threading.Event()
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
+        service = blocking.Service(node, "b")
+        service.add(lambda inner: inner.entry(lambda request: begun.set() or asyncio.sleep(0.2, 7), name="slow"))
+        with service:
+            call = thread.submit(service.call, "slow")
+            assert begun.wait(30)
+        assert call.result(30) == 7
+
+
 def test_a_stopped_blocking_member_finishes_its_tasks_and_serves_its_own_calls(socket: str) -> None:
     """As one for asyncio does."""
     finished = []

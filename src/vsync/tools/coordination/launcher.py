@@ -134,7 +134,7 @@ class Launcher(Service):
         await self._launch(*request.body, request, lambda: request._finish(request.id))
 
     async def _launch(self, name: str, arguments: list[str], request: Request, on_start: Callable[[], None]) -> None:
-        if not self._member.life.accepts(request):
+        if self._is_stopped and not (request.sender == self.me and self._member.life.accepts(request)):
             raise Refused(f"{STOPPING}: start the program at another node")
         if self._launched >= self._limit:
             raise Refused(f"{FULL} of {self._limit} programs")

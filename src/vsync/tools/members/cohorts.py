@@ -3,9 +3,9 @@
 An action without a timeout may take longer than any of its participants lives. So its request is part of the state
 that a joiner gets, and the joiner stands by after the others.
 
-A stopping member declines when its turn comes. The next one then runs the action as if it were the first, unless it is
-*in doubt*: one before it has failed, and may have begun. But a member cannot decline the requests that arrive while it
-leaves. So its last multicast is a *farewell*, which says that it has answered all that it has begun.
+A stopping member may decline when its turn comes; see ``life``. The next one then runs the action as if it were the
+first, unless it is *in doubt*: one before it has failed, and may have begun. But a member cannot decline the requests
+that arrive while it leaves. So its last multicast is a *farewell*, which says that it has answered all that it began.
 
 Spec: CoordinatorCohort.
 Paper: Birman and Joseph 1987, sections 3.3, 5 (external actions) and 6.
@@ -27,6 +27,7 @@ from vsync.node import Excluded, Refused, View
 from vsync.node.client.user_code import FAILURES, synchronous
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.service import H, Service
+from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.tools.rpc.request import NOBODY, Request
@@ -168,6 +169,10 @@ def external(
             take_over=take_over,
             seconds=seconds,
         )(act)
+        if outcome is None:  # a cohort of 0.7.0 is in doubt after a decline, too
+            rules = service._member.share(UpgradedMembers).rules
+            rules.need()
+            service._member.life.must_accept[name or act.__name__] = lambda: not rules.apply()
         return action
 
     return add
@@ -252,6 +257,7 @@ class _Cohort:
             return None
         key = request.sender, request._ask.number
         self.requests[key] = request
+        request._cohorts = tuple(order[order.index(self.service.me) + 1 :])
         if before := order[: order.index(self.service.me)]:
             self.machine.stand_by(key, before)
             request._stands_by = True
@@ -272,6 +278,8 @@ class _Cohort:
     def _take_over(self) -> None:
         for key in self.machine.take_over(self.service.group.view.members):
             self.requests[key]._speak_for(self.service.group.address)
+            if lasting := self.lasting.get(key):  # joiners stand by, too
+                self.requests[key]._cohorts = tuple(each for each in lasting.order if each != self.service.me)
             action = self.on_take_over if key in self.in_doubt else self.action
             self.in_doubt.discard(key)
             self.service._member.entries.run(functools.partial(self._act, action), self.requests[key], self.seconds)

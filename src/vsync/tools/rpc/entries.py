@@ -115,7 +115,7 @@ class Entries:
         self._entries[name], self.required[name] = entry, requires
 
     def is_work(self, name: str) -> bool:
-        """Whether a stopping member declines to begin a task for this entry, and finishes each that it begins."""
+        """Whether a stopping member may decline to begin a task for this entry, and finishes each that it begins."""
         return name in self._entries and not name.startswith(OWN) and name not in self.always_served
 
     def is_in_task(self) -> bool:
