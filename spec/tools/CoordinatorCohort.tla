@@ -151,8 +151,10 @@ OneReplyInv ==
 (* The caller gets an error only if all participants fail or stop.          *)
 ErrorInv == Unanswered => Participant \subseteq crashed \cup stopping /\ Made("reply") = {}
 
-(* Clean Stop. Only a crash cuts an action off, or lets it run again.       *)
+(* The members that are gone without a farewell.                            *)
 Failed == crashed \ Made("farewell")
+
+(* Clean Stop. Only a crash cuts an action off, or lets it run again.       *)
 CleanStopInv ==
     /\ acting \cap Made("farewell") \subseteq Made("reply")
     /\ Cardinality(acting \ Failed) <= 1
