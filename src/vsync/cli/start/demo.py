@@ -10,6 +10,7 @@ import argparse
 import asyncio
 import json
 import tempfile
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
@@ -123,8 +124,8 @@ async def _kill_and_restart(folder: Path, terminal: Terminal) -> dict[int, list[
             else:
                 members[number] = int(line.split()[1].rstrip(","))
 
-    def all_have(cars: int) -> bool:
-        return len({*map(len, states.values())}) == 1 and len(states[1]) >= cars
+    def all_have(cars: list[int]) -> bool:
+        return len({*map(len, states.values())}) == 1 and Counter(states[1]) >= Counter(cars)
 
     def announce(phase: str) -> None:
         terminal.show(Text(), Text(phase, style="bold"))
@@ -135,12 +136,12 @@ async def _kill_and_restart(folder: Path, terminal: Terminal) -> dict[int, list[
     async with cluster, asyncio.timeout(TIMEOUT_SECONDS):
         announce("1. The nodes start as three processes, and connect by TLS. All see the sales in the same order.")
         await cluster.start()
-        await echo_until(lambda: all_have(3))
+        await echo_until(lambda: all_have([1, 2, 3]))
         announce("2. Node 1 is killed with SIGKILL. The others detect that, and agree on the new membership.")
         await cluster.kill(1)
         await echo_until(lambda: members[2] == members[3] == 2)
         announce("3. Node 1 restarts with an empty list, gets the list by state transfer, and sells another car.")
-        sold, states[1] = len(states[1]), []
+        sold, states[1] = states[1], []
         await cluster.start(1)
-        await echo_until(lambda: all_have(sold + 1))
+        await echo_until(lambda: all_have([*sold, 1]))
     return states
