@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from types import SimpleNamespace
 
 import pytest
 
@@ -9,8 +10,13 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.testing import simulate, virtual_network
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members import prefetch
+from vsync.tools.rpc.envelopes import Answer, raw
+from vsync.tools.rpc.pending_call import PendingCall
+from vsync.tools.rpc.replies import CallMachine
+from vsync.types import Address
 
 ONE_WORLD = ("virtual",)
 
@@ -195,3 +201,57 @@ async def test_only_who_may_join_gets_a_snapshot(live: Live) -> None:
     assert Slow.restores == 0
     b = serving(client.node, guarded, credentials="right")
     assert await longest_update(a.tool, lambda: b.is_open) < 0.2
+
+
+@pytest.mark.parametrize("joiners", [1, 6])
+def test_a_snapshot_crosses_the_network_once(joiners, monkeypatch):
+    """Also while others write, and with more joiners than a member serves at a time."""
+    size, maps, may_join, sent = 5_000_000, {}, asyncio.Event(), []
+    write = virtual_network._End.write
+    monkeypatch.setattr(virtual_network._End, "write", lambda end, data: sent.append(len(data)) or write(end, data))
+
+    async def main(node):
+        if node.number > 3:
+            await may_join.wait()
+        files = tools.Map(service := tools.Service(node, "files"), "files", history=1)
+        async with service:
+            maps[node.number] = files
+            await service.serve()
+
+    async def faults(cluster):
+        await until(lambda: len(maps) == 3)
+        for key in range(50):
+            await cluster.run_at(1, maps[1].put(str(key), bytes(size // 50)))
+        await asyncio.sleep(1)
+        cluster.limit_bandwidth(*cluster.numbers, bytes_per_second=12.5e6)
+        sent.clear()
+        may_join.set()
+        while len(maps) < 3 + joiners:
+            await cluster.run_at(1, maps[1].put("small", 1))
+            await asyncio.sleep(0.01)
+        cluster.crash(*cluster.numbers)
+
+    simulate(main, nodes=3 + joiners, faults=faults, delay_seconds=(0.0002, 0.001))
+    assert joiners * size < sum(sent) < 1.2 * joiners * size
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_joiner_waits_for_its_turn_and_displaces_nobody(live: Live) -> None:
+    """Each loads once, and updates wait for neither."""
+    (a, b, c), _ = await services(live, build, 3)
+    await filled(live, a.tool)
+    live.patch.setattr(prefetch, "JOINERS_MAX", 1)
+    for member in (b, c):
+        member.stop()
+        await member.task
+    b, c = serving(b.node, build), serving(c.node, build)
+    assert await longest_update(a.tool, lambda: b.is_open and c.is_open) < 0.2
+    assert Slow.restores == 2
+
+
+def test_a_direct_reply_may_overtake_the_callers_own_copy_of_the_request():
+    member, caller = Address(1, 1).process(1), Address(2, 1).process(1)
+    call = PendingCall(SimpleNamespace(name="files", members=(member,)), "fetch", CallMachine(1, int), None)
+    call.answered(member, Answer(caller, 1, "reply", raw(7)))
+    call.delivered()
+    assert call.result()[0].body == 7

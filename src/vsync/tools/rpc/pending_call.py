@@ -30,6 +30,7 @@ class PendingCall:
         self.done = asyncio.Event()
         self._filters = filters
         self._heirs: dict[Address, Address] = {}  # for each member that has passed the request on, who has it now
+        self._early: list[tuple[Address, Answer]] = []  # direct replies that have overtaken the caller's own copy
 
     @property
     def is_over(self) -> bool:
@@ -43,11 +44,16 @@ class PendingCall:
     def delivered(self) -> None:
         """Note that the request has been delivered, and so to the present members."""
         self.machine.delivered(self.to.members)
+        for early in self._early:
+            self.answered(*early)
         if self.machine.is_over:
             self.done.set()
 
     def answered(self, sender: Address, answer: Answer) -> None:
         """Note an answer, unless its sender does not have the request, or no longer has it."""
+        if self.machine.awaited is None:
+            self._early.append((sender, answer))
+            return
         member = answer.instead_of or sender
         if self._heirs.get(member, member) != sender:
             return
