@@ -23,6 +23,9 @@ from vsync.jobs import progress
 from vsync.sim.generated_traces import update_generated_traces
 from vsync.testing import failed_runs
 
+WORKERS_MAX = 8
+"""Each worker collects the whole suite, and needs about 250 MB. `pytest -n` overrides this."""
+
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # A script's background jobs ignore SIGINT. Programs that the tests interrupt would inherit that, and never end.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -64,7 +67,8 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers() -> int:
     """Use one worker more than there are cores, since tests of real nodes mostly wait for timeouts and for the disk."""
-    return (len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1) + 1
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(cores + 1, WORKERS_MAX)
 
 
 def pytest_collection_finish() -> None:

@@ -1,16 +1,23 @@
-"""A pytest plugin that divides the suite into three tiers, by the stored durations.
+"""A pytest plugin that divides the suite into three tiers.
 
-- *main*, which plain `pytest` runs: the tests that are quick and need only Python, those with the marker `main`, and
-  those that have not been measured yet.
+- *main*, which plain `pytest` runs: the tests with the marker `main`, such as the three large models; and of those that
+  need only Python, each Hypothesis property and each example that is quick or has not been measured yet.
 - *rest*, for `pytest --rest`: all others of the gate, `.ci/run`.
-- *long*, for `pytest --long`: the tests with the marker `long`.
+- *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case, and
+  for the examples of releases before the last.
+
+A tier that exceeds its budget gives a warning. An error would push out the searches, for which the project exists.
 
 Nothing is left out of a run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
 
 from __future__ import annotations
 
+import warnings
+from collections import Counter
+
 import pytest
+from hypothesis import is_hypothesis_test
 
 from support.durations import record_name, stored_durations
 
@@ -18,6 +25,9 @@ NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 """The markers of tests that need more than Python."""
 
 QUICK_SECONDS = 0.3
+CASE_SECONDS_MAX = 60
+BUDGET_SECONDS = {"main": 430, "rest": 2400}
+"""Processor time, by the stored durations."""
 
 COLLECTED = pytest.StashKey[list[tuple[str, str, float | None]]]()
 """The record's name, the tier and the stored seconds of each test of the suite, if all of it was collected."""
@@ -25,13 +35,30 @@ COLLECTED = pytest.StashKey[list[tuple[str, str, float | None]]]()
 _LEFT_OUT = pytest.StashKey[int]()
 
 
-def tier(markers: set[str], seconds: float | None) -> str:
-    """Return the tier of a test with these markers and this stored duration."""
+def tier(item: pytest.Item, seconds: float | None) -> str:
+    """Return the tier of a test with this stored duration."""
+    markers = {marker.name for marker in item.iter_markers()}
     if "long" in markers:
         return "long"
-    if "main" in markers or seconds is None or (seconds < QUICK_SECONDS and not markers & NEEDS):
+    if "main" in markers:
         return "main"
-    return "rest"
+    if markers & NEEDS:
+        return "rest"
+    return "main" if is_hypothesis_test(item.obj) or (seconds or 0) < QUICK_SECONDS else "rest"
+
+
+def _warn_of_budgets(suite: list[tuple[str, str, float | None]]) -> None:
+    for name_of_tier, budget in BUDGET_SECONDS.items():
+        seconds = Counter()
+        for name, its_tier, stored in suite:
+            if its_tier == name_of_tier and stored:
+                seconds[name] += stored
+                if stored > CASE_SECONDS_MAX:
+                    warnings.warn(f"{name} holds a worker for {stored:.0f} s. Split it.", stacklevel=1)
+        if seconds.total() > budget:
+            longest = "".join(f"\n{each:4.0f} s  {name}" for name, each in seconds.most_common(10))
+            excess = f"The tier {name_of_tier} takes {seconds.total():.0f} s, and its budget is {budget} s."
+            warnings.warn(f"{excess} Mark a sweep as long. The longest:{longest}", stacklevel=1)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -49,12 +76,13 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     option, stored = config.option, stored_durations(config)
     seconds = {item: stored.get(record_name(item)) for item in items}
-    tiers = {item: tier({marker.name for marker in item.iter_markers()}, seconds[item]) for item in items}
+    tiers = {item: tier(item, seconds[item]) for item in items}
     has_paths = config.args_source is not pytest.Config.ArgsSource.TESTPATHS
     is_whole_suite = not has_paths and not getattr(option, "lf", False)
     has_own_choice = not is_whole_suite or option.markexpr or option.keyword
     if is_whole_suite:
         config.stash[COLLECTED] = [(record_name(item), tiers[item], seconds[item]) for item in items]
+        _warn_of_budgets(config.stash[COLLECTED])
     # A long test that started last would leave the other workers idle. The others stay with their module's fixtures.
     items.sort(key=lambda item: -((seconds[item] or 0) // 15))
     wanted = "rest" if option.rest else "long" if option.long else None if option.all or has_own_choice else "main"

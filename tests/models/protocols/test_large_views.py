@@ -144,7 +144,6 @@ def test_no_message_goes_through_the_gatherer() -> None:
     assert held == {f"{TWO}:1"}
 
 
-@pytest.mark.long
 def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
     monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", 2)

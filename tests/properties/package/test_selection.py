@@ -1,21 +1,16 @@
-"""Each test is in one tier, each tier of the gate keeps its budget, and one setting gives the length of searches."""
+"""The kind of a test decides its tier, a budget only warns, and one setting gives the length of searches."""
 
 import json
 import os
 import re
 import subprocess
 import sys
-from collections import Counter
 
 import pytest
 
 from support.paths import ROOT
 from support.selection import COLLECTED
 
-BUDGET_SECONDS = {"main": 360, "rest": 1900}
-"""Processor time. On two cores that is at most three minutes for `pytest`, and nineteen for both tiers."""
-
-CASE_SECONDS_MAX = 60
 PLUGINS = ("xdist.plugin", "support.effort", "support.durations", "support.selection", "support.time_limit")
 SETTINGS = """
 [pytest]
@@ -27,7 +22,13 @@ markers =
 """
 TIERS = """
 import pytest
+from hypothesis import given, strategies
 from support.effort import sample
+@given(strategies.none())
+def test_property(value): pass
+@pytest.mark.java
+@given(strategies.none())
+def test_new_java(value): pass
 def test_quick(): pass
 def test_slow(): pass
 def test_new(): pass
@@ -38,8 +39,8 @@ def test_java(): pass
 @pytest.mark.parametrize("case", sample("ab", "a"))
 def test_sweep(case): pass
 """
-STORED = {"quick": 0.1, "slow": 0.4, "chosen": 9, "java": 0.1, "sweep": 0.1}
-MAIN, REST, LONG = {"quick", "new", "chosen", "sweep[a]"}, {"slow", "java"}, {"sweep[b]"}
+STORED = {"quick": 0.1, "slow": 0.4, "chosen": 9, "property": 9, "java": 0.1, "sweep": 0.1}
+MAIN, REST, LONG = {"quick", "new", "chosen", "property", "sweep[a]"}, {"slow", "java", "new_java"}, {"sweep[b]"}
 
 
 @pytest.fixture
@@ -69,49 +70,36 @@ def suite(pytestconfig):
     return pytestconfig.stash[COLLECTED]
 
 
-@pytest.mark.main
-@pytest.mark.parametrize("tier", BUDGET_SECONDS)
-def test_a_tier_of_the_gate_keeps_its_budget(tier, suite):
-    """Whoever adds a minute must move one. This sums stored durations, and times nothing."""
-    seconds = Counter()
-    for name, its_tier, stored in suite:
-        if its_tier == tier:
-            seconds[name] += stored or 0
-    longest = "".join(f"\n{each:4.0f} s  {name}" for name, each in seconds.most_common(20))
-    assert seconds.total() <= BUDGET_SECONDS[tier], f"Shorten a search, or mark a sweep as long. The longest:{longest}"
-
-
-@pytest.mark.main
-def test_no_test_of_the_gate_holds_a_worker_for_long(suite):
-    assert not {name for name, tier, stored in suite if tier != "long" and (stored or 0) > CASE_SECONDS_MAX}
-
-
 @pytest.mark.long
 def test_the_gate_has_a_duration_for_each_test(suite, pytestconfig):
-    """Only a release has to pass this. Until then, a new test runs with the main ones and costs nothing."""
+    """Only a release has to pass this. Until then, a new test counts as quick."""
     if not pytestconfig.option.store_durations:
         missing = sorted({name for name, tier, stored in suite if tier != "long" and stored is None})
         assert not missing, "Before a release, run these with pytest --store-durations:\n" + "\n".join(missing)
 
 
-def test_a_duration_is_asked_for_only_at_a_release_and_a_stored_one_always_counts(run, tmp_path):
-    budget, complete = "test_a_tier_of_the_gate_keeps_its_budget", "test_the_gate_has_a_duration_for_each_test"
-    tests = f"{TIERS}from properties.package.test_selection import suite, {budget}, {complete}"
+def test_a_duration_is_asked_for_only_at_a_release_and_a_budget_only_warns(run, tmp_path):
+    complete = "test_the_gate_has_a_duration_for_each_test"
+    tests = f"{TIERS}from properties.package.test_selection import suite, {complete}"
     (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_slow": 10_000}))
-    for arguments, failures in ("", [f"{budget}[rest]"]), ("-k gate", [f"{budget}[rest]", complete]):
-        assert re.findall(r"FAILED \S+::(\S+)", run(tests, arguments)) == failures
+    for arguments, failures in ("-n 1", []), ("-k gate", [complete]):
+        output = run(tests, arguments)
+        assert re.findall(r"FAILED \S+::(\S+)", output) == failures
+        assert "The tier rest takes 10000 s" in output
+        assert "The tier main" not in output
+        assert "test_slow holds a worker" in output
 
 
 @pytest.mark.parametrize(
     ("arguments", "expected", "left_out"),
     [
-        ("", MAIN, 3),
-        ("-n 1", MAIN, 3),
+        ("", MAIN, 4),
+        ("-n 1", MAIN, 4),
         ("--rest", REST, None),
         ("--long", LONG, None),
         ("--all", MAIN | REST | LONG, None),
         ("tests", MAIN | REST | LONG, None),
-        ("-m java", {"java"}, None),
+        ("-m java", {"java", "new_java"}, None),
         ("-k sweep", {"sweep[a]", "sweep[b]"}, None),
     ],
 )
