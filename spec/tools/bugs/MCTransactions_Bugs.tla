@@ -8,6 +8,9 @@ EXTENDS MCTransactions
 (* A child frees its locks when it commits.                                 *)
 InheritsNothing(t) == {}
 
+(* The outermost transaction inherits, instead of the parent.               *)
+SkipsParent(t) == {[x EXCEPT !.of = <<t[1]>>] : x \in {y \in held : y.of = t /\ Len(t) > 1}}
+
 (* A reader does not wait for a writer.                                     *)
 ReadersPass(x, y) == x.writes
 

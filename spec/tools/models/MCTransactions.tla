@@ -19,6 +19,10 @@ Flat      == {<<1>>, <<2>>, <<3>>}
 WithScans == {<<<<"x">>, TRUE>>, <<<<"y">>, TRUE>>, <<<<>>, FALSE>>}
 Retried(t) == t[1] - 1
 
+(* Instead one family with three levels, which writes one key.              *)
+Deep     == {<<1, 1>>, <<1, 1, 1>>, <<1, 2>>}
+OneWrite == {<<<<"x">>, TRUE>>}
+
 VARIABLE committed      \* the transaction that the last step has committed
 
 Next ==
@@ -32,6 +36,10 @@ Next ==
 Spec == TransactionsInit /\ committed = <<>> /\ [][Next]_<<vars, committed>>
 
 TwoPhasesProp == [][KeepsLocks(committed')]_vars
+
+(* Inheritance. The locks of a subtransaction that commits go to its        *)
+(* parent, and to no other ancestor.                                        *)
+InheritanceProp == [][ParentInherits(committed')]_vars
 
 (* No Starvation. The request with the oldest age is never refused.         *)
 NoStarvationInv ==
