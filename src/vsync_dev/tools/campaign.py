@@ -13,7 +13,8 @@ from typing import Final
 from attrs import frozen
 
 from vsync.learn.examples.nodes import STEPS
-from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.modelcheck.validation.protocol import Recorded, accepted_parts
+from vsync.modelcheck.validation.recorded.tools import TRACE_TOOLS, steps_of_tools
 from vsync.sim.campaign import KIND
 from vsync.testing.campaign.configuration import scripted
 from vsync.testing.campaign.node_logs import has_entry_raised, listening
@@ -71,5 +72,5 @@ def _run_live(name: str, seed: int) -> tuple[Counter[str], str]:
 
 def forbidden(taken: Collection[str]) -> list[str]:
     """Return those of these steps that the specification does not allow."""
-    verdicts = check_protocol_with_tlc([json.loads(step)] for step in taken)
-    return [step for step, verdict in zip(taken, verdicts, strict=True) if not (verdict.accepted and verdict.steps)]
+    verdicts = accepted_parts([Recorded(TRACE_TOOLS, steps_of_tools([json.loads(step)])) for step in taken])
+    return [step for step, is_accepted in zip(taken, verdicts, strict=True) if not is_accepted]

@@ -1,4 +1,4 @@
-"""Records the steps of the tools' machines as protocol events, in the shape of their specifications.
+"""Records the steps of the tools' machines and their answers, in the shape of their specifications.
 
 The state machines are wrapped only while a workload runs, so an application pays nothing for this. Each step numbers
 its names by itself. So steps that differ only in names are equal, and TLC has to check only one of them.
@@ -14,15 +14,20 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator
 from itertools import count
+from types import SimpleNamespace
 from typing import Any
 
+from msgspec.structs import replace
+
+from vsync.node import Refused
 from vsync.sim.mutants.planting import Planting
 from vsync.tools.coordination.migration import Roster
 from vsync.tools.locking.claims import Claim, SemaphoresMachine
-from vsync.tools.locking.lock_table import Lock
+from vsync.tools.locking.lock_table import Lock, order_of
 from vsync.tools.locking.locks import LocksMachine
 from vsync.tools.members.cohorts import CohortMachine
 from vsync.tools.rpc.replies import CallMachine
+from vsync_dev.tools import claim_steps
 
 Step = tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]
 """An action, its arguments, and the variables before and after it."""
@@ -37,11 +42,14 @@ def recorded() -> Iterator[set[str]]:
         method = getattr(owner, name)
 
         def taken(machine: object, *given: Any, **named: Any) -> Any:
-            before = copy.copy(machine) if owner is CallMachine else copy.deepcopy(machine)
-            result = method(machine, *given, **named)
-            for step in describe(name, before, machine, result, *given, **named):
-                fields = dict(zip(("action", "arguments", "before", "variables"), step, strict=True))
-                lines.add(json.dumps({"process": "a member", **fields}))
+            before = _snapshot(machine)
+            arguments = [copy.copy(each) if isinstance(each, Claim) else each for each in given]  # an input edits it
+            try:
+                result = method(machine, *given, **named)
+            except Refused as refusal:
+                lines.update(map(line_of, describe(name, before, machine, refusal, *arguments, **named)))
+                raise
+            lines.update(map(line_of, describe(name, before, machine, result, *arguments, **named)))
             return result
 
         planting.setattr(owner, name, taken)
@@ -55,71 +63,71 @@ def recorded() -> Iterator[set[str]]:
         planting.undo()
 
 
+def line_of(step: Step) -> str:
+    """Return a step as a line of a trace."""
+    fields = dict(zip(("action", "arguments", "before", "variables"), step, strict=True))
+    fields["arguments"] = fields["arguments"] or []  # TLA+ has no empty record
+    return json.dumps({"process": "a member", **fields})
+
+
+def _snapshot(machine: object) -> object:
+    if isinstance(machine, SemaphoresMachine):
+        return claim_steps.Table.of(machine)
+    if isinstance(machine, LocksMachine):
+        return SimpleNamespace(held=machine.held, waiting=machine.waiting, requests=machine.requests)
+    return copy.copy(machine) if isinstance(machine, CallMachine) else copy.deepcopy(machine)
+
+
 def _numbers() -> defaultdict[Hashable, int]:
     return defaultdict(count(1).__next__)
-
-
-def _semaphores(
-    method: str, before: SemaphoresMachine, after: SemaphoresMachine, outcomes: Any, *given: Any
-) -> Iterator[Step]:
-    owners, lines = _numbers(), before.lines | after.lines
-    names, claims = list(lines), [claim for line in before.lines.values() for claim in line]
-    failed = [owners[claim.owner] for claim in claims if claim.is_abandoned]
-
-    def record(claim: Claim) -> dict[str, Any]:
-        return {"owner": owners[claim.owner], "frees": claim.frees, "blocks": [owners[o] for o in claim.blocked[1:]]}
-
-    def state(machine: SemaphoresMachine, failing: list[int], told: list[int]) -> dict[str, Any]:
-        own = [[record(c) for c in machine.lines.get(name, ())] for name in names]
-        return {"lines": own, "failed": failed + failing, "told": told}
-
-    first, arguments = state(before, [], []), dict[str, Any]()
-    if method == "fail":
-        arguments = {"Q": [owners[claim.owner] for claim in claims if claim.process not in given[0]]}
-    else:
-        for claim in (
-            given[1:] if method == "p" else [each for each in claims if (each.process, each.number) == given[1:]]
-        ):
-            arguments = {"o": owners[claim.owner], "s": names.index(given[0]) + 1, "frees": claim.frees}
-    if arguments:
-        told = [owners[claim.owner] for claim, refusal in outcomes if refusal and refusal[0] == "deadlock"]
-        arguments |= {"owners": [*owners.values()], "permits": [line[0].permits for line in lines.values()]}
-        yield f"Semaphores!{method.title()}", arguments, first, state(after, arguments.get("Q", []), told)
 
 
 def _locks(
     method: str,
     before: LocksMachine,
     after: LocksMachine,
-    _: object,
+    outcomes: Any,
     *given: Any,
     commits: bool = False,
     home: str = "",
 ) -> Iterator[Step]:
     numbers = _numbers()
-    ages = sorted({0, *(x.age for x in (*before.held, *before.waiting, *given) if isinstance(x, Lock))})
+    held, waiting = before.held, before.waiting
+    if method == "load":  # the step begins with what the donor has
+        held = [x for x in held if x.store != given[0]] + given[1]
+        waiting = sorted([x for x in waiting if x.store != given[0]] + given[2], key=order_of)
+    requests = [*waiting, replace(given[0], order=after.requests)] if method == "ask" else waiting
+    ids = {x: position for position, x in enumerate(requests, start=1)}
+    ages = sorted({0, *(x.age for x in (*held, *requests, *after.held, *after.waiting))})
 
     def lock(x: Lock) -> dict[str, Any]:
         key = [numbers[each] for each in (("store", x.store), *x.key)]
-        of = [numbers[x.process, each] for each in x.path]
-        return {"of": of, "key": key, "writes": x.writes, "scans": x.is_prefix, "age": ages.index(x.age)}
+        of = [numbers[x.process, x.home, each] for each in x.path]
+        mode = {"writes": x.writes, "scans": x.is_prefix}
+        return {"of": of, "key": key, **mode, "age": ages.index(x.age), "id": ids.get(x, 0)}
 
-    first, last = ({"held": [*map(lock, of.held)], "waiting": [*map(lock, of.waiting)]} for of in (before, after))
-    if method == "ask":
-        yield "Transactions!Ask", {"x": lock(given[0])}, first, last
+    def state(held: list[Lock], waiting: list[Lock]) -> dict[str, Any]:
+        return {"held": sorted(map(lock, held), key=str), "waiting": [*map(lock, waiting)]}
+
+    first, last = state(held, waiting), state(after.held, after.waiting)
+    answers = {"answers": [[ids.get(x, 0), is_granted] for x, is_granted in outcomes or ()]}
+    if method == "load":
+        counted = max(before.requests, given[3])
+        yield "TraceTools!Transfer", {}, first | {"requests": counted}, last | {"requests": after.requests}
+    elif method == "ask":
+        yield "Transactions!Ask", {"x": lock(requests[-1]), **answers}, first, last
     elif method == "end":
-        path = [numbers[given[0], each] for each in given[1]]
-        yield "Transactions!Commit" if commits else "Transactions!Abort", {"t": path}, first, last
+        path = [numbers[given[0], home, each] for each in given[1]]
+        yield "Transactions!Commit" if commits else "Transactions!Abort", {"t": path, **answers}, first, last
     elif method == "withdraw":
-        for i, x in enumerate(before.waiting, start=1):
-            if (x.process, x.path, x.number) == given:
-                yield "Transactions!Withdraw", {"i": i}, first, last
+        named = (ids[x] for x in waiting if (x.process, x.path, x.number, x.home) == (*given, home))
+        yield "Transactions!Withdraw", {"i": next(named, 0), **answers}, first, last
     else:
-        names = [lock(x)["of"][0] for x in (*before.held, *before.waiting) if x.process not in given[0]]
-        yield "Transactions!Fail", {"names": names}, first, last
+        names = [lock(x)["of"][0] for x in (*held, *waiting) if x.process not in given[0]]
+        yield "Transactions!Fail", {"names": names, **answers}, first, last
 
 
-def _migration(method: str, before: Roster, after: Roster, _: object, *given: Any) -> Iterator[Step]:
+def _migration(method: str, before: Roster, after: Roster, answer: Any, *given: Any) -> Iterator[Step]:
     number = _numbers().__getitem__
 
     def state(of: Roster) -> dict[str, Any]:
@@ -128,20 +136,30 @@ def _migration(method: str, before: Roster, after: Roster, _: object, *given: An
 
     first, last = state(before), state(after)
     if method == "ranked":
-        yield "Migration!Install", {"v": [*map(number, given[0])]}, first, last
+        yield "Migration!Install", {"v": [*map(number, given[0])], "answer": [*map(number, answer)]}, first, last
     elif method == "withdraw":
         yield "Migration!Withdraw", {"new": number(given[0])}, first, last
+    elif method == "hand_over":
+        yield "Migration!HandOver", {"old": number(given[0])}, first, last
     else:
-        arguments = dict(zip(("old", "new"), map(number, given), strict=False))
-        yield f"Migration!{method.title().replace('_', '')}", arguments, first, last
+        old, new = map(number, given)
+        yield "Migration!Announce", {"old": old, "new": new, "does": not isinstance(answer, Refused)}, first, last
 
 
-def _cohort(_: str, before: CohortMachine, after: CohortMachine, due: Any, members: Any) -> Iterator[Step]:
-    for key, others in before.before.items():
+def _cohort(method: str, before: CohortMachine, after: CohortMachine, answer: Any, *given: Any) -> Iterator[Step]:
+    watched = before.before | ({given[0]: given[1]} if method == "stand_by" else {})
+    for key, others in watched.items():
+        places = {each: place for place, each in enumerate(others, start=1)}
         line = [*range(1, len(others) + 2)]
-        known = {"events": [["fail", place] for place, each in enumerate(others, start=1) if each not in members]}
-        arguments = {"p": line[-1], "line": line, "members": line, "does": key in due}
-        yield "CoordinatorCohort!Coordinates", arguments, known, known
+        events = [["fail", places[each]] for each in others if method == "take_over" and each not in given[0]]
+        known = {"events": [["reply", 1]] if (method, key) == ("copied", given[0]) else events}
+        arguments: dict[str, Any] = {"p": line[-1], "line": line, "members": line}
+        is_due = method == "take_over" and key in answer
+        if method == "take_over":
+            yield "CoordinatorCohort!Coordinates", arguments | {"does": is_due}, known, known
+        left = [places.get(each, 0) for each in after.before.get(key, ())]
+        watching = {"acts": is_due, "does": key in after.before, "left": left}
+        yield "TraceTools!StandBy", arguments | watching, known, known
 
 
 def _call(_: str, before: CallMachine, after: CallMachine, *rest: object) -> Iterator[Step]:
@@ -159,9 +177,9 @@ def _call(_: str, before: CallMachine, after: CallMachine, *rest: object) -> Ite
 
 
 _WRAPPED: list[tuple[object, tuple[str, ...], Callable[..., Iterator[Step]]]] = [
-    (SemaphoresMachine, ("p", "v", "fail"), _semaphores),
-    (LocksMachine, ("ask", "end", "withdraw", "fail"), _locks),
+    (SemaphoresMachine, tuple(claim_steps.ACTIONS), claim_steps.describe),
+    (LocksMachine, ("ask", "end", "withdraw", "fail", "load"), _locks),
     (Roster, ("announce", "hand_over", "withdraw", "ranked"), _migration),
-    (CohortMachine, ("take_over",), _cohort),
+    (CohortMachine, ("stand_by", "copied", "take_over"), _cohort),
     (CallMachine, ("answered", "gone"), _call),
 ]

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import itertools
 import json
-import re
 from functools import partial
 
 import pytest
@@ -13,16 +12,11 @@ from support.effort import runs, sample, seed
 from vsync import tools
 from vsync.cli import main
 from vsync.jobs.runner import first_failure
-from vsync.locate import spec_file
-from vsync.testing import simulate
 from vsync.testing.campaign.configuration import scripted
 from vsync.testing.campaign.run import run_nodes
 from vsync.testing.campaign.script import wait_for_members
 from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS as MUTANTS
-from vsync.tools.coordination.migration import Roster
-from vsync.types import Address
 from vsync_dev.tools.campaign import SIMULATED, forbidden, run_workload
-from vsync_dev.tools.steps import recorded
 
 
 def runs_for(mutant: str) -> list[tuple[str, int]]:
@@ -58,20 +52,6 @@ def test_a_campaign_finds_each_planted_bug(name: str) -> None:
     mutant = MUTANTS[name]
     with mutant.applied():
         assert first_failure(run_workload, runs_for(name), lambda run: mutant.killer in run.failure)
-
-
-async def withdraws_a_request(node) -> None:
-    """A reader waits behind a writer that gives up. No workload does that."""
-    store = tools.Store(service := tools.Service(node, "s"), "store")
-
-    async def use(writes: bool, seconds: float) -> None:
-        async with store.transaction() as transaction:
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(transaction.get("k", for_update=writes), seconds)
-            await asyncio.sleep(2)
-
-    async with service:
-        await asyncio.gather(use(False, 2), use(True, 1), use(False, 2))
 
 
 def test_a_script_is_a_workload_of_the_campaign(tmp_path, capsys) -> None:
@@ -120,20 +100,12 @@ def test_the_command_lets_tlc_check_the_steps(capsys) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.long
 def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> None:
-    """Each action of TraceTools is taken, and each of four bugs takes a step that TLC rejects."""
+    """Each of four bugs takes a step that TLC rejects. `test_tool_steps` has the inputs that no workload makes."""
     record = partial(run_workload, record_steps=True)
-    actions = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
-    with recorded() as right:
-        simulate(withdraws_a_request, nodes=1)
-        old, new = (Address.of_site(number).process(1) for number in (1, 2))
-        Roster([old], {old: new}, (old, new)).withdraw(new)
-    for number in range(200):
-        right.update(*(record((name, number)).steps for name in ("cohorts", "semaphores", "bank", "migration")))
-        if (taken := {json.loads(step)["action"] for step in right}) == actions and number >= 3:
-            break
-    assert taken == actions
+    workloads = itertools.product(("cohorts", "semaphores", "bank", "migration"), range(runs(2, 8)))
+    right = set().union(*(record(each).steps for each in workloads))
+    assert any("CoordinatorCohort!Unanswered" in step for step in right)
 
     def steps_until_a_failure(name: str) -> set[str]:
         steps = set[str]()

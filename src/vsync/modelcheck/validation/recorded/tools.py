@@ -20,10 +20,14 @@ from vsync.modelcheck.validation.recorded.writing import (
     word,
 )
 
-MODULES: Final = ("CoordinatorCohort", "Semaphores", "Transactions", "Migration")
+MODULES: Final = (
+    "CoordinatorCohort", "Semaphores", "Transactions", "Migration", "GracePeriod", "SessionWrites", "Watermarks",
+    "GivingWay", "Replacement", "TraceClaims", "TraceTools",
+)  # fmt: skip
 
 
-def _steps(trace: Sequence[Line]) -> Steps:
+def steps_of_tools(trace: Sequence[Line]) -> Steps:
+    """Return the steps of the tools in a trace, as TLA+ text."""
     steps = []
     for number, line in actions(trace, MODULES, "process"):
         try:
@@ -37,8 +41,8 @@ def _value(value: Any) -> str:
     match value:
         case bool():
             return truth(value)
-        case int() if 0 <= value < 1 << 31:
-            return str(value)
+        case int() if abs(value) < 1 << 31:
+            return str(value) if value >= 0 else f"(0 - {-value})"  # Naturals has no unary minus
         case str():
             return f'"{"!".join(map(word, value.split("!")))}"'
         case list() | tuple():
@@ -49,5 +53,5 @@ def _value(value: Any) -> str:
 
 
 TRACE_TOOLS: Final = Writer(
-    module="TraceTools", steps=_steps, constants={}, view="Position", counter="place", counts_per_line=2
+    module="TraceTools", steps=steps_of_tools, constants={}, view="Position", counter="place", counts_per_line=2
 )
