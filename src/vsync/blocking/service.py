@@ -79,8 +79,6 @@ class Service(Client):
         if self._member:
             raise Refused(f"this service has joined {self._name!r} already: make another one for a second member")
         self._member = member = _Member(self._name, self._credentials, self._setups, self._stopped)
-        if self._node._timeout is not None:  # leaving has to fit into that, too
-            member.call_seconds = min(SECONDS, self._node._timeout / 2)
         holding = self._node._holding(member.running, self._timeout, self._stopped)
         try:
             _, self._is_over = self._block.enter_context(holding)
@@ -92,9 +90,16 @@ class Service(Client):
         return self
 
     def __exit__(self, *error: Any) -> None:
-        if self._member and not self._member.is_inherited:
-            self._member, self._stopped = None, Outcome()
-            self._is_over.set()
+        member = self._member
+        if not member or member.is_inherited:
+            return
+        self._member, self._stopped = None, Outcome()
+        self._is_over.set()
+        try:
+            if member.drained.is_done and isinstance(error[1], Exception | None):
+                member.block_ended.set(None)
+                wait_for_any([member.finished], None)  # this may take longer than the node's timeout
+        finally:
             self._block.__exit__(*error)
 
     def serve(self) -> None:
@@ -125,7 +130,7 @@ class Service(Client):
         async def run(node: asynchronous.Node) -> T:
             async with until_lost(node) if member.is_joining else contextlib.nullcontext():
                 await member.joined()
-            async with member.guard(), member.calling():
+            async with member.calling():
                 return await work(member.service)
 
         return self._node.run(run)
@@ -152,7 +157,11 @@ class _Member:
 
     def __init__(self, name: str, credentials: str, setups: Sequence[Setup], stopped: Outcome[None]) -> None:
         self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
-        self.call_seconds: float = SECONDS  # how long the end of the block waits for the calls of other threads
+        self.block_ended = Outcome[None]()  # set after that
+        self.finished = Outcome[None]()  # set when it has then finished the work that it began meanwhile
+        self._task: asyncio.Task[None] | None = None  # runs its process
+        self._is_leaving = False
+        self._has_left = asyncio.Event()
         self._calls: set[asyncio.Future[None]] = set()
         self._stopped = stopped
         self._life: Life | None = None  # that of its latest membership
@@ -194,7 +203,7 @@ class _Member:
 
     @contextlib.asynccontextmanager
     async def calling(self) -> AsyncIterator[None]:
-        """Mark a call by the member's process, which would fail if that ended."""
+        """Mark a call by the member's process, which stays for it after the member has left."""
         ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._calls.add(ended)
         try:
@@ -208,26 +217,35 @@ class _Member:
         """Join, and be a member for the duration of a block."""
         reason = "its block is over, or its node was closed"
         try:
-            async with in_background(lambda: served(self._serve, node.spawn()), self._drain_when_stopped):
+            async with in_background(lambda: self._keep_serving(node), self._drain_when_stopped):
                 await self.joined()
-                async with contextlib.AsyncExitStack() as block:
-                    block.push_async_exit(self._finish_work)
-                    yield
+                yield
         except Exception as error:
             reason = f"{type(error).__name__}: {error}"
             raise
         finally:
             self._ended = reason
             self._is_decided.set()
+            self.finished.set(None)
 
-    async def _finish_work(self, kind: type[BaseException] | None, *error: object) -> None:
-        if kind is None and self._calls:
-            _, pending = await asyncio.wait(self._calls, timeout=self.call_seconds)
-            if pending:
-                event, remedy = "a call is cut off as its member leaves", "make long calls with a blocking.Client"
-                self.service._member.log.warning(event, seconds=self.call_seconds, remedy=remedy)
-        if self._life:
-            await self._life.finish(kind)
+    async def _keep_serving(self, node: asynchronous.Node) -> None:
+        self._task = task = asyncio.create_task(served(self._run_process, node.spawn(), lambda: self._is_leaving))
+        task.add_done_callback(lambda task: self._has_left.set())
+        try:
+            await asyncio.shield(task)
+        finally:
+            self._is_leaving = True
+            task.cancel()
+            await self._has_left.wait()
+
+    async def _run_process(self, node: asynchronous.Node) -> None:
+        try:
+            await self._serve(node)
+        finally:
+            if self._is_leaving and self._calls:  # the other members may still answer them
+                await NodeSessions.of(node).close()
+                self._has_left.set()
+                await asyncio.wait(self._calls)
 
     async def _drain_when_stopped(self) -> None:
         with contextlib.suppress(_StoppedEarly):
@@ -236,6 +254,10 @@ class _Member:
             self._life.stop()
             await self._life.drain()
         self.drained.set(None)
+        await awaited(self.block_ended)
+        if self._life:
+            await self._life.finish(None)
+        self.finished.set(None)
 
     async def _serve(self, node: asynchronous.Node) -> None:
         NodeSessions.of(node).restarts_put_keys = False

@@ -1,6 +1,6 @@
 """The life of a membership: what a request gets while a member joins or stops.
 
-Spec: CoordinatorCohort (Stop, Decline, Leave).
+Spec: CoordinatorCohort (Stop, Decline, BeginLeaving, Leave).
 """
 
 import asyncio
@@ -17,6 +17,8 @@ from support.services import services, serving
 from vsync import tools
 from vsync.testing import simulate
 from vsync.tools import Request, Service
+from vsync.tools.locking.session_entries import HOLDER
+from vsync.tools.locking.session_permits import next_holder
 from vsync.tools.members.upgrades import Upgrade
 
 
@@ -66,7 +68,7 @@ async def test_a_stopping_member_declines_work_and_keeps_its_replica(live: Live)
     c.stop()
     assert await client.call("act", 0) == 0
     running = asyncio.create_task(c.call("act", 5))
-    await asyncio.sleep(1)  # the first round is over
+    await asyncio.sleep(1)  # it is leaving
     copies.clear()
     replies = await client.ask("sleep", 0)
     assert (replies.bodies, replies.failed) == ([0, 1], [c.me])
@@ -320,6 +322,100 @@ async def test_an_external_action_is_not_left_to_a_cohort_of_0_7_0(live: Live) -
         new.stop()
         await new.serve()
         assert await tools.Client(process, "s").call("sleep", 0) == new.rank
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_load_does_not_keep_a_member_beside_a_cohort_of_0_7_0(live: Live) -> None:
+    """Nor does it cut off an action, whose outcome would then be unknown."""
+
+    def build(service: Service) -> None:
+        tools.external(service)(sleep)
+        del service._member.entries.required[Upgrade.AFTER_0_7.value]
+
+    (*_, c), client = await services(live, build)
+    asyncio.get_running_loop().call_later(1, c.stop)
+    async with asyncio.timeout(5), asyncio.TaskGroup() as calls:
+        while not c.task.done():
+            calls.create_task(client.call("sleep", 1))
+            await asyncio.sleep(0.4)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_an_action_without_a_timeout_gets_the_action_that_ends_it(live: Live) -> None:
+    """A cohort stands by for both."""
+
+    def build(service: Service) -> None:
+        ended = asyncio.Event()
+        tools.coordinated(service, name="begin", seconds=None)(lambda request: ended.wait())
+        tools.coordinated(service, name="end")(lambda request: ended.set())
+
+    (*_, c), client = await services(live, build)
+    await client.send("begin")
+    await asyncio.sleep(0.1)
+    c.stop()
+    await client.call("end")
+    await asyncio.wait_for(c.task, 1)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_leaving_member_serves_its_share_of_a_quorum_while_other_work_keeps_it(live: Live) -> None:
+    """That work has begun during the drain."""
+    (a, *_), client = await services(live, lambda s: (s.entry(sleep), s.entry(sleep, name="vote", quorum=2)))
+    await client.send("sleep", 1)
+    await asyncio.sleep(0.1)
+    a.stop()
+    await client.send("sleep", 3)
+    await asyncio.sleep(2)
+    assert (await client.ask("vote", 0, wants=tools.QUORUM)).bodies == [0, 1]
+    assert (await client.ask("sleep", 0)).failed == [a.me]
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_stopping_member_waits_for_the_answer_of_a_deferred_action(live: Live) -> None:
+    """So no cohort runs it again."""
+
+    def build(service: Service) -> None:
+        @tools.coordinated(service)
+        def later(request: Request) -> None:
+            request.defer()
+            asyncio.get_running_loop().call_later(1, request.reply, request.rank)
+            service.stop()
+
+    (*_, c), client = await services(live, build)
+    assert await client.call("later") == 2
+    await asyncio.wait_for(c.task, 1)
+
+
+@pytest.mark.parametrize(("rejoin", "has_joined"), [(False, False), (True, False), (True, True)])
+def test_stop_ends_a_wait_to_join(rejoin: bool, has_joined: bool) -> None:
+    """The join would never end."""
+
+    async def main(node: vsync.Node) -> bool:
+        service = Service(node, "s", rejoin=rejoin)
+        async with service if has_joined else contextlib.nullcontext():
+            service._member.hooks.before_joining.append(asyncio.Event().wait)
+            if has_joined:
+                service._member.exclude("it has diverged")
+            asyncio.get_running_loop().call_later(1, service.stop)
+            await service.serve()
+            return service.is_open
+
+    assert simulate(main, nodes=1, seconds=3).results == {1: False}
+
+
+@cluster_test(1, worlds=VIRTUAL)
+async def test_a_long_poll_is_neither_cut_short_by_a_drain_nor_delays_it(live: Live) -> None:
+    """It waits for the holder of a lock."""
+    service, polls = Service(*await live.start(), "s"), []
+    tools.Semaphores(service)
+    service._member.entries.observe(HOLDER, polls.append)
+    async with asyncio.timeout(3), service:
+        poll = asyncio.create_task(next_holder(service, "lock", 0, persists=True))
+        service.stop()
+        await asyncio.sleep(2)
+        await service.serve()
+        poll.cancel()
+    assert len(polls) == 1
 
 
 class Rolling:

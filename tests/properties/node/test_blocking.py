@@ -430,16 +430,30 @@ def test_a_stopped_blocking_member_gives_up_on_a_task(socket: str, by_its_entry:
     assert caplog.text.count("no longer waits") == 1
 
 
-def test_the_block_of_a_member_waits_for_the_call_of_another_thread(socket: str) -> None:
-    """The member's process makes that call."""
-    begun = threading.Event()
+@pytest.mark.parametrize("fails", [False, True])
+def test_the_call_of_another_thread_outlasts_the_block_of_its_member(socket: str, fails: bool) -> None:
+    """The member's process makes that call, and another member answers it. The member's keys do not stay for it."""
+    begun, released = threading.Event(), asyncio.Event()
+
+    def build(inner: tools.Service) -> None:
+        inner.entry(lambda request: begun.set() or released.wait(), name="slow")
+        inner.entry(lambda request: released.set(), name="release")
+
     with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
-        service = blocking.Service(node, "b")
-        service.add(lambda inner: inner.entry(lambda request: begun.set() or asyncio.sleep(0.2, 7), name="slow"))
-        with service:
-            call = thread.submit(service.call, "slow")
-            assert begun.wait(30)
-        assert call.result(30) == 7
+        staying, leaving = blocking.Service(node, "b"), blocking.Service(node, "b")
+        seen, own = blocking.Map(staying, "m", int), blocking.Map(leaving, "m", int)
+        staying.add(build)
+        leaving.add(build)
+        with staying:
+            with contextlib.suppress(KeyError), leaving:
+                own.put("k", 1, ephemeral=True)
+                call = thread.submit(leaving.call, "slow")
+                assert begun.wait(30)
+                if fails:
+                    raise KeyError
+            left = seen.get("k")
+            staying.send("release")
+            assert (call.result(30), left) == (True, None)
 
 
 def test_a_stopped_blocking_member_finishes_its_tasks_and_serves_its_own_calls(socket: str) -> None:

@@ -40,6 +40,7 @@ class Request(Generic[T]):
     _instead_of: Address | None = None  # the member from which a migration has passed it on
     _stands_by = False  # whether this member is a cohort, which answers only if it takes over
     _cohorts: tuple[Address, ...] = ()  # those that stand by after this member
+    _seconds: float | None = None  # the timeout of its task
     _outcome: Raw | BaseException | None = None  # the result or the error of an update, once the data has seen it
 
     def __init__(
