@@ -13,5 +13,5 @@ The functions are in several modules. Each is imported on demand, since the smal
 - `markdown`: tables and escaping, for all of these.
 
 The module `site` builds the manual into a site. The module `figure` draws the figure of the README, and those of
-`chapter_figures` and `restart_figure`.
+`chapter_figures`, `restart_figure` and `twenty_figure`.
 """

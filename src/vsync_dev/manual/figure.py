@@ -10,7 +10,7 @@ from vsync.learn.mistakes import right
 from vsync.learn.run import Setting
 from vsync.learn.schedules import played
 from vsync_dev.checkout import checkout_tests
-from vsync_dev.manual import restart_figure
+from vsync_dev.manual import restart_figure, twenty_figure
 from vsync_dev.manual.chapter_figures import FIGURES, picture_of, plain_model
 
 PATH: Final = "docs/images/virtual-synchrony.svg"
@@ -33,7 +33,8 @@ def figure() -> str:
 def figures() -> dict[str, str]:
     """Return all pictures, by their paths in the checkout."""
     chapter = {name: picture_of(each) for name, each in FIGURES.items()} | {"stale-restart": restart_figure.picture()}
-    return {PATH: figure()} | {f"docs/images/how/{name}.svg": text for name, text in chapter.items()}
+    others = {PATH: figure(), "docs/images/twenty-questions.svg": twenty_figure.picture()}
+    return others | {f"docs/images/how/{name}.svg": text for name, text in chapter.items()}
 
 
 if __name__ == "__main__":

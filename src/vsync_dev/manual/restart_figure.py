@@ -98,7 +98,12 @@ def run_with(patch: Patch, seconds: float) -> list[Event]:
 
 def picture() -> str:
     """Return the history of the run with the mistake as an SVG file."""
-    lines = [header_fields(Header()), *run_with(restarts_from_any_log, seconds=9)]
+    return picture_of_events(run_with(restarts_from_any_log, seconds=9), TITLE)
+
+
+def picture_of_events(events: list[Event], title: str) -> str:
+    """Return the history of these lines of a trace as an SVG file."""
+    lines = [header_fields(Header()), *events]
     reader = TraceReader(io.BytesIO(b"".join(map(encoded, lines))), "the run")
     record = Record(event for event in reader if isinstance(event, ServiceEvent))
-    return as_file(Model(record, record.events, in_line_order=True), TITLE, with_stage=False)
+    return as_file(Model(record, record.events, in_line_order=True), title, with_stage=False)

@@ -7,7 +7,6 @@ import argparse
 import asyncio
 import concurrent.futures
 import contextlib
-import logging
 import secrets
 import sys
 import tempfile
@@ -25,7 +24,7 @@ from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.learn.examples.demo_cluster import EXAMPLE, crash_nodes, real_cluster, simulated_cluster
+from vsync.learn.examples.demo_cluster import EXAMPLE, crash_nodes, real_cluster, simulated_cluster, without_warnings
 from vsync.learn.examples.fab.floor import Floor, launcher
 from vsync.learn.examples.fab.plant import WAFERS, Plant
 from vsync.learn.examples.nodes import STEPS
@@ -84,7 +83,7 @@ def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         Text(f"This is step {step} of {len(STEPS)}, on {nodes}."),
         Text(),
     )
-    with _without_warnings():
+    with without_warnings():
         if arguments.live:
             answers = asyncio.run(_run_live(terminal, server.nodes, client, "twenty", str(step)))
         else:
@@ -166,7 +165,7 @@ def fab(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     else:
         how = "The nodes are simulated, and crash at random. With --live, they are processes that you can kill."
     terminal.show(Text(FAB_INTRODUCTION), Text(), Text(how))
-    with _without_warnings(), tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
+    with without_warnings(), tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
         plant = Plant(Path(scratch), 1)
         if arguments.live:
             asyncio.run(_run_live(terminal, 3, serve_page, "fab", scratch, str(MOTION_SECONDS)))
@@ -210,13 +209,3 @@ async def _read_line() -> str:
     line = concurrent.futures.Future[str]()
     threading.Thread(target=read, daemon=True).start()
     return await asyncio.wrap_future(line)
-
-
-@contextlib.contextmanager
-def _without_warnings() -> Iterator[None]:
-    """Silence the warnings about failed nodes, which are the point of the demos."""
-    logging.disable(logging.WARNING)
-    try:
-        yield
-    finally:
-        logging.disable(logging.NOTSET)

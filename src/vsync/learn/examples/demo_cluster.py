@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import tempfile
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
 from vsync.node import Node
@@ -40,6 +41,17 @@ def simulated_cluster(
 
     simulate(main, nodes=servers + 1, seed=seed, faults=direct, seconds=TIMEOUT_SECONDS, directories=True, **settings)
     return results[0]
+
+
+@contextlib.contextmanager
+def without_warnings() -> Iterator[None]:
+    """Silence the warnings about failed nodes, which are the point of the demos."""
+    before = logging.root.manager.disable
+    logging.disable(max(before, logging.WARNING))
+    try:
+        yield
+    finally:
+        logging.disable(before)
 
 
 async def crash_nodes(cluster: Cluster, numbers: Sequence[int], times: int, max_interval: float) -> None:

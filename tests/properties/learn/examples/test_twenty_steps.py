@@ -7,7 +7,8 @@ import pytest
 from support import effort
 from vsync import tools
 from vsync.learn.examples.nodes import STEPS
-from vsync.learn.examples.twenty.front_end import ask
+from vsync.learn.examples.twenty import races
+from vsync.learn.examples.twenty.front_end import ask, play
 from vsync.learn.examples.twenty.problems import PINK, PINK_CAR, PROBLEMS, Problem, add_a_row, crash_two_nodes
 from vsync.learn.examples.twenty.relation import COLUMNS, NAME, Query
 
@@ -71,3 +72,33 @@ def test_a_member_replies_to_a_query_with_one_answer(step):
 
 def test_a_doubled_equals_sign_is_no_part_of_the_value():
     assert Query("color ==red").parts() == Query("color =red").parts()
+
+
+@pytest.mark.parametrize("text", ["color =red", "*price >9000"])
+@pytest.mark.parametrize("end", ["?", " ?", ".", "?!"])
+def test_punctuation_is_no_part_of_the_value(text, end):
+    assert Query(text + end).parts() == Query(text).parts()
+
+
+def test_quotes_are_no_part_of_the_value():
+    assert Query('color ="red"?').parts() == Query("color ='red'").parts() == Query("color =red").parts()
+
+
+def test_help_is_no_guess():
+    lines, said = iter(["help", "Car?"]), []
+    asyncio.run(play(None, 0, lambda: asyncio.sleep(0, next(lines)), said.append))
+    assert said == [said[0], said[0], "Right."]
+
+
+@pytest.mark.parametrize("step", effort.sample([5, 6, 7], 5, 7))
+def test_all_members_answer_from_the_same_rows_while_the_table_changes(step):
+    """The tutorial shows that this fails with updates by CBCAST."""
+    observations, _ = races.observe(races.UPDATE, STEPS[step], effort.seed())
+    assert [each.rows for each in observations] == [observations[0].rows] * 5
+
+
+@pytest.mark.parametrize("step", effort.sample(range(2, 8), 2, 7))
+def test_each_share_is_answered_once_while_a_member_fails(step):
+    """The tutorial shows that this fails with the ranks of a later view."""
+    observations, result = races.observe(races.CRASH, STEPS[step], effort.seed())
+    assert ([each.share for each in observations], result) == ([0, 1, 2, 3, 4], "no, no, sometimes, no, no")

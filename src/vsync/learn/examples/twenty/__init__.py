@@ -12,6 +12,7 @@ steps in order: each `Server` is a subclass of the previous one, so a file shows
 - `step6`: logs let the service restart after all members have failed.
 - `step7`: an overloaded member hands its share to the standby.
 
-`problems` has the problem that each step solves, as a run that can be played against any step.
+`problems` has the problem that each step solves, as a run that can be played against any step. `races` has two runs
+that would go wrong without virtual synchrony, and `play` prints either kind.
 The tutorial is docs/start/twenty-questions.md.
 """

@@ -9,6 +9,8 @@ from vsync.tools import ALL, Client, EntryFailed, Unanswered, Wants
 from .relation import CATEGORIES, NAME, Query
 from .step1 import Answer
 
+RULES = "I think of a kind of thing. Ask up to twenty questions, like color =red or *price >9000. One word is a guess."
+
 
 async def ask_once(node: vsync.Node, query: Query) -> list[Answer]:
     """The answers to one multicast, in the order of the shares. Some may be missing."""
@@ -41,10 +43,13 @@ async def ask(node: vsync.Node, query: Query) -> list[str]:
 
 async def play(node: vsync.Node, secret: int, hear: Callable[[], Awaitable[str]], say: Callable[[str], None]) -> None:
     """Twenty questions, and a guess."""
-    say("I think of a kind of thing. Ask up to twenty questions, like color =red or *price >9000. One word is a guess.")
+    say(RULES)
     asked, category = 0, CATEGORIES[secret % len(CATEGORIES)]
     while line := await hear():
-        line = line.strip()
+        line = line.strip().rstrip("?!. ")
+        if line.lower() in ("", "help"):
+            say(RULES)
+            continue
         if line.isalpha() or asked == 20:
             say("Right." if line.lower().removesuffix("s") == category else f"No: {category}s.")
             return

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 
 import vsync
-from vsync.learn.examples.demo_cluster import simulated_cluster
+from vsync.learn.examples.demo_cluster import simulated_cluster, without_warnings
 from vsync.testing import Cluster
 from vsync.tools import Client, Item
 from vsync.types import Address
@@ -35,7 +35,8 @@ class Problem(NamedTuple):
             await ask(node, EXPENSIVE)
             return await self.client(node, cluster)
 
-        return simulated_cluster(seed, server.nodes, server.main, script)
+        with without_warnings():
+            return simulated_cluster(seed, server.nodes, server.main, script)
 
 
 async def ask_about_each_column(node: vsync.Node, cluster: Cluster) -> str:

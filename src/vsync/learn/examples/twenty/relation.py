@@ -28,8 +28,8 @@ class Query(NamedTuple):
 
     def parts(self) -> tuple[int, str, str | int]:
         """The number of the column, the operator, and the value."""
-        text = self.text.strip().lower().replace("==", "=")
-        if not (found := re.fullmatch(r"\*?\s*(\w+)\s*([=<>])\s*(\S+)", text)):
+        text = self.text.strip().lower().replace("==", "=").rstrip("?!. ")
+        if not (found := re.fullmatch(r"\*?\s*(\w+)\s*([=<>])\s*['\"]?(\S+?)['\"]?", text)):
             raise Refused(f"{self.text!r} is not a question: write something like color =red or *price >9000")
         column, sign, value = found.groups()
         if column not in COLUMNS:
