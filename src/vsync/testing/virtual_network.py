@@ -152,6 +152,9 @@ class Plug(Network):
         seconds = asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0)
         return EPOCH + int(seconds * 1e9)  # finer, for steps take no time here
 
+    def seconds(self) -> int:
+        return EPOCH_SECONDS + int(asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0))
+
     def name(self) -> str:
         return self.wires.chance.randbytes(16).hex()
 

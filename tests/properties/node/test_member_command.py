@@ -5,12 +5,14 @@ import contextlib
 import json
 
 import pytest
+from msgspec.structs import replace
 
 import vsync
 from support.command_line import unwrapped
 from support.node_clusters import until
 from vsync import tools
 from vsync.cli import main
+from vsync.node.supervision.supervisor import SiteSupervisor
 from vsync.testing.local import free_addresses
 
 pytestmark = pytest.mark.sockets
@@ -21,6 +23,12 @@ async def member(capsys, *words: str) -> tuple[dict, str]:
     assert await asyncio.to_thread(main, ["member", *words, "--json"]) == 0
     output, messages = capsys.readouterr()
     return json.loads(output), unwrapped(messages)
+
+
+async def status(capsys, *words: str) -> str:
+    capsys.readouterr()
+    assert await asyncio.to_thread(main, ["status", *words]) == 0
+    return unwrapped(capsys.readouterr().out)
 
 
 @contextlib.asynccontextmanager
@@ -70,6 +78,24 @@ def test_init_says_so_if_it_has_found_no_restored_data(tmp_path, capsys):
     assert "restored data" not in asyncio.run(messages_of_init(tmp_path / "new"))
 
 
+def test_status_shows_the_release_that_each_node_announces(tmp_path, capsys, monkeypatch):
+    hello, releases = SiteSupervisor._hello, {"a": "1.2.3", "b": ""}
+    monkeypatch.setattr(
+        SiteSupervisor, "_hello", lambda self: replace(hello(self), release=releases[self.settings.directory[-1]])
+    )
+
+    async def scenario() -> None:
+        async with nodes_in(tmp_path / "a", tmp_path / "b") as nodes:
+            a, b = (node.settings.address for node in nodes)
+            await member(capsys, "init", a)
+            assert nodes[1].status()["releases"] == {a: "1.2.3", b: None}
+            shown = await status(capsys, a)
+            assert f"{a}, vsync 1.2.3" in shown
+            assert f"{b}, vsync 0.7.0 or earlier" in shown
+
+    asyncio.run(scenario())
+
+
 def test_list_warns_of_a_retired_service_only_after_a_change_of_the_list(tmp_path, capsys):
     """That warning never ends, so it has to say when it may be ignored."""
 
@@ -104,7 +130,10 @@ def test_remove_and_list_say_to_keep_the_directory_until_a_majority_has_the_log(
                 assert messages.lower().count("keep the data directory") == 1
                 assert "latest log of 'till'" in messages
                 assert "may go once `vsync member list 127.0.0.1:" in messages
+            assert "too few copies: no majority" in await status(capsys, a)
+            assert "'till'" in json.loads(await status(capsys, c, "--json"))["too_few_copies"]
             tasks.append(await start_member(nodes[2]))
+            assert "warning" not in await status(capsys, a)
             fields, messages = await member(capsys, "list", c)
             assert not fields["keep_directory"]
             assert "Keep" not in messages

@@ -73,6 +73,7 @@ class Observation:
         last: The last ``Hello`` of each node that has ever been connected.
         has_logs: The node's watermarks show that the cluster has a logged service.
         unanswered: The addresses of the setting ``join`` at which no node of its cluster has answered lately.
+        has_asked_for_removal: The node has agreed to an operator's request to remove it.
         site: The state of its site, if it has one.
     """
 
@@ -82,6 +83,7 @@ class Observation:
     last: Heard = field(factory=dict)
     has_logs: bool = False
     unanswered: tuple[str, ...] = ()
+    has_asked_for_removal: bool = False
     site: SiteState = SiteState()
 
 

@@ -36,7 +36,7 @@ from vsync.node.lifecycle.interface import (
 )
 from vsync.node.lifecycle.majority_restart import is_superseded
 from vsync.node.lifecycle.roster import UNKNOWN, restored_at
-from vsync.node.lifecycle.state import LifecycleState
+from vsync.node.lifecycle.state import LOST_ENTRY, LifecycleState
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.events import REMOVED
 from vsync.node.values.frames import Hello
@@ -186,13 +186,15 @@ class LifecycleMachine(LifecycleState):
         roster = self.roster
         # The list is no news, or belongs to another cluster while this node is already in a system.
         if not roster.may_adopt(cluster, listed) or (cluster != roster.cluster and self.discovery.system):
-            is_final = runs and roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
+            is_final = runs and self.is_dismissed and (cluster, listed) == (roster.cluster, roster.listed)
             return self.refused(WAS_REMOVED) if is_final else []
         if self.is_stopping and listed.era > roster.listed.era:
             return []  # its next start finds out whether it was evicted
         effects = self._leave_era(listed.era) if listed.era > roster.listed.era else []
+        if self.may_return and self.discovery.system and not self.is_stopping and not roster.entry_in(listed):
+            effects += self._restart(LOST_ENTRY)
         effects += self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
-        return effects + self.refused(WAS_REMOVED) if runs and roster.is_removed else effects
+        return effects + self.refused(WAS_REMOVED) if runs and self.is_dismissed else effects
 
     def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
         """Take the addresses of a host name as the first list, unless the node knows a cluster."""
@@ -448,6 +450,8 @@ class LifecycleMachine(LifecycleState):
         roster, before = self.roster, (self.roster.cluster, self.roster.number)
         roster.adopt(cluster, listed, self.view.id if self.view else 0)
         is_another = before != (roster.cluster, roster.number)  # whether the node has a new identity
+        if self.discovery.site and roster.is_removed and self.may_return:
+            return self._store_roster()  # it has made room just as it came back; `reconsider` ends the site
         if self.discovery.site and (is_another or not roster.me):
             return self.refused(WAS_REMOVED)  # the file keeps the number of the site, whose last votes are to come
         effects = self._store_roster()

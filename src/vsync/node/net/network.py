@@ -248,6 +248,10 @@ class Network:
         """Return the wall clock of this host."""
         return time.time_ns() // 1000
 
+    def seconds(self) -> int:
+        """Return the wall clock for measuring a long time. In a simulation, ``microseconds`` only orders steps."""
+        return int(time.time())
+
     def name(self) -> str:
         """Return a unique random name."""
         return secrets.token_hex(16)

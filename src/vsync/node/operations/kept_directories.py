@@ -37,6 +37,9 @@ from vsync.types import Address, NodeList
 
 SETTLE_SECONDS: Final = 3
 """How long healthy members get to log the view that follows a removal."""
+STATUS_SECONDS: Final = 2
+"""How long a report of the status waits for the count of copies, which may need another node."""
+UNCONFIRMED: Final = "no node has confirmed that the remaining nodes have the latest logs"
 
 
 @frozen(kw_only=True)
@@ -73,7 +76,7 @@ async def reason_to_keep(running: Sequence[str], network: Network, seconds: floa
 
     This asks the ``running`` nodes in turn, until one confirms all services, or so many ``seconds`` have passed.
     """
-    reason = "no node has confirmed that the remaining nodes have the latest logs"
+    reason = UNCONFIRMED
     loop = asyncio.get_running_loop()
     ends = loop.time() + seconds
     for address in cycle(running):
@@ -83,6 +86,20 @@ async def reason_to_keep(running: Sequence[str], network: Network, seconds: floa
             break
         await asyncio.sleep(POLL_SECONDS)
     return reason
+
+
+async def standing_reason_to_keep(address: str, status: Mapping[str, Any], network: Network) -> str:
+    """Return the ``reason_to_keep`` that still stands at the node with this status, or ""."""
+    if not (status.get("list_version") and logged_services(status["watermarks"])):
+        return ""
+    with contextlib.suppress(InputError, TimeoutError):
+        async with asyncio.timeout(STATUS_SECONDS):
+            answer = (await answer_of(address, network, Nodes())).answer
+            assert answer is not None
+            if has_only_grown(answer.nodes):
+                return ""
+            return await reason_to_keep([address] if answer.running else [], network, seconds=0)
+    return UNCONFIRMED
 
 
 async def note_whether_holder(node: str, contact: str, network: Network) -> None:
@@ -125,6 +142,7 @@ async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNode
         members = status["groups"][name]["members"] if name in status["groups"] else ()
         with_members = {status["sites"].get(str(Address.parse(member).at)) for member in members}
         latest = [node for node in (answer.latest_logs or {}).get(name, ()) if node in with_members]
+        latest.sort(key=lambda node: node not in statuses)  # ask no further node if one of these can tell
         if latest and latest[0] not in statuses:
             statuses[latest[0]] = await status_with_watermarks(latest[0], network)
         reported = statuses[latest[0]] if latest else {}

@@ -17,6 +17,7 @@ The list of nodes:
 - ``enrolment``: how a new or moved node asks to be put on the list (the setting ``join``).
 - ``node_changes``: serves a request to add, move or remove a node, refuses unsafe ones, and promotes a learner to a
   voter. The operator's end is ``vsync.node.operations.admin``.
+- ``absences``: which non-voter makes room when the list is full.
 - ``data_guard``: holds a removal or a promotion back while it would endanger the data of a service.
 
 Reports:

@@ -3,6 +3,9 @@
 It asks its contacts for the list, and then to add it, or to change its address if it has moved with its data directory.
 From then on it is admitted like any node that has restarted (``vsync.node.lifecycle.discovery``).
 
+A non-voter that has lost its entry cannot tell whether it was removed, or has only made room in a full list. So it asks
+to be added, and stops if the cluster answers that it was removed.
+
 A node with restored data says so whenever it asks. That is how ``vsync member init`` finds it if no ``join`` names it.
 
 A host name stands for all its addresses. If the setting ``cluster`` is such a name and none of those nodes is in a
@@ -21,12 +24,12 @@ from msgspec.structs import replace
 from vsync.errors import InputError
 from vsync.node.host.log import Log
 from vsync.node.lifecycle.interface import Effect
-from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.machine import WAS_REMOVED, LifecycleMachine
 from vsync.node.lifecycle.roster import first_list, node_at
 from vsync.node.net.network import Network, describe_error
 from vsync.node.net.requests import answer_of
 from vsync.node.storage.persistent_state import mark_as_copy
-from vsync.node.supervision.node_changes import STILL_RUNNING
+from vsync.node.supervision.node_changes import BARRED, STILL_RUNNING
 from vsync.node.values.frames import Nodes, NodesAnswer
 from vsync.node.values.settings import normalized, split
 
@@ -118,16 +121,18 @@ class Enrolment:
                 unknown.append(contact)
         if self._settings.join and self._roster.moved_from:  # the others cannot call it, and ``join`` may be outdated
             addresses += [each for each in self._roster.addresses.values() if each != self._roster.moved_from]
+        elif self._roster.is_removed and self._machine.may_return:
+            addresses += [node.address for node in self._roster.listed.nodes if node.role == "voter"]
         return list(dict.fromkeys(addresses)), unknown
 
     async def _enrol(self, address: str, answer: NodesAnswer) -> None:
         roster, settings = self._roster, self._settings
         was_listed = roster.cluster == answer.cluster and roster.number
-        if node_at(answer.nodes, settings.address) or (was_listed and roster.is_removed):
+        if node_at(answer.nodes, settings.address) or (was_listed and self._machine.is_dismissed):
             self._objection, self._problems = "", {}
         elif was_listed and self._machine.seen.has_logs and answer.nodes.version < roster.listed.version:
             self._objection = "the nodes that run have an earlier list of nodes, and may be a second cluster"
-        elif was_listed:
+        elif was_listed and not roster.is_removed:
             request = Nodes("move", number=roster.number, machine=settings.machine, voting=settings.voting)
             _, moved = await self._ask(address, request)
             if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
@@ -136,8 +141,11 @@ class Enrolment:
                     why += f". {mark_as_copy(Path(settings.directory))}"
                 self._handle(lambda: self._machine.refused(why))
         else:
-            _, added = await self._ask(address, Nodes("add", machine=settings.machine, voting=settings.voting))
+            voting = settings.voting and not was_listed  # only a non-voter returns
+            _, added = await self._ask(address, Nodes("add", machine=settings.machine, voting=voting))
             self._objection = f"the cluster refuses, because {added.refusal}" if added and added.refusal else ""
+            if was_listed and BARRED in self._objection:
+                self._handle(lambda: self._machine.refused(WAS_REMOVED))
 
     async def _ask(self, address: str, request: Nodes) -> tuple[str, NodesAnswer | None]:
         own, is_restored = normalized(self._settings.address), self._roster.is_restored

@@ -43,6 +43,9 @@ HAS_HELD_NOTHING, HAS_HELD_AGAIN = 2, 3
 REMOVED_MAX: Final = 256
 """How many removed addresses are remembered. Watermarks are never deleted, and are a part of each ``Hello``."""
 
+NON_VOTER: Final = "presence of node "
+"""The prefix of a watermark about the non-voter with a number: see ``vsync.node.supervision.absences``."""
+
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
 VALUE_MAX: Final = 1 << 62

@@ -29,6 +29,7 @@ from vsync.node.storage.scratch_copy import reading, scratch_copy
 from vsync.node.values.eras import next_era
 from vsync.node.values.watermark_names import (
     ERA,
+    NON_VOTER,
     REMOVED_NODE,
     RESTORED,
     STARTS,
@@ -125,7 +126,9 @@ async def restore(
         if not accept_loss:
             _check_not_behind(marks, listed)
         watermarks = _greatest(source.watermarks for source in listed)
-        watermarks = {name: value for name, value in watermarks.items() if not name.startswith(REMOVED_NODE)}
+        watermarks = {
+            name: value for name, value in watermarks.items() if not name.startswith((REMOVED_NODE, NON_VOTER))
+        }
         watermarks[TOKENS] = max(min_token, *(_tokens_after(source) for source in listed))
         watermarks[RESTORED] = max(time.time_ns() // 1000, watermarks.get(RESTORED, 0) + 1)
         for name, mark in marks.items():

@@ -1,0 +1,149 @@
+"""Which non-voter makes room when the list of nodes is full.
+
+Clients may get new addresses at each deployment, and their old entries would fill the list. So a new node displaces a
+non-voter that has no log, and has stopped cleanly or has been gone for an hour. No quorum counts such a node. Unlike a
+removal, this does not bar its address: if the node returns, it adds itself again.
+
+A deployment may restart the voters, too, and they must still know afterwards which clients have gone. So the
+``Presence`` of each non-voter is a watermark, which all nodes store and pass on. Watermarks are never deleted, so it is
+named after the node's number, which is reused.
+
+The hour is measured by wall clocks. A wrong clock only changes how soon a node that is absent anyway loses its entry.
+
+Spec: SiteViewsNodes (Relist). The voters stay the same, so Lifecycle!MayRelist holds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Final, NamedTuple
+
+from vsync.node.lifecycle.interface import nodes_in
+from vsync.node.net.peers import Peers
+from vsync.node.site.resignation import is_witness
+from vsync.node.site.site_services import SiteServices
+from vsync.node.site.watermarks import Watermarks
+from vsync.node.values.frames import Hello
+from vsync.node.values.watermark_names import NON_VOTER, REMOVED_NODE, logged_services
+from vsync.types import COUNT_BITS, Address, ListedNode
+
+GONE_SECONDS: Final = 3600
+RUNNING, GONE, STOPPED = range(3)
+_BITS: Final = (COUNT_BITS, 1, 34, 2, 1)  # of each field of a `Presence`
+
+
+class Presence(NamedTuple):
+    """What the cluster knows of a non-voter. The greater of two wins, so no later news can hide a log."""
+
+    entry: int  # the change of the list that added it, which tells it from earlier nodes with its number
+    has_log: int = False
+    since: int = 0  # in seconds of the wall clock
+    state: int = RUNNING
+    needs_operator: int = False  # it would not add itself again, so it is the last to be displaced
+
+    def packed(self) -> int:
+        """Return the value of the watermark. Values are ordered as the tuples are."""
+        value = 0
+        for field, bits in zip(self, _BITS, strict=True):
+            value = (value << bits) + field
+        return value
+
+    @classmethod
+    def unpacked(cls, value: int) -> Presence:
+        """Return the presence that a watermark stands for."""
+        fields = []
+        for bits in reversed(_BITS):
+            value, field = divmod(value, 1 << bits)
+            fields.append(field)
+        return cls(*reversed(fields))
+
+
+class Absences:
+    """Keeps track of the non-voters, at one node. Its methods raise ``StorageError`` if they cannot store that."""
+
+    def __init__(self, peers: Peers, watermarks: Watermarks) -> None:
+        self._peers = peers
+        self._now = peers.network.seconds
+        self._watermarks = watermarks
+
+    def note_announcements(self) -> None:
+        """Store at once which non-voters have a log or are stopping, since this node may be the next to stop."""
+        heard = self._peers.heard
+        self._store(
+            (node, self._announced(node, heard[node.number]))
+            for node in self._non_voters()
+            if node.number in heard and (heard[node.number].logs or _is_stopping(heard[node.number]))
+        )
+
+    def tick(self, services: SiteServices | None) -> None:
+        """Store which non-voters have entered or left the view. Called once a second."""
+        if services and services.driver.is_active:  # otherwise its view may be outdated
+            in_view = nodes_in(services.driver.site.agreed_view())
+            self._store((node, self._observed(node, services, in_view)) for node in self._non_voters())
+
+    def dispensable(self, in_view: Collection[int]) -> ListedNode | None:
+        """Return the node that makes room: of those that may, the one that has been absent longest."""
+        now, candidates = self._now(), []
+        for node in self._non_voters():
+            known = self._known(node)
+            if not known or known.has_log or node.number in in_view or node.number in self._peers.heard:
+                continue
+            if REMOVED_NODE + node.address in self._watermarks.values:
+                continue  # an operator has brought it back, and would have to do so again
+            if known.state == STOPPED or (known.state == GONE and now - known.since >= GONE_SECONDS):
+                candidates.append((known.needs_operator, known.since, node))
+        return min(candidates)[-1] if candidates else None
+
+    def _observed(self, node: ListedNode, services: SiteServices, in_view: Collection[int]) -> Presence | None:
+        """Return the presence of a node as this site sees it; None if that is no news, or it cannot tell."""
+        hello, known, reports = self._peers.last.get(node.number), self._known(node), services.view_raises
+        if any(node.address in report.holders for report in reports.values()):
+            return Presence(_entry_of(node), has_log=True)
+        if node.number in in_view:
+            return self._announced(node, hello) if hello else None
+        if known:
+            return known._replace(state=GONE) if known.state == RUNNING else None
+        if hello:
+            return self._announced(node, hello)._replace(state=GONE)
+        # It has never run, or only beside older releases. Then only a service can tell that it does not count on it.
+        if all(name in reports and reports[name].holders for name in logged_services(self._watermarks.values)):
+            return Presence(_entry_of(node), state=GONE)
+        return None
+
+    def _announced(self, node: ListedNode, hello: Hello) -> Presence:
+        # A node of 0.7.0 or earlier that remembers its entry takes the loss of that for a removal.
+        return Presence(
+            _entry_of(node),
+            has_log=bool(hello.logs),
+            state=STOPPED if _is_stopping(hello) else RUNNING,
+            needs_operator=hello.durable and not hello.release,
+        )
+
+    def _store(self, news: Iterable[tuple[ListedNode, Presence | None]]) -> None:
+        """Raise the watermarks of the nodes whose presence has changed, in one write."""
+        values = {}
+        for node, presence in news:
+            known = self._known(node) if presence else None
+            if not presence or (known and (known.has_log or known == presence._replace(since=known.since))):
+                continue
+            since = max(self._now(), known.since + 1 if known else 0)  # it must win, even if this clock is behind
+            values[f"{NON_VOTER}{node.number}"] = presence._replace(since=since).packed()
+        if values:
+            self._watermarks.adopt(values, {})
+
+    def _known(self, node: ListedNode) -> Presence | None:
+        value = self._watermarks.values.get(f"{NON_VOTER}{node.number}", 0)
+        presence = Presence.unpacked(value)
+        return presence if value and presence.entry == _entry_of(node) else None
+
+    def _non_voters(self) -> list[ListedNode]:
+        return [node for node in self._peers.roster.listed.nodes if node.role == "non-voter"]
+
+
+def _entry_of(node: ListedNode) -> int:
+    return node.added % (1 << COUNT_BITS)  # without the era
+
+
+def _is_stopping(hello: Hello) -> bool:
+    """Whether a node is the witness of its current site, which it is only during a clean stop."""
+    return hello.incarnation > 0 and is_witness(Address.of_site(hello.number, hello.incarnation), hello.system, hello)

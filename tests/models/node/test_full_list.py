@@ -1,0 +1,141 @@
+"""Clients that came and went lock nobody out: in a full list of nodes, an absent non-voter without a log makes room."""
+
+import asyncio
+
+import pytest
+
+from models.node.test_node_changes import admin, join, stop, works
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
+from vsync import tools
+from vsync.errors import InputError
+from vsync.node.supervision import absences, node_changes
+
+
+@pytest.fixture(autouse=True)
+def short_list(monkeypatch):
+    monkeypatch.setattr(node_changes, "NODES_MAX", 3)
+
+
+async def client(live: Live, host: int | None = None, **own):
+    """Start a non-voter, and give it the time to join."""
+    node = await join(live, host, voting=False, **own)
+    await asyncio.sleep(3)
+    return node
+
+
+async def fill(live: Live, **own) -> None:
+    await (await live.start())[0].ready()
+    for _ in range(2):
+        await client(live, **own)
+
+
+def hosts(live: Live) -> set[int]:
+    return {live.addresses.index(address) + 1 for address in live.nodes[1].status()["cluster"]}
+
+
+async def minutes_pass(live: Live, minutes: int) -> None:
+    await asyncio.sleep(6)
+    for address in live.addresses:
+        live.wires.skew[address] = live.wires.skew.get(address, 0) + 60 * minutes
+    await asyncio.sleep(2)
+
+
+@pytest.mark.parametrize("own", [{}, {"directory": ""}], ids=["with a directory", "without"])
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_stopped_client_makes_room_and_adds_itself_again(live: Live, own):
+    """The voter still knows of the stops after its restart, and takes the earlier one."""
+    await fill(live, **own)
+    await stop(live, 3)
+    await asyncio.sleep(3)
+    await stop(live, 2)
+    live.crash(1)
+    await (await live.start(1))[0].ready()
+    await client(live, **own)
+    assert hosts(live) == {1, 2, 4}
+    await client(live, 3, **own)
+    assert hosts(live) == {1, 3, 4}
+    await works(*map(Member, live.nodes.values()))
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_silent_client_makes_room_after_an_hour_and_survives_that(live: Live):
+    """Its earlier clean stop does not count, and a restart of the voter does not begin the hour again."""
+    await fill(live)
+    await stop(live, 3)
+    silent = await client(live, 3)
+    await client(live)
+    live.cut(3)
+    await minutes_pass(live, 58)
+    assert hosts(live) == {1, 2, 3}
+    live.crash(1)
+    await live.start(1)
+    await minutes_pass(live, 2)
+    assert hosts(live) == {1, 2, 4}
+    live.cuts.clear()
+    await until(lambda: "the limit" in silent.status()["waits_for"])
+    await stop(live, 2)
+    await until(lambda: silent.status()["ready"])
+
+
+@cluster_test(2, worlds=VIRTUAL, remember=True)
+async def test_neither_a_voter_nor_a_node_with_a_log_makes_room(live: Live):
+    """The node that decides has not heard either since its start."""
+
+    async def serve(node) -> None:
+        service = tools.Service(node, "till")
+        tools.Counter(service, "total")
+        tools.Recovery(service)
+        async with service:
+            await service.serve()
+
+    for node in await live.start():
+        await node.ready()
+    await client(live)
+    serving = asyncio.gather(*map(serve, live.nodes.values()), return_exceptions=True)
+    await until(lambda: live.supervisor(3).watermarks.logs)
+    serving.cancel()
+    await asyncio.wait([serving])
+    serving.exception()
+    await stop(live, 3)
+    live.crash(1)
+    await (await live.start(1))[0].ready()
+    await stop(live, 2)
+    late = await client(live)
+    await minutes_pass(live, 120)
+    assert "the limit" in late.status()["waits_for"]
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_new_entry_does_not_inherit_the_stop_of_its_number(live: Live):
+    await fill(live)
+    await stop(live, 2)
+    await stop(live, 3)
+    for port in (8001, 8002):
+        await admin(live).add(f"127.0.0.1:{port}", voting=False)
+    with pytest.raises(InputError, match="the limit"):
+        await admin(live).add("127.0.0.1:8003", voting=False)
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_client_that_is_displaced_as_it_joins_adds_itself_again(live: Live):
+    """It finds itself in a view whose list lacks it."""
+    await fill(live)
+    with live.patch.context() as patch:
+        patch.setattr(absences.Absences, "dispensable", lambda *_: live.supervisor(3).roster.me)
+        patch.setattr(live.supervisor(3), "learn_from", lambda hello: None)  # the view arrives first
+        await client(live)
+    assert hosts(live) == {1, 2, 4}
+    await stop(live, 2)
+    await until(lambda: hosts(live) == {1, 3, 4} and live.nodes[3].status()["ready"])
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_client_that_an_operator_removes_stays_out(live: Live):
+    """One runs meanwhile, and one is down."""
+    await fill(live)
+    await stop(live, 3)
+    for number in (2, 3):
+        await admin(live).remove(number)
+    await client(live, 3)
+    assert all("has been removed" in live.supervisor(number).failure for number in (2, 3))
+    assert hosts(live) == {1}
