@@ -74,22 +74,47 @@ async def test_a_refused_client_takes_nothing_new_and_gives_back_what_it_holds(l
 
 
 @virtual
-async def test_a_client_that_retries_a_refused_transaction_is_slowed_down(live: Live) -> None:
-    """One of release 0.7.0 does that. It gets its answer even if the only member is replaced meanwhile."""
+async def test_a_client_that_takes_a_refused_lock_for_granted_neither_reads_nor_commits(live: Live) -> None:
+    """One of release 0.7.0 does that. Meanwhile the filter admits it again, and the only member is replaced."""
+    live.patch.setattr("vsync.tools.locking.transactions.FILTERED", object())
     (a,), client = await services(live, shop, 1)
-    store = tools.Store(client, "t")
+    store, block = tools.Store(client, "t"), contextlib.AsyncExitStack()
     await store.snapshot()
     await a.tool.open.set(False)
     with pytest.raises(EntryFailed, match="filter"):
-        await asyncio.wait_for(store.snapshot(), 0.3)
-    retry = asyncio.create_task(store.snapshot())
-    await asyncio.sleep(0.3)
-    assert not retry.done()
+        await store.snapshot()
+    transaction = await block.enter_async_context(store.transaction())
+    async with transaction.nested() as child:
+        await child.put("k", 1)
+    await a.tool.open.set(True)
     b = serving(live.nodes[2], shop)
     await until(lambda: b.is_open)
     a.stop()
+    await until(lambda: len(b.members) == 1)
+    for call in (transaction.scan, block.aclose):
+        with pytest.raises(EntryFailed, match="filter"):
+            await call()
+    assert await store.snapshot() == {}
+
+
+@virtual
+async def test_the_commit_of_a_member_is_filtered_in_each_store_that_it_writes_to(live: Live) -> None:
+    """If one is refused, none is written."""
+
+    def build(service: Service) -> dict[str, tools.Store]:
+        service.filter(lambda request: request.entry != "update z")
+        return {name: tools.Store(service, name) for name in "xyz"}
+
+    async def write(names: str) -> None:
+        async with a.tool["x"].transaction() as transaction:
+            for name in names:
+                await transaction.on(a.tool[name]).put("k", names)
+
+    (a, b), _ = await services(live, build, 2)
+    await write("xy")
     with pytest.raises(EntryFailed, match="filter"):
-        await retry
+        await write("xz")
+    assert [await store.snapshot() for store in b.tool.values()] == [{"k": "xy"}, {"k": "xy"}, {}]
 
 
 @virtual
