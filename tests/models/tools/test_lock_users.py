@@ -475,6 +475,7 @@ async def test_a_snapshot_does_not_wait_for_the_transaction_of_its_task(live: Li
 @cluster_test(worlds=ONE_WORLD)
 async def test_a_transaction_is_refused_only_the_locks_of_one_that_encloses_it(live: Live) -> None:
     """It may use other keys, and share a read."""
+    live.patch.setattr("vsync.tools.locking.transactions.SELF_WAIT_SECONDS", 0.1)
     _, client = await services(live, two_stores, 1)
     x, y = two_stores(client)
     async with x.transaction() as first:
@@ -521,3 +522,17 @@ async def test_a_wait_for_a_lock_that_is_given_up_leaves_nothing(live: Live, kin
         few = await left_by(effort.runs(10, 100))
         assert few[:3] == [1, 0, 0]
         assert await left_by(effort.runs(30, 1000)) == few
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_task_does_not_wait_for_its_own_transaction_for_ever(live: Live) -> None:
+    """Either of the two may have the lock, and both can still commit."""
+    (a,), _ = await services(live, two_stores, 1)
+    x, y = a.tool
+    async with x.transaction() as outer, y.transaction() as inner:
+        await outer.put("a", 1)
+        await inner.on(x).put("b", 2)
+        for transaction, key in (inner.on(x), "a"), (outer, "b"):
+            with pytest.raises(vsync.Refused, match="already has a transaction"):
+                await transaction.get(key)
+    assert await x.snapshot() == {"a": 1, "b": 2}
