@@ -511,3 +511,21 @@ async def test_each_member_hears_which_process_continues_a_session(live: Live) -
         exclude(client.node)
         await build(client).update(1)
         assert heard == [client.node._process.address] * 4
+
+
+@one_node
+async def test_all_calls_of_a_new_client_wait_for_a_service_that_their_session_has_reached(live: Live) -> None:
+    """Locks and elections follow the rule of reads."""
+    (member,), client = await services(live, build, 1)
+    async with tools.Session(client.node) as session:
+        await build(client).read()
+        member.stop()
+        await member.task
+        for call in (
+            lambda new: build(new).read(),
+            lambda new: tools.Semaphores(new).acquire("k"),
+            lambda new: tools.Semaphores(new).hold("k", session=session).__aenter__(),
+            lambda new: tools.Election(tools.Semaphores(new), "e").leader(),
+        ):
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(call(tools.Client(client.node, "s")), 1)
