@@ -17,9 +17,9 @@ from sortedcontainers import SortedList
 from vsync import Node, tools
 from vsync.testing import simulate
 from vsync.tools.data.queue_outcomes import FREE_INTERRUPTIONS
+from vsync.tools.rpc.backlog import ABANDONED_MAX
 
 COUNTED = ("vsync.tools.", "vsync.node.client.", "vsync.node.host.waiters")
-STALLS = ("partition", "too few logs")
 KEPT_SECONDS = 65
 """The longest that members keep anything for a caller: the 60 s of an entry, or two periods of a watch's backlog."""
 
@@ -206,8 +206,10 @@ class Run:
         pytest.param("too few logs", 8, 24, marks=pytest.mark.long),
     ],
 )
-def test_as_much_is_kept_after_many_abandoned_calls_as_after_few(fault: str, few: int, many: int) -> None:
-    """The fault lasts throughout. If it stalls the requests, those that were sent stay in flight, but without tasks."""
+def test_as_much_is_kept_after_many_abandoned_calls_as_after_few(fault: str, few: int, many: int, monkeypatch) -> None:
+    """The fault lasts throughout. If it stalls the requests, the few calls reach the bounds on those in flight."""
+    if few < 100:
+        monkeypatch.setattr("vsync.tools.rpc.backlog.ABANDONED_MAX", 1)
     run = Run(fault, [range(few), range(few, many)])
     gc.freeze()  # so the census skips what other tests have left
     try:
@@ -219,5 +221,32 @@ def test_as_much_is_kept_after_many_abandoned_calls_as_after_few(fault: str, few
     for number, found in ((few, early), (many, late)):
         running = sum(found[name] for name in tasks)
         print(f"{fault}: {running} tasks and {found.total() - running} records after {number} calls of each kind")
-    compared = tasks if fault in STALLS else early | late
-    assert not {name: (early[name], late[name]) for name in compared if early[name] != late[name]}
+    assert not {name: (early[name], late[name]) for name in early | late if early[name] != late[name]}
+
+
+def test_calls_that_were_held_back_are_sent_in_order_when_the_stall_ends() -> None:
+    """Those that were given up while they were held back never take effect."""
+
+    async def main(node: Node) -> None:
+        counter = tools.Counter(service := tools.Service(node, "s"), "counter")
+        tools.Recovery(service)
+        async with service:
+            members[node.number] = service, counter
+            await service.serve()
+        await asyncio.sleep(10)
+        await main(node)
+
+    async def drive(cluster) -> None:
+        await asyncio.sleep(3)
+        for number in (2, 3):
+            members[number][0].stop()
+        await asyncio.sleep(1)
+        counter = members[1][1]
+        for call in [counter.add, counter.get] * 2 * ABANDONED_MAX:
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(call(), 0.05)
+        results.extend(await asyncio.gather(counter.add(), counter.add(), counter.get()))
+
+    members, results = {}, []
+    simulate(main, faults=drive, directories=True, seconds=18)
+    assert results[:2] == [ABANDONED_MAX + 1, ABANDONED_MAX + 2]

@@ -101,6 +101,7 @@ async def join(
     """
     validated(call)
     checked_decoder_of(messages, "the messages")
+    await process.wait_for_room()
     if call.group in process.memberships or call.group in process.joining:
         raise Refused(f"cannot join {call.group!r}: this node is a member already")
     call = replace(call, chunks=bool(state and state.has_chunks and process.line.version > 1))

@@ -18,6 +18,7 @@ The calling side:
   or raises ``Unanswered`` or ``EntryFailed``.
 - ``enclosing``: which session a call is in, so that it ends when that is lost.
 - ``batches``: consecutive updates that are awaited together. The member's half is ``members.reply_batch``.
+- ``backlog``: holds calls back while too many that were given up are still in flight.
 - ``updates``: one update of replicated data, which returns when all members have applied and logged it.
 - ``barriers``: a round to all members, after which they have applied and logged what the caller knows of.
 - ``filters``: ``filtering``, which screens the replies, direct messages and news that reach a process; ``filter_chain``

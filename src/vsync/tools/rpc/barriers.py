@@ -10,12 +10,16 @@ Spec: Reads (AnswerBarrier, PassBarrier).
 from __future__ import annotations
 
 import asyncio
+from typing import Final
 
 from vsync.node.values.events import Excluded
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY
-from vsync.tools.rpc.envelopes import ENTRIES, LOGGED
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, OWN
 from vsync.tools.rpc.group_watches import GroupWatch
+
+_BARRIER: Final = OWN + "barrier"
+"""Their name in the backlog. Other requests to ``LOGGED`` must not wait behind them, since they end a lack of logs."""
 
 
 class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
@@ -24,11 +28,17 @@ class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
 
 async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     """Wait until all members have applied every update that this process knows of, and logged it if they log."""
+    await caller.backlog.wait_for_room(watch, _BARRIER)
     barriers = caller.share(_Barriers)
     if (barrier := barriers.get(watch)) is None:
         barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
         barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
-    await asyncio.wait([barrier])  # on Python 3.14, `shield` would log the error of a round that a caller has left
+    try:
+        await asyncio.wait([barrier])  # on Python 3.14, `shield` would log the error of a round that a caller has left
+    except asyncio.CancelledError:
+        caller.backlog.add(barrier, watch, _BARRIER)
+        barrier.add_done_callback(caller.backlog.discard)
+        raise
     barrier.result()
 
 

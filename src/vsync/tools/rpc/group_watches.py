@@ -87,6 +87,8 @@ class GroupWatches:
 
     async def of(self, name: str) -> GroupWatch:
         """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
+        if name not in self._by_name:
+            await self._process.wait_for_room()
         if (watch := self._by_name.get(name)) is None:
             id = self._process.send(calls.Monitor(name))
             watch = self._by_name[name] = self._by_monitor[id] = GroupWatch(name, id)

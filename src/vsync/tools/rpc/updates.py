@@ -6,6 +6,7 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any, Final, NamedTuple
@@ -59,7 +60,13 @@ async def update_everywhere(
     """
     decode = checked_decoder_of(returns, "the result")
     batch = caller.batches.ask(watch, entry, change, kind, uniform=uniform)
-    await batch.waiting[index := len(batch.waiting) - 1]
+    index = len(batch.waiting) - 1
+    try:
+        await batch.waiting[index]
+    except asyncio.CancelledError:
+        if not batch.is_over:
+            caller.backlog.add(batch.first + index, watch, entry)
+        raise
     if batch.results:
         try:
             return decode(batch.results[index])

@@ -1,0 +1,69 @@
+"""The bound on the requests that are in flight although their calls were given up.
+
+A program polls with a timeout while a service has too few logs to answer. A request that has been sent cannot be taken
+back, so each would take memory at the caller and at all members. Therefore a call waits before it sends, once enough
+abandoned ones to the same entry are unanswered. If it is given up there, it leaves nothing. It loses little by waiting,
+since what holds up the earlier ones would hold it up too.
+
+That is true of updates, reads and barriers, and only those count. An application's entry may defer its answers until
+the very call that would be held back. But any call waits while the node has no lease, and has queued enough.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Hashable
+from typing import Final
+
+from vsync.node.client.process import Process
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.group_watches import GroupWatch
+
+ABANDONED_MAX: Final = 16
+"""With so many abandoned requests to an entry in flight, the next call waits."""
+
+
+def is_read(watch: GroupWatch, entry: str) -> bool:
+    """Whether an entry reads a store or a replicated item."""
+    verb, _, item = entry.partition(" ")
+    return entry == OWN + "read" or (verb == "read" and f"update {item}" in watch.entries)
+
+
+class Backlog:
+    """The abandoned requests of one process."""
+
+    def __init__(self, process: Process) -> None:
+        self.requests: dict[Hashable, tuple[GroupWatch, str]] = {}  # each with its group and entry
+        self.abandoned_max: int = ABANDONED_MAX
+        self._counts = Counter[tuple[GroupWatch, str]]()
+        self._process = process
+        self._waiting = 0  # how many calls are held back
+
+    def add(self, request: Hashable, watch: GroupWatch, entry: str) -> None:
+        """Note that a call has stopped waiting for a request."""
+        if request not in self.requests:
+            self.requests[request] = watch, entry
+            self._counts[watch, entry] += 1
+
+    def discard(self, request: Hashable) -> None:
+        """Note that a request is no longer in flight."""
+        if key := self.requests.pop(request, None):
+            self._counts[key] -= 1
+            if self._counts[key] == self.abandoned_max - 1:
+                self._process.wake(self)
+            if not self._counts[key]:
+                del self._counts[key]
+
+    async def wait_for_room(self, watch: GroupWatch, entry: str) -> None:
+        """Wait until a call may send its request. Raises ``Excluded``."""
+        if self._waiting or not self._has_room(watch, entry):
+            self._waiting += 1
+            try:
+                await asyncio.sleep(0)  # calls that have just been woken go first
+                await self._process.until(lambda: self._has_room(watch, entry), topic=self)
+            finally:
+                self._waiting -= 1
+
+    def _has_room(self, watch: GroupWatch, entry: str) -> bool:
+        return self._process.has_room() and self._counts.get((watch, entry), 0) < self.abandoned_max
