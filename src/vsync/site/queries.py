@@ -253,6 +253,10 @@ class SiteQueries:
         """
         return not self.multicasts.held_back() and self.groups.next_request(self.transfers.waiting()) is None
 
+    def closing_epoch(self) -> tuple[int, int] | None:
+        """Return the view and epoch that the site is closing, if any. Other sites may already have ended it."""
+        return (self.multicasts.current, self.multicasts.epoch) if self.multicasts.frozen else None
+
     def is_acknowledgement_awaited(self) -> bool:
         """Return whether a call of ``flush`` at another site waits for this one to acknowledge its deliveries."""
         return self._layers.flush_calls.is_waited_for

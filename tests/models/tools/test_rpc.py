@@ -282,3 +282,14 @@ async def test_an_idle_client_does_not_notice_its_exclusion(live: Live) -> None:
     client.node._process.line.fail("killed")
     with pytest.raises(vsync.Excluded, match="may be lost"):
         await client.call("one")
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_service_that_has_just_opened_is_found_from_every_node(live: Live) -> None:
+    """The nodes learn of a new group at different moments."""
+    nodes = await live.start()
+    for number, home in enumerate(nodes * 3):
+        service = tools.Service(home, f"service {number}")
+        service.entry(lambda request: 1, name="e")
+        async with service:
+            assert all(await asyncio.gather(*(tools.Client(node, service.name).call("e") for node in nodes)))
