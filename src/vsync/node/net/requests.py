@@ -22,6 +22,8 @@ async def status_of(address: str, network: Network) -> dict[str, Any]:
 
 async def answer_of(address: str, network: Network, question: F) -> F:
     """Send a node a request, and return its answer, a frame of the same class. Raise ``InputError`` without one."""
+    if "," in address:
+        raise InputError(f"{address!r} is a list of addresses: pass that of one node, such as {address.split(',')[0]}")
     answer: list[F] = []
 
     def received(connection: Connection, frame: Frame) -> None:
