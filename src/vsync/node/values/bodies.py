@@ -64,6 +64,13 @@ def bodies_in(batch: bytes) -> list[bytes]:
         return [_NO_BODY]
 
 
+def why_unreadable(error: Exception) -> str:
+    """Describe the error of decoding a body as an application's type, whose own checks may raise anything."""
+    if isinstance(error, MemoryError):  # the other members can read this body, so it must not be skipped here
+        raise error
+    return str(error) if isinstance(error, UNREADABLE) else repr(error)
+
+
 class NotAType(Refused, TypeError):
     """An application has passed something else where the type of its values belongs."""
 
