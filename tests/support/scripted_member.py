@@ -254,6 +254,8 @@ class World:
             address_of=lambda member: NODES[member.site - 1],
             status=lambda: {"sites": dict(enumerate(NODES)), **self.status},
             lookup=lookup,
+            _lookup=lookup,
+            _directory=directory,
             join=join,
             _running=process,
             _sending_process=process,

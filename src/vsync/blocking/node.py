@@ -17,7 +17,7 @@ from vsync import node as asynchronous
 from vsync.blocking.node_thread import Call, NodeThread, Work, awaited
 from vsync.blocking.threads import FORKED, Flag, Outcome, this_process, wait_for_any
 from vsync.errors import InputError
-from vsync.node.host.environment import SettingsArguments, settings_of
+from vsync.node.host.environment import SettingsArguments, anchored, settings_of
 from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools import LockLost
 from vsync.tools.data.queue_outcomes import RaisedInThread, is_interruption
@@ -90,6 +90,7 @@ class Node:
     def _submit(self, work: Work[T]) -> Call[T]:
         process = this_process()
         if (thread := self._threads.get(process)) is None:
+            self._settings = anchored(self._settings)  # for the next thread too, after ``close`` or a fork
             new = NodeThread(self._settings)
             if (thread := self._threads.setdefault(process, new)) is new:  # else another thread was faster
                 new.ended.wakers[partial(_forget, self._threads, new)] = None

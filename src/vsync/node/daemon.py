@@ -38,6 +38,7 @@ class Daemon:
     def __init__(self, settings: Settings, network: Network | None = None, local: Network | None = None) -> None:
         settings = overridden(settings, {})  # expands ~ in paths, as for a Node
         self.site = Embedded(settings, network)
+        self._socket = settings.socket
         self._local = local or UnixNetwork(settings.processes_max)
         self._about = AboutCache(self.site)
         self._clients: dict[ClientConnection, None] = {}
@@ -46,7 +47,7 @@ class Daemon:
     async def __aenter__(self) -> Self:
         await self.site.open()
         try:
-            self._stop_listening = await self._local.listen(self.site.settings.socket, self._accept)
+            self._stop_listening = await self._local.listen(self._socket, self._accept)
         except BaseException:
             await self.site.close()
             raise

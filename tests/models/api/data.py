@@ -20,7 +20,7 @@ class Body(msgspec.Struct, array_like=True):
 
     def __post_init__(self):
         if not self.is_readable:
-            raise ValueError(self.number)
+            raise (ValueError, AssertionError, KeyError)[self.number % 3](self.number)  # msgspec knows only the first
 
 
 def body_of(number, is_readable, size):
@@ -71,9 +71,11 @@ class SlowReplica(Replica):
 
 class ChunkedReplica(Replica):
     def save(self):
-        yield from (NOISE[: self.size], b"")
+        buffer = bytearray(NOISE[: self.size])
+        yield from (buffer, b"")
         self.disturb("save")
-        yield self._encoded(b"")
+        buffer[:] = self._encoded(b"")  # a chunk is valid only until the next is taken
+        yield buffer
 
     def load(self, chunks):
         assert chunks[:-1] == [NOISE[: self.size], b""], (

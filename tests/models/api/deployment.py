@@ -5,6 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
+from msgspec.structs import replace
+
+from vsync.node.values.settings import UNREAD_SECONDS_DEFAULT
 from vsync.testing import SteppedCluster
 
 from .history import NEVER, Fault
@@ -16,6 +19,8 @@ QUIET_SECONDS = 0.15
 LEASE_SECONDS = 0.8
 PATIENCE_SECONDS = 40
 UNREAD_SECONDS_MAX = 8
+RAISED_SECONDS_MAX = 36
+"""A value of `unread_seconds_max` above its default. With daemons, only they are given it."""
 
 
 class Deployment:
@@ -47,6 +52,8 @@ class Deployment:
 
     async def _main(self, node):
         self.nodes[node.number], started = node, []
+        if node.settings.socket and node.settings.unread_seconds_max == RAISED_SECONDS_MAX:
+            node.settings = replace(node.settings, unread_seconds_max=UNREAD_SECONDS_DEFAULT)
         async with asyncio.TaskGroup() as tasks:
             while True:
                 for program in self.programs:

@@ -5,11 +5,42 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
+import vsync
+
 from .deployment import QUIET_SECONDS, UNREAD_SECONDS_MAX
 from .history import INBOX, NEVER, Fault
 from .program import Life
 
 SMALL_BUFFER = 2**19  # a value of `unread_bytes_max`
+
+
+async def _enter(block):
+    async with block:
+        pass
+
+
+NODE_CALLS = {
+    "events": lambda node: anext(node.events()),
+    "receive": lambda node: node.receive(),
+    "added": lambda node: _enter(node.added()),
+    "join": lambda node: _enter(node.join("other")),
+    "monitor": lambda node: _enter(node.monitor()),
+    "monitor_majority": lambda node: _enter(node.monitor_majority()),
+    "lookup": lambda node: node.lookup("a"),
+    "kill": lambda node: node.kill("other"),
+    "cbcast": lambda node: node.cbcast("other", 0),
+    "flush": lambda node: node.flush(),
+}
+#: What an excluded member may do before its next call, each with the calls that have to raise afterwards.
+REACTIONS = {
+    "nothing": (lambda node, group, block: asyncio.sleep(0), NODE_CALLS),
+    "waits until it is ready": (lambda node, group, block: node.ready(), NODE_CALLS),
+    "sends in another task": (lambda node, group, block: asyncio.create_task(group.cbcast(0)), ("events", "receive")),
+    "sends": (lambda node, group, block: group.cbcast(0), ()),
+    "reads": (lambda node, group, block: anext(group), ()),
+    "acknowledges": (lambda node, group, block: node.acknowledge_exclusion(), ()),
+    "ends the block": (lambda node, group, block: block.aclose(), ()),
+}
 
 
 def check_queries(system):
@@ -33,6 +64,35 @@ def check_queries(system):
 
     for program in system.programs:
         system.run_at(program.node, ask(program.life))
+
+
+def check_exclusion_between_calls(system, number, reaction):
+    """A member that is excluded while it makes no call is told by its next one, and only by that.
+
+    The programs cannot show this, because one of their tasks is always in a call.
+    """
+    parent, (react, raising) = system.nodes[number], REACTIONS[reaction]
+
+    async def raises(call):
+        try:
+            with contextlib.suppress(TimeoutError, vsync.Refused):
+                async with asyncio.timeout(QUIET_SECONDS):
+                    await call
+        except vsync.Excluded:
+            return True
+        return False
+
+    async def check(method, call):
+        async with parent.spawn() as node, contextlib.AsyncExitStack() as block:
+            group = await block.enter_async_context(node.join(f"of {await node.ready()}"))
+            await parent.kill(group.name)
+            await asyncio.sleep(QUIET_SECONDS)
+            await raises(react(node, group, block))
+            raised = [await raises(call(node)) for _ in range(2)]
+            assert raised == [method in raising, False], f"after {reaction!r}, two calls of {method}() raise: {raised}"
+
+    for method, call in NODE_CALLS.items():
+        system.run_at(number, check(method, call))
 
 
 def check_staying(system, number):
@@ -79,7 +139,7 @@ def check_backpressure(system, sender, reader, places, *, catches_up):
             assert can_send(place, 0, 2), f"a multicast to {place!r} still waits after {life.process} has caught up"
     elif places:
         history.faults.append(Fault(reader.node, history.now(), ends_site=False))
-        system.wait(UNREAD_SECONDS_MAX + 2)
+        system.wait(system.options["unread_seconds_max"] + 2)
         assert life.process.exclusion, f"{life.process} blocks {places}, and is not excluded"
 
 
@@ -99,7 +159,9 @@ def check_slow_donor(system, node, *, hangs):
     donor.begin(Life.stop_reading, 0)
     replica.chunk_seconds = UNREAD_SECONDS_MAX / 2
     system.spawn(node, one_stream=False)
-    system.wait(UNREAD_SECONDS_MAX + 3)
+    system.wait(system.options["unread_seconds_max"] - 3)
+    assert not oldest.exclusion, f"{oldest} is excluded before the limit of its node: {oldest.exclusion}"
+    system.wait(6)
     assert bool(oldest.exclusion) == must_go, f"the slow donor {oldest} of {holders}: {oldest.exclusion or 'it stays'}"
     donor.ignored.clear()
     del replica.chunk_seconds

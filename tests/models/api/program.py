@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
+import sys
 
 import msgspec
 from attrs import frozen
@@ -34,6 +36,7 @@ HABITS = (
     "lingers",  # in the block of a group that it has left, until it joins again
     "fails to save",  # the first time
     "fails twice",  # after each exclusion, before it asks whether multicasts are lost
+    "calls sys.exit",  # in the block of its node
 )
 
 
@@ -89,8 +92,11 @@ class Program:
 
     async def run(self, parent: vsync.Node):
         while True:
-            async with parent.spawn() as node:
-                await self._run_until_exit(node)
+            with contextlib.suppress(SystemExit):
+                async with parent.spawn() as node:
+                    await self._run_until_exit(node)
+                    if "calls sys.exit" in self.design.habits:
+                        sys.exit()
             self.life.process.has_exited = not self.life.is_aborted
 
     async def _run_until_exit(self, node):
@@ -425,7 +431,7 @@ class Life:
 
     def _note_message(self, event, place):
         if isinstance(event, vsync.Unreadable):
-            multicast = self.history.multicasts[int(event.reason)]
+            multicast = self.history.multicasts[int(re.search(r"\d+", event.reason)[0])]
         else:
             multicast = self.history.multicasts[event.body.number]
             assert msgspec.structs.astuple(event.body) == multicast.body, f"the body of {multicast.call} has changed"

@@ -1,5 +1,6 @@
 """Has Hypothesis search and shrink a machine whose runs are slow. Its defaults suit runs of a millisecond.
 
+- Its first run makes the simplest choices, and so repeats one rule, whatever the seed. That run is skipped.
 - From its tenth run on, Hypothesis spends most runs on variations of an earlier one. So the searches here are short.
 - It shrinks all the choices behind a run, and needs thousands of tries for that. So it is given far fewer choices to
   shrink: which parts of the printed program to keep.
@@ -17,8 +18,9 @@ import logging
 import traceback
 from random import Random
 
-from hypothesis import Phase, find, seed, settings
+from hypothesis import Phase, assume, find, seed, settings
 from hypothesis import strategies as st
+from hypothesis.control import current_build_context
 from hypothesis.errors import NoSuchExample
 from hypothesis.stateful import run_state_machine_as_test
 
@@ -48,9 +50,14 @@ def first_failure(machine, first_seed, runs):
         report_multiple_bugs=False,
         derandomize=False,
     )
+
+    def unless_simplest():
+        assume(current_build_context().data.draw(st.sampled_from(range(200))))
+        return machine()
+
     try:
         for number in range(first_seed, first_seed + runs, RUNS_PER_SEARCH):
-            run_state_machine_as_test(seed(number)(machine), settings=brief)
+            run_state_machine_as_test(seed(number)(unless_simplest), settings=brief)
     except Exception as error:
         return error
     return None

@@ -33,7 +33,7 @@ from vsync.wire.parts import PART_BYTES
 
 from . import experiments, oracle
 from .data import REPLICAS
-from .deployment import NODES, UNREAD_SECONDS_MAX, Deployment
+from .deployment import NODES, RAISED_SECONDS_MAX, UNREAD_SECONDS_MAX, Deployment
 from .history import INBOX, History
 from .program import HABITS, SECRET, WRONG_CALLS, Design, Life
 from .searching import search
@@ -80,6 +80,7 @@ class PublicApi(RuleBasedStateMachine):
         usual_kind=kinds,
         state_bytes=st.just(0) | st.sampled_from([transfers.PIECE_BYTES * n for n in (1, transfers.WINDOW + 1)]),
         unread_bytes_max=st.sampled_from([2**25, experiments.SMALL_BUFFER]),
+        unread_seconds_max=st.sampled_from([UNREAD_SECONDS_MAX, RAISED_SECONDS_MAX]),
         pace=st.sampled_from([0.05, 0.01, 0.002, 0]),
         jitter=st.integers(0, 7),
     )
@@ -93,12 +94,14 @@ class PublicApi(RuleBasedStateMachine):
         usual_kind="cbcast",
         state_bytes=0,
         unread_bytes_max=2**25,
+        unread_seconds_max=UNREAD_SECONDS_MAX,
         pace=0,
         jitter=0,
     ):
         """Each node has a program in the groups, so the first rule finds something to disturb."""
         design = Design(tuple(groups), REPLICAS[replica], state_bytes, frozenset(habits), usual_kind)
-        self.system = Deployment(self.history, design, pace, jitter, daemons=daemons, unread_bytes_max=unread_bytes_max)
+        limits = {"unread_bytes_max": unread_bytes_max, "unread_seconds_max": unread_seconds_max}
+        self.system = Deployment(self.history, design, pace, jitter, daemons=daemons, **limits)
         programs = [self.system.spawn(node, one_stream=node == 2) for node in NODES]
         self.rest()
         return multiple(*programs)
@@ -265,6 +268,13 @@ class PublicApi(RuleBasedStateMachine):
         experiments.check_slow_donor(self.system, joiners_node, hangs=hangs)
         self.rest()
 
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, reaction=st.sampled_from([*experiments.REACTIONS]))
+    def exclude_between_calls(self, node, reaction):
+        self.has_experimented = True
+        self.rest()
+        experiments.check_exclusion_between_calls(self.system, node, reaction)
+
     # -- Faults: one at a time, so that progress is promised afterwards --------------------------
 
     @precondition(lambda self: self.system.is_whole)
@@ -322,6 +332,29 @@ class PublicApi(RuleBasedStateMachine):
 def test_the_public_api():
     """Every promise of `Node` and `Group` holds in every run."""
     search(PublicApi, effort.seed(), effort.runs(27, 400))
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+def test_no_call_hides_an_exclusion_or_reports_it_twice(daemons):
+    state = PublicApi()
+    state.start(daemons=daemons)
+    for reaction in experiments.REACTIONS:
+        state.exclude_between_calls(node=1, reaction=reaction)
+    state.teardown()
+
+
+def test_a_body_is_unreadable_whatever_its_type_raises():
+    state = PublicApi()
+    state.start()
+    state.all_multicast(calls=[("a", "abcast", is_wrong) for is_wrong in (False, True, True, True, False)])
+    state.teardown()
+
+
+def test_an_application_has_as_long_as_its_daemon_allows():
+    state = PublicApi()
+    state.start(daemons=True, unread_seconds_max=RAISED_SECONDS_MAX)
+    state.donate_slowly(joiners_node=1, hangs=True, is_alone=False)
+    state.teardown()
 
 
 def test_one_stream_has_a_batch_for_a_group_and_the_process_in_order():

@@ -8,11 +8,13 @@ import textwrap
 import pytest
 
 from support import effort
+from vsync.node.client import state
 from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.monitor import Monitor
 from vsync.node.client.outbox import Outbox
 from vsync.node.client.process import Process
+from vsync.node.client.stream import Stream
 from vsync.node.node import Node
 from vsync.node.server.memberships import Memberships
 from vsync.node.server.process_proxy import ProcessProxy
@@ -41,7 +43,12 @@ MISTAKES = {
     "a long batch loses its last body": (bodies.batch_of, "count = len(bodies)", "count = len(bodies := bodies[:16])"),
     "the largest body is refused": (Process.multicast, "> BODY_BYTES_MAX", ">= BODY_BYTES_MAX"),
     "a GBCAST is a CBCAST": (Group.gbcast, '["gbcast"]', '["cbcast"]'),
-    "an exit does not wait": (Node.__aexit__, "if error is None:", "if error:"),
+    "an exit does not wait": (Node._finish, "error is GeneratorExit", "True"),
+    "sys.exit does not wait": (Node._finish, "error is GeneratorExit", "error"),
+    "a read hides an exclusion": (Node.events, "self._checked_process(is_read=True)", "self._running()"),
+    "a failed assert ends the reader": (Stream._message, "except Exception", "except (ValueError, KeyError)"),
+    "a chunk is not copied": (state.as_bytes, "return bytes(data)", "return data"),
+    "the daemon's limit is ignored": (Process._handle_notice, "< notice.unread_seconds_max", "< 0"),
     "a joiner gets no configuration": (Memberships._has_joined, "group, configuration,", "group, {},"),
     "a monitor misses leaves": (
         ProcessProxy._handle_other,

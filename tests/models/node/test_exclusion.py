@@ -131,3 +131,30 @@ def test_fencing_tokens_increase_and_ids_differ_across_restarts(directories):
     simulate(main, faults=faults, directories=directories, seconds=13)
     assert len(tokens) == len(set(ids)) == 4
     assert tokens == sorted(set(tokens))
+
+
+def test_a_service_that_joins_again_leaves_the_exclusion_of_a_plain_group_to_the_program():
+    async def main(node):
+        service = tools.Service(node, "s", rejoin=True)
+        tools.Replicated(service, "r", Register)
+        async with service, node.join("g"), node.spawn() as other:
+            await other.kill("g")
+            await asyncio.sleep(3)
+            assert await other.lookup("s") == (await node.ready(),)
+            with pytest.raises(vsync.Excluded):
+                await node.lookup("g")
+        return "told"
+
+    assert simulate(main, nodes=1).results == {1: "told"}
+
+
+def test_added_reports_a_group_that_was_lost_before_it_was_handed_out():
+    async def main(node):
+        async with node.spawn() as guest, node.spawn() as host, host.join("g") as group:
+            await group.add(await guest.ready())
+            await node.kill("g")
+            with pytest.raises(vsync.Excluded):
+                await guest.added().__aenter__()
+        return "told"
+
+    assert simulate(main, nodes=1).results == {1: "told"}

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import dataclass
 
 import pytest
 
 import vsync
 from support import effort
 from support.node_clusters import counting
+from vsync import tools
 from vsync.check.checker import GuaranteeViolated
+from vsync.errors import VsyncError
 from vsync.testing import crashes, simulate
 from vsync_dev.mutants.catalogue import CODE
 
@@ -72,3 +75,72 @@ def test_a_simulation_ends_when_all_have_returned() -> None:
         return 10 * node.number
 
     assert simulate(main, seconds=10**9).results == {1: 10, 2: 20, 3: 30}
+
+
+@pytest.mark.parametrize("error", [SystemExit, KeyboardInterrupt, asyncio.CancelledError, KeyError])
+def test_the_block_of_a_node_waits_for_its_multicasts_however_it_ends(error):
+    async def main(node):
+        with pytest.raises(error):  # noqa: PT012
+            async with node.spawn() as sender:
+                for number in range(9):
+                    await (sender.gbcast if number % 2 else sender.abcast)(await node.ready(), number)
+                raise error
+        return [(await node.receive()).body for _ in range(9)]
+
+    assert simulate(main, daemons=True).results[2] == [*range(9)]
+
+
+def test_a_request_or_a_reply_that_fails_the_checks_of_its_type_ends_only_that_call():
+    @dataclass
+    class Positive:
+        value: int
+
+        def __post_init__(self):
+            assert self.value > 0
+
+    def lower(request):
+        return {"value": request.body.value - 1}
+
+    lower.__annotations__["request"] = tools.Request[Positive]
+
+    async def main(node):
+        (service := tools.Service(node, "s")).entry(lower)
+        async with service:
+            for value in (0, 1):
+                with pytest.raises(VsyncError, match=r"another type.*AssertionError"):
+                    await service.call("lower", {"value": value}, returns=Positive)
+            return await service.call("lower", Positive(2), returns=Positive)
+
+    assert simulate(main, nodes=1).results == {1: Positive(1)}
+
+
+def test_a_large_snapshot_may_reuse_its_buffer():
+    """It is large enough for a joiner to prefetch it."""
+    pages = [bytes([number]) * 40_000 for number in range(8)]
+
+    class Book:
+        pages = ()
+
+        def update(self, pages: list[bytes]):
+            self.pages = pages
+
+        def checkpoint(self):
+            def chunks(pages, buffer):
+                for page in pages:
+                    buffer[:] = page
+                    yield buffer
+
+            return tools.Snapshot(chunks(self.pages, bytearray()))
+
+        def restore(self, chunks):
+            self.pages = list(chunks)
+
+    async def main(node):
+        async with node.spawn() as other:
+            old, new = (tools.Replicated(tools.Service(each, "s"), "book", Book) for each in (node, other))
+            async with old.service:
+                await old.update(pages)
+                async with new.service:
+                    return new.data.pages == pages
+
+    assert simulate(main, nodes=1).results == {1: True}

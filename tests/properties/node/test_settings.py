@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 
 import pytest
 
-from vsync import Node, Settings
+from vsync import Node, Settings, blocking, tools
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.host.environment import settings_of
+from vsync.node.net.network import Network
+from vsync.node.net.requests import status_of
+from vsync.testing.local import free_addresses
 
 A, B = "127.0.0.1:7001", "127.0.0.1:7002"
 
@@ -101,3 +105,33 @@ def test_arguments_beside_a_settings_object_override_it() -> None:
     for wrong in ({"lease_seconds": 0}, {"seeds": [B]}, {"config": "node.toml"}):
         with pytest.raises(InputError, match=next(iter(wrong))):
             Node(settings, **wrong)
+
+
+@pytest.mark.sockets
+def test_relative_paths_do_not_follow_a_change_of_directory(tmp_path: Path, monkeypatch) -> None:
+    """That holds also where the absolute path would be too long for a socket."""
+    home, (address,) = tmp_path / ("long" * 30), free_addresses(1)
+    (away := home / "away").mkdir(parents=True)
+    monkeypatch.chdir(home)
+    settings = Settings(address=address, cluster=[address], socket="s", directory="data", trace="t", record="r")
+
+    async def main() -> None:
+        threaded = blocking.Node(socket="s")
+        async with Daemon(settings), Node(socket="s", directory="logs", journal="j") as node:
+            for _ in range(2):
+                await asyncio.to_thread(threaded.status)
+                await asyncio.to_thread(threaded.close)
+                monkeypatch.chdir(away)
+            async with node.spawn() as other:
+                tools.Recovery(service := tools.Service(other, "shop"))
+                async with service:
+                    pass
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+    assert list(away.iterdir()) == []
+    assert not (home / "s").exists()
+
+
+def test_a_list_in_place_of_one_address_is_called_a_list() -> None:
+    with pytest.raises(InputError, match=f"list of addresses.*such as {A}$"):
+        asyncio.run(status_of(f"{A},{B}", Network()))

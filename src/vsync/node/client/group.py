@@ -11,6 +11,7 @@ from types import MappingProxyType
 from typing import Generic, get_args
 
 from vsync.messages import Primitive
+from vsync.node.client.exclusions import Reporting
 from vsync.node.client.membership import Membership
 from vsync.node.client.outbox import Route, encode_body
 from vsync.node.client.process import Process
@@ -49,6 +50,7 @@ class Group(Generic[T]):
         self.me = process.address
         self._process = process
         self._membership = membership
+        self._reporting = Reporting([process] if membership.is_plain else [])
         self._try_append = process.outbox.try_append
         self._routes: dict[str, Route] = {kind: ((self.address,), kind) for kind in get_args(Primitive)}
 
@@ -95,7 +97,8 @@ class Group(Generic[T]):
         """
         route, data = self._routes["cbcast"], encode_body(body)
         if not self._try_append(route, data):
-            await self._process.multicast(route, data)
+            with self._reporting:
+                await self._process.multicast(route, data)
 
     async def abcast(self, body: T, *, uniform: bool = False) -> None:
         """Multicast in total order: all surviving members deliver ABCASTs in the same order.
@@ -111,7 +114,8 @@ class Group(Generic[T]):
         """
         route, data = self._routes["uniform" if uniform else "abcast"], encode_body(body)
         if not self._try_append(route, data):
-            await self._process.multicast(route, data)
+            with self._reporting:
+                await self._process.multicast(route, data)
 
     async def gbcast(self, body: T) -> None:
         """Multicast a message that is ordered with respect to all other multicasts, of any kind.
@@ -125,7 +129,8 @@ class Group(Generic[T]):
         """
         route, data = self._routes["gbcast"], encode_body(body)
         if not self._try_append(route, data):
-            await self._process.multicast(route, data)
+            with self._reporting:
+                await self._process.multicast(route, data)
 
     async def flush(self) -> None:
         """Wait until every earlier multicast of this process, to any group, has reached its destinations' nodes.
@@ -133,7 +138,8 @@ class Group(Generic[T]):
         Raises:
             Excluded: This member has failed, so the multicasts may be lost.
         """
-        await self._process.flush()
+        with self._reporting:
+            await self._process.flush()
 
     async def configure(self, key: str, value: str) -> None:
         """Set a key of the group's configuration, and wait until the ``Configured`` event has arrived here.
@@ -149,20 +155,23 @@ class Group(Generic[T]):
             Excluded: This member has failed.
         """
         self._require_member()
-        await self._process.ask(calls.Configure(self.name, key, value))
+        with self._reporting:
+            await self._process.ask(calls.Configure(self.name, key, value))
 
     async def add(self, process: Address) -> None:
         """Make another process a member, without a state transfer. It gets its ``Group`` from ``Node.added``.
 
         Args:
             process: The address of the process, as its ``Node.ready`` returns it. It needs no credentials.
+                One that has failed while it was in no group may be accepted, and a later view then removes it.
 
         Raises:
-            Refused: The process is a member already or has failed, or this member has left.
+            Refused: The process is a member already or is known to have failed, or this member has left.
             Excluded: This member has failed.
         """
         self._require_member()
-        await self._process.ask(calls.Add(self.name, process))
+        with self._reporting:
+            await self._process.ask(calls.Add(self.name, process))
 
     async def kill(self) -> None:
         """Make all members fail, including this one.
@@ -172,7 +181,8 @@ class Group(Generic[T]):
             Refused: This member has left.
         """
         self._require_member()
-        await self._process.ask(calls.Kill(self.name))
+        with self._reporting:
+            await self._process.ask(calls.Kill(self.name))
 
     async def leave(self) -> None:
         """Leave the group before the ``async with`` block ends. Iteration stops after this member's last event.
@@ -183,10 +193,12 @@ class Group(Generic[T]):
         Raises:
             Excluded: This member has failed.
         """
-        self._process.raise_if_ended()
+        with self._reporting:
+            self._process.raise_if_ended()
         if not self._membership.is_over:
             self._membership.is_leaving = True
-            await self._process.ask(calls.Leave(self.name, reads_on=True))
+            with self._reporting:
+                await self._process.ask(calls.Leave(self.name, reads_on=True))
 
     @property
     def _event_count(self) -> int:
@@ -194,6 +206,7 @@ class Group(Generic[T]):
         return self._membership.event_count
 
     def _require_member(self) -> None:
-        self._process.raise_if_ended()
+        with self._reporting:
+            self._process.raise_if_ended()
         if self._membership.is_leaving:
             raise Refused(f"this process has left {self.name!r}: join the group again")

@@ -60,7 +60,7 @@ class Recorder:
         self.path = path = Path(settings.journal)
         self._settings = settings
         rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
-        self._file = _JournalFile(path, "journal", Log(str(path)), rotation, private=True)
+        self._file = _JournalFile(path.absolute(), "journal", Log(str(path)), rotation, private=True)
         self._step = self._timers = 0
         self._site_calls = 0  # how often the application has called its site in this step
         self._within = 0  # which of these calls is running, if any

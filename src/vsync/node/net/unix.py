@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.node.host.environment import absolute
 from vsync.node.host.log import Log
 from vsync.node.net import sockets
 from vsync.node.net.network import CONNECTIONS_MAX, Connection, Network, describe_error
@@ -22,6 +23,8 @@ from vsync.node.values.frames import BYTES_MAX, framed
 
 MODE: Final = 0o660
 """The daemon's user and group may connect."""
+PATH_BYTES_MAX: Final = 103
+"""The longest path of a socket that all systems accept."""
 
 
 class UnixConnection(Connection):
@@ -104,22 +107,23 @@ class UnixConnection(Connection):
 
 
 class UnixNetwork(Network):
-    """The network whose addresses are the paths of sockets."""
+    """The network whose addresses are the paths of sockets. A relative one starts where the network was created."""
 
     def __init__(self, connections_max: int = CONNECTIONS_MAX) -> None:
         super().__init__(connections_max=connections_max)
+        self._folder = absolute("")
         if not hasattr(socket, "AF_UNIX"):
             raise InputError("this system has no Unix sockets, so it cannot use a daemon: leave out the setting socket")
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
         """Listen at a path. A stale socket of a killed daemon is replaced, but no other file."""
-        path = Path(address)
+        path = Path(self._folder, address)
         with contextlib.ExitStack() as opened:
             listening = opened.enter_context(sockets.new_socket(socket.AF_UNIX))
             try:
                 if _is_stale(path):
                     path.unlink()
-                listening.bind(address)
+                listening.bind(_short(path))
                 opened.callback(_remove, path, os.getpid())
                 path.chmod(MODE)
                 listening.listen(sockets.BACKLOG)
@@ -136,9 +140,16 @@ class UnixNetwork(Network):
     async def dial(self, address: str, connection: Connection) -> None:
         with contextlib.ExitStack() as opened:
             end = opened.enter_context(sockets.new_socket(socket.AF_UNIX))
-            end.connect(address)  # it never waits: with a full backlog, it fails
+            end.connect(_short(Path(self._folder, address)))  # it never waits: with a full backlog, it fails
             opened.pop_all()
         await asyncio.get_running_loop().create_unix_connection(lambda: connection, sock=end)
+
+
+def _short(path: Path) -> str:
+    """Return the path for a system call. One that is too long may fit if it starts at the working directory."""
+    if len(bytes(path)) <= PATH_BYTES_MAX:
+        return str(path)
+    return min(str(path), os.path.relpath(path), key=len)
 
 
 def _remove(path: Path, owner: int) -> None:
@@ -151,7 +162,7 @@ def _is_stale(path: Path) -> bool:
         with socket.socket(socket.AF_UNIX) as probe:
             probe.setblocking(False)
             try:
-                probe.connect(str(path))
+                probe.connect(_short(path))
             except ConnectionRefusedError:
                 return True
     return False

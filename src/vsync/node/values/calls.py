@@ -253,12 +253,14 @@ class About(_Tagged, frozen=True):
 class Ready(_Tagged, frozen=True):
     """The process has started. ``system`` names this run of the cluster, within which addresses are unique.
 
-    ``era`` is that of the last forced quorum. A later one comes with ``About``.
+    ``era`` is that of the last forced quorum. A later one comes with ``About``. ``unread_seconds_max`` is the setting
+    of the node, or 0 from an older release.
     """
 
     process: Address
     system: str = ""
     era: int = 0
+    unread_seconds_max: float = 0
 
 
 class Done(_Tagged, frozen=True):
