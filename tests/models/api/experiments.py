@@ -95,6 +95,23 @@ def check_exclusion_between_calls(system, number, reaction):
         system.run_at(number, check(method, call))
 
 
+def check_last_multicasts(system):
+    """A client that calls `sys.exit` loses nothing. The programs rarely show this: a member's leave waits anyway."""
+
+    async def check(parent):
+        async with parent.spawn() as receiver:
+            with contextlib.suppress(SystemExit):
+                async with parent.spawn() as sender:
+                    for send in (sender.gbcast, sender.abcast) * 2:
+                        await send(await receiver.ready(), 0)
+                    raise SystemExit
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(1):
+                    return [await receiver.receive() for _ in range(4)]
+
+    assert system.run_at(2, check(system.nodes[2])), "multicasts before sys.exit() are lost"
+
+
 def check_staying(system, number):
     """An embedded node that is done stays just if it would leave a single node without a majority."""
 

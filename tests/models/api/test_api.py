@@ -326,6 +326,8 @@ class PublicApi(RuleBasedStateMachine):
                     self.rest()
                     experiments.use_everything(self.system)
                     self.rest()
+                    if "calls sys.exit" in self.system.design.habits:
+                        experiments.check_last_multicasts(self.system)
 
 
 @pytest.mark.main
