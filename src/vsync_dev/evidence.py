@@ -28,6 +28,8 @@ WITH_OWN_TEST: Final = (
     "TraceLease",
     "TraceWatermarks",
     "TraceLifecycle",
+    "TraceGroupRpc",
+    "TraceReplicatedData",
     "TraceDurability",
     "TraceCbcast",
 )

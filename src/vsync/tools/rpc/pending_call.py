@@ -3,7 +3,7 @@
 Two things stand between an answer and the machine. The filters of the process may refuse a reply. And a member that
 migrates may pass the request on to an *heir*, whose answer or failure then counts as that of the member.
 
-Spec: CoordinatorCohort (the caller).
+Spec: GroupRpc.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
 """
 

@@ -1,6 +1,6 @@
 """A request, as an entry gets it, and the ways to answer it.
 
-Spec: CoordinatorCohort (Reply, PassOver, Decline).
+Spec: GroupRpc (Serve); CoordinatorCohort (Reply, PassOver, Decline).
 Paper: Birman and Joseph 1987, section 3.2.
 """
 

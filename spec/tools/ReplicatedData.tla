@@ -1,0 +1,139 @@
+--------------------------- MODULE ReplicatedData ----------------------------
+(****************************************************************************)
+(* Replicated data without a log. All members apply the updates in one      *)
+(* order, each at its own pace. A call has one of these kinds:              *)
+(*                                                                          *)
+(* "update" returns when all members have applied it, and "send" at once.   *)
+(* "plain" reads one replica: the caller's own, or any by a request. So do  *)
+(* current() and a read that is sent by ABCAST.                             *)
+(* "linearizable" then waits until all members have what it has read.       *)
+(* "local" is a look at item.data, which may be arbitrarily old.            *)
+(*                                                                          *)
+(* A version is a number of updates. What a read returns or raises is a     *)
+(* function of its version. Updates by CBCAST are left out. Replicas has    *)
+(* the updates that raise, and Reads the services with a log.               *)
+(*                                                                          *)
+(* Source: Birman and Joseph 1987, section 3.6.                             *)
+(* Needs: uniform ABCAST, GroupRpc, Lease, ViewChecks.                      *)
+(* Python: src/vsync/tools/data/replicated.py                               *)
+(****************************************************************************)
+EXTENDS Naturals, Sequences
+
+CONSTANT Process   \* the members, joiners and clients
+
+VARIABLES
+    order,         \* the updates that some member has applied, each as its index in calls
+    view,          \* the members
+    excluded,      \* the former members. They may run on without noticing.
+    applied,       \* by member, the version of its replica
+    calls,         \* the calls so far; see Call
+    confirmed      \* the latest version that an update or a linearizable read has shown
+
+replicas == <<order, view, excluded, applied>>
+vars     == <<replicas, calls, confirmed>>
+
+Writes    == {"update", "send"}
+ReadKinds == {"plain", "linearizable", "local"}
+
+UpdatesIn(k) == {order[i] : i \in 1..k}
+Returned     == {c \in DOMAIN calls : calls[c].hasReturned}
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* Member m was not yet excluded when the call began. A lease shows that by *)
+(* clocks. A view check or a multicast shows it without them.               *)
+HasLease(m, call)    == m \notin call.excluded
+PassesCheck(m, call) == m \notin call.excluded
+
+(* The replica of m has all that the caller has sent before.                *)
+IsDrained(m, call) == call.sent \subseteq UpdatesIn(applied[m])
+
+(* A linearizable read takes a lease too, but must not rely on it.          *)
+MayRead(m, call) ==
+    IF call.kind = "local" THEN m = call.by
+    ELSE /\ IsDrained(m, call)
+         /\ IF m = call.by THEN call.kind = "plain" => HasLease(m, call) ELSE PassesCheck(m, call)
+
+(* All members have version k. A caller learns that from the replies to its *)
+(* update, or to a barrier. It stays true, so a member may remember it.     *)
+IsEverywhere(k) == \A m \in view : applied[m] >= k
+
+(* That includes a read that raises: a KeyError can show a deletion.        *)
+WaitsForAll(call) == call.kind \in {"update", "linearizable"}
+
+(* A joiner gets all updates that come before its first view.               *)
+StateAtJoin == Len(order)
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+ReplicatedDataInit(founders) ==
+    /\ order = <<>> /\ view = founders /\ excluded = {} /\ applied = [p \in Process |-> 0]
+    /\ calls = <<>> /\ confirmed = 0
+
+(* Process p begins a call of the kind `kind` (it will raise: `raises`).    *)
+Call(p, kind, raises) ==
+    /\ raises => kind \in ReadKinds
+    /\ calls' = Append(calls,
+            [by |-> p, kind |-> kind, raises |-> raises, hasReturned |-> kind = "send",
+             versions |-> {},                              \* those found for it; in the end, the one that it shows
+             oldest |-> confirmed, excluded |-> excluded,  \* as they are at its beginning
+             sent |-> {c \in DOMAIN calls : calls[c].by = p /\ calls[c].kind = "send"}])
+    /\ UNCHANGED <<replicas, confirmed>>
+
+(* Member m applies the update c. The first to do so fixes its place.       *)
+Apply(m, c) ==
+    /\ m \in view \cup excluded /\ calls[c].kind \in Writes /\ c \notin UpdatesIn(applied[m]) /\ IsDrained(m, calls[c])
+    /\ IF applied[m] < Len(order) THEN order[applied[m] + 1] = c /\ UNCHANGED <<order, calls>>
+       ELSE order' = Append(order, c) /\ calls' = [calls EXCEPT ![c].versions = {Len(order')}]
+    /\ applied' = [applied EXCEPT ![m] = @ + 1] /\ UNCHANGED <<view, excluded, confirmed>>
+
+(* Member m reads its replica for the call c. After a failure, a cohort may *)
+(* repeat that, even if the call has returned.                              *)
+Read(m, c) ==
+    /\ m \in view \cup excluded /\ calls[c].kind \in ReadKinds /\ MayRead(m, calls[c])
+    /\ calls' = IF c \in Returned THEN calls ELSE [calls EXCEPT ![c].versions = @ \cup {applied[m]}]
+    /\ UNCHANGED <<replicas, confirmed>>
+
+(* The call c returns or raises, and shows version k.                       *)
+Return(c, k) ==
+    /\ c \notin Returned /\ k \in calls[c].versions
+    /\ WaitsForAll(calls[c]) => IsEverywhere(k) /\ PassesCheck(calls[c].by, calls[c])
+    /\ calls' = [calls EXCEPT ![c].hasReturned = TRUE, ![c].versions = {k}] /\ UNCHANGED replicas
+    /\ confirmed' = IF calls[c].kind \in {"update", "linearizable"} /\ k > confirmed THEN k ELSE confirmed
+
+(* Process m joins. If no member is left, the data is lost.                 *)
+Join(m) ==
+    /\ m \notin view \cup excluded /\ view # {} /\ view' = view \cup {m}
+    /\ applied' = [applied EXCEPT ![m] = StateAtJoin] /\ UNCHANGED <<order, excluded, calls, confirmed>>
+
+(* The group continues without member m.                                    *)
+Exclude(m) ==
+    m \in view /\ view' = view \ {m} /\ excluded' = excluded \cup {m} /\ UNCHANGED <<order, applied, calls, confirmed>>
+
+ReplicatedDataNext ==
+    \/ \E p \in Process : Join(p) \/ Exclude(p) \/ \E kind \in Writes \cup ReadKinds, raises \in BOOLEAN : Call(p, kind, raises)
+    \/ \E c \in DOMAIN calls : (\E m \in Process : Apply(m, c) \/ Read(m, c)) \/ \E k \in 0..Len(order) : Return(c, k)
+
+ReplicatedDataSpec == (\E founders \in SUBSET Process : ReplicatedDataInit(founders)) /\ [][ReplicatedDataNext]_vars
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+AllShown(kinds, Holds(_, _)) == \A c \in Returned : calls[c].kind \in kinds => \A k \in calls[c].versions : Holds(calls[c], k)
+
+(* Linearizability. No update or linearizable read shows an older version   *)
+(* than one that had ended before it began.                                 *)
+LinearizableInv == AllShown({"update", "linearizable"}, LAMBDA call, k : k >= call.oldest)
+
+(* Fresh Reads. Nor does a plain read. But it may show more than a later    *)
+(* read at another member.                                                  *)
+FreshReadsInv == AllShown({"plain"}, LAMBDA call, k : k >= call.oldest)
+
+(* Read Your Writes. A read shows all that its caller has sent before.      *)
+ReadYourWritesInv == AllShown({"plain", "linearizable"}, LAMBDA call, k : call.sent \subseteq UpdatesIn(k))
+
+THEOREM ReplicatedDataSpec => [](LinearizableInv /\ FreshReadsInv /\ ReadYourWritesInv)
+=============================================================================

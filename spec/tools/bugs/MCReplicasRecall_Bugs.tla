@@ -1,0 +1,12 @@
+------------------------ MODULE MCReplicasRecall_Bugs ------------------------
+(****************************************************************************)
+(* Planted bugs of ReplicasRecall. Each is put in place of a definition.    *)
+(****************************************************************************)
+EXTENDS MCReplicasRecall
+
+(* A member need not recall the joiners of a donor that is gone.            *)
+RecallsNobody(d) == FALSE
+
+(* A joiner leaves, although another member is leaving on its word.         *)
+LeavesAfterVouching(r) == r.agreeing \cap In = {}
+=============================================================================

@@ -1,0 +1,20 @@
+-------------------------- MODULE MCReplicasRecall ---------------------------
+(****************************************************************************)
+(* Bounds for model checking ReplicasRecall: the first members, and who may *)
+(* crash. Members join in the order of rank, after the first update.        *)
+(****************************************************************************)
+EXTENDS ReplicasRecall
+
+CONSTANTS Founders, Fragile
+
+Next ==
+    \E p \in Member :
+        \/ Acts(p)
+        \/ p \in Fragile /\ Crash(p) /\ UNCHANGED recallVars
+        \/ \E q \in Member : p \notin Founders /\ status[p - 1] # "out" /\ applied[q] = {1} /\ JoinFrom(p, q)
+
+Spec == ReplicasRecallInit(Founders) /\ [][Next]_<<vars, recallVars>>
+
+SometimesRecalledInv == \A r \in recalls : r.joiner \in In /\ MayDiffer(r) => MustStay(r)
+SometimesWarnsInv    == warned = {}
+=============================================================================
