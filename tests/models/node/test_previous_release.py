@@ -2,12 +2,15 @@
 
 import asyncio
 import gzip
+import signal
+from collections import Counter, defaultdict
 from pathlib import Path
 
 import pytest
 
 from models.node.v0_1_0_2 import shop
 from models.node.v0_3_0 import tickets
+from models.node.v0_7_0 import plant
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from support.previous_release import command_of_previous_release
 from vsync.node.net.peers import Peers
@@ -91,6 +94,62 @@ def test_a_cluster_of_0_3_0_is_upgraded_node_by_node_under_load(tmp_path):
 
     asyncio.run(run())
     assert len(set(drawn)) == len(drawn)
+
+
+@pytest.mark.long
+@pytest.mark.sockets
+def test_a_service_of_0_7_0_with_all_tools_is_upgraded_member_by_member_under_load(tmp_path):
+    """A new member is also stopped beside old ones, and beside new ones. It cuts off no payment."""
+    old, new = command_of_previous_release(tmp_path, plant.__file__, "0.7.0"), [*PYTHON, plant.__file__]
+    seen = defaultdict(list)
+
+    async def read(cluster):
+        number, line = await cluster.line()
+        what, value = line.split()
+        seen[what].append(value)
+        return number, what, value
+
+    async def each_works(cluster, numbers):
+        """Wait until each of these nodes has used all tools three times in a view with just them."""
+        missing = Counter(dict.fromkeys(numbers, 3))
+        while +missing:
+            number, what, value = await read(cluster)
+            missing[number] -= (what, value) == ("members", str(len(numbers)))
+
+    async def stop(cluster, number):
+        """Return how many payments that has cut off, and of how many the outcome is unknown."""
+        cut, unknown = len(seen["cut"]), len(seen["unknown"])
+        cluster.processes[number].send_signal(signal.SIGUSR1)
+        while (await read(cluster))[:2] != (number, "left"):
+            pass
+        assert await cluster.processes[number].wait() == 0
+        await cluster.kill(number)
+        assert b"Traceback" not in cluster.errors[number], cluster.errors[number].decode()
+        return len(seen["cut"]) - cut, len(seen["unknown"]) - unknown
+
+    async def run():
+        stops = []
+        async with LocalCluster((), 3, directory=f"{tmp_path}/{{number}}") as cluster, asyncio.timeout(400):
+            cluster.commands = dict.fromkeys(cluster.addresses, old)
+            await cluster.start()
+            await each_works(cluster, {1, 2, 3})
+            for number in (1, 1, 2, 3, 1):
+                stops.append(await stop(cluster, number))
+                await each_works(cluster, {1, 2, 3} - {number})
+                cluster.commands[number] = new
+                await cluster.start(number)
+                await each_works(cluster, {1, 2, 3})
+            tickets = set(seen["ticket"])
+            while not all(tickets.issubset(seen[what]) for what in ("job", "alarm")):
+                await read(cluster)
+            assert not any(b"Traceback" in errors for errors in cluster.errors.values())
+        return stops
+
+    stops = asyncio.run(run())
+    print(stops, seen["left"], {what: len(values) for what, values in seen.items()})
+    assert (stops[1][0], stops[4]) == (0, (0, 0))
+    for what in ("ticket", "total", "locked", "balance", "payment"):  # a lost update would show as a repetition
+        assert len(set(seen[what])) == len(seen[what]) > 0, what
 
 
 @pytest.fixture
