@@ -9,9 +9,10 @@
 (* reply, or until each member has sent a null reply or failed.             *)
 (*                                                                          *)
 (* A member that is told to stop finishes the action if it has begun it.    *)
-(* Otherwise it declines when its turn comes, and the next one acts. It may *)
-(* also leave before it has seen the request. So it says farewell, which    *)
-(* tells the cohorts that it leaves no action half done.                    *)
+(* Otherwise it declines when its turn comes, if a cohort follows it. Once  *)
+(* it is leaving, it declines without one, too. It may also leave before it *)
+(* has seen the request. So it says farewell, which tells the cohorts that  *)
+(* it leaves no action half done.                                           *)
 (*                                                                          *)
 (* Virtual synchrony is assumed: a multicast reaches all its destinations   *)
 (* before the failure of its sender, or none. So replies and failures are   *)
@@ -35,9 +36,11 @@ VARIABLES
     crashed,       \* the members that have crashed or left
     acting,        \* the participants that have begun to act
     stopping,      \* the members that have been told to stop
+    needs,         \* those of them that have to run this request themselves
+    leaving,       \* the stopping members whose block has ended
     draining       \* those of them that had begun to act by then
 
-vars == <<events, read, crashed, acting, stopping, draining>>
+vars == <<events, read, crashed, acting, stopping, needs, leaving, draining>>
 
 Everybody   == Member \cup {Caller}
 Participant == {Line[i] : i \in DOMAIN Line}
@@ -64,10 +67,15 @@ Coordinates(p) ==
 Cleared(p) == Seen(p, "decline") \cup Seen(p, "farewell")
 InDoubt(p) == \E i \in DOMAIN Line : Line[i] = p /\ \E j \in 1..(i - 1) : Line[j] \notin Cleared(p)
 
-(* The code accepts more: a stopping member may act for its own process,    *)
-(* if no cohort follows it, or beside a cohort of release 0.7.0. For such a *)
-(* request, Stop(p) stands for a later moment, after Act(p).                *)
-Accepts(p) == p \notin stopping
+(* A participant after p stands by, as far as p knows.                      *)
+HasCohort(p) == \E i, j \in DOMAIN Line : i < j /\ Line[i] = p /\ Line[j] \notin Seen(p, "fail")
+
+(* Member p would begin the action. A decline is final.                     *)
+Accepts(p) ==
+    \/ p \notin stopping
+    \/ p \in needs
+    \/ ~ HasCohort(p) /\ p \notin leaving \cup Made("decline")
+
 ReplyGoesTo == Everybody
 PassesOver(p) == p \notin Participant
 
@@ -80,19 +88,19 @@ Unanswered == ~ Answered /\ Member \subseteq Seen(Caller, "null") \cup Gone(Call
 (****************************************************************************)
 CohortInit ==
     /\ events = <<>> /\ read = [p \in Everybody |-> 0]
-    /\ crashed = {} /\ acting = {} /\ stopping = {} /\ draining = {}
+    /\ crashed = {} /\ acting = {} /\ stopping = {} /\ needs = {} /\ leaving = {} /\ draining = {}
 
 Say(kind, p, to) ==
     /\ p \notin Made(kind)
     /\ events' = Append(events, Event(kind, p, to))
-    /\ UNCHANGED <<read, crashed, acting, stopping, draining>>
+    /\ UNCHANGED <<read, crashed, acting, stopping, needs, leaving, draining>>
 
 (* Member p takes itself for the coordinator, and begins the work.          *)
 Act(p) ==
     /\ p \notin crashed \cup acting
     /\ Coordinates(p) /\ Accepts(p)
     /\ acting' = acting \cup {p}
-    /\ UNCHANGED <<events, read, crashed, stopping, draining>>
+    /\ UNCHANGED <<events, read, crashed, stopping, needs, leaving, draining>>
 
 (* Member p replies.                                                        *)
 Reply(p)    == p \in acting \ crashed /\ Say("reply", p, ReplyGoesTo)
@@ -107,17 +115,27 @@ Exclude(p)  == p \in crashed /\ Say("fail", p, Everybody)
 Read(p) ==
     /\ p \notin crashed /\ read[p] < Len(events)
     /\ read' = [read EXCEPT ![p] = @ + 1]
-    /\ UNCHANGED <<events, crashed, acting, stopping, draining>>
+    /\ UNCHANGED <<events, crashed, acting, stopping, needs, leaving, draining>>
 
 (* Member p crashes.                                                        *)
-Crash(p) == crashed' = crashed \cup {p} /\ UNCHANGED <<events, read, acting, stopping, draining>>
+Crash(p) ==
+    /\ crashed' = crashed \cup {p}
+    /\ UNCHANGED <<events, read, acting, stopping, needs, leaving, draining>>
 
-(* Member p is told to stop.                                                *)
+(* Member p is told to stop. Whether it needs the request depends on its    *)
+(* other work, which may have made this call. So both cases are explored.   *)
 Stop(p) ==
     /\ p \notin crashed \cup stopping
     /\ stopping' = stopping \cup {p}
+    /\ needs' \in {needs, needs \cup ({p} \ acting)}
+    /\ UNCHANGED <<events, read, crashed, acting, leaving, draining>>
+
+(* The block of p ends. It waits for what it has begun, and what it needs.  *)
+BeginLeaving(p) ==
+    /\ p \in stopping \ (crashed \cup leaving)
+    /\ leaving' = leaving \cup {p}
     /\ draining' = draining \cup ({p} \cap acting)
-    /\ UNCHANGED <<events, read, crashed, acting>>
+    /\ UNCHANGED <<events, read, crashed, acting, stopping, needs>>
 
 (* It is the turn of p, which leaves the action to the next participant.    *)
 Decline(p) ==
@@ -128,11 +146,11 @@ Decline(p) ==
 (* Member p leaves. That is no part of Work: other requests may keep it for *)
 (* any time, and this call must not wait for them.                          *)
 Leave(p) ==
-    /\ p \in stopping \ crashed
-    /\ p \in draining => p \in Made("reply")
+    /\ p \in leaving \ crashed
+    /\ p \in draining \cup (needs \cap acting) => p \in Made("reply")
     /\ crashed' = crashed \cup {p}
     /\ events' = Append(events, Event("farewell", p, Member))
-    /\ UNCHANGED <<read, acting, stopping, draining>>
+    /\ UNCHANGED <<read, acting, stopping, needs, leaving, draining>>
 
 Work ==
     \/ \E p \in Member : Act(p) \/ Reply(p) \/ PassOver(p) \/ Decline(p) \/ Exclude(p)
@@ -172,7 +190,7 @@ CallEndsInv == (~ ENABLED <<Work>>_vars) => Answered \/ Unanswered
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)
-CoordinatorCohortNext == Work \/ \E p \in Member : Crash(p) \/ Stop(p) \/ Leave(p)
+CoordinatorCohortNext == Work \/ \E p \in Member : Crash(p) \/ Stop(p) \/ BeginLeaving(p) \/ Leave(p)
 
 CoordinatorCohortSpec == CohortInit /\ [][CoordinatorCohortNext]_vars
 

@@ -30,7 +30,7 @@ C(a) == INSTANCE CoordinatorCohort WITH
     events <- [i \in DOMAIN state.events |->
                 [kind |-> state.events[i][1], by |-> state.events[i][2], to |-> {a.p}]],
     read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {},
-    stopping <- {}, draining <- {}
+    stopping <- {}, needs <- {}, leaving <- {}, draining <- {}
 Memory == [state.applied EXCEPT !.results = Set(@)]
 W == INSTANCE SessionWrites WITH
     Window <- 3, Commits <- Nat, isOver <- FALSE, outcomes <- state.outcomes,
