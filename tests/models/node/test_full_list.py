@@ -4,11 +4,12 @@ import asyncio
 
 import pytest
 
-from models.node.test_node_changes import admin, join, stop, works
+from models.node.test_node_changes import admin, join, roles, stop, works
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
-from vsync.node.supervision import absences, node_changes
+from vsync.node.net.requests import answer_of
+from vsync.node.supervision import absences, enrolment, node_changes
 
 
 @pytest.fixture(autouse=True)
@@ -139,3 +140,52 @@ async def test_a_client_that_an_operator_removes_stays_out(live: Live):
     await client(live, 3)
     assert all("has been removed" in live.supervisor(number).failure for number in (2, 3))
     assert hosts(live) == {1}
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_client_that_is_displaced_as_it_moves_adds_itself_again(live: Live):
+    """It has seen its entry, which is gone when its request for the new address arrives."""
+
+    async def overtaken(address, network, request):
+        if request.action == "move":
+            await admin(live).add("127.0.0.1:8001", voting=False)
+        return await answer_of(address, network, request)
+
+    await fill(live)
+    await stop(live, 3)
+    live.patch.setattr(enrolment, "answer_of", overtaken)
+    moved = await client(live, directory=live.folder / "3")
+    await stop(live, 2)
+    await until(lambda: moved.status()["ready"])
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_displaced_client_remembers_its_role_across_a_restart(live: Live):
+    """Only its entry has made it a non-voter, and it warns that its settings say otherwise."""
+    await fill(live, directory="")
+    await stop(live, 3)
+    assert "staying a non-voter" not in live.caplog.text
+    await join(live, 3)
+    await until(lambda: "staying a non-voter" in live.caplog.text)
+    await stop(live, 3)
+    await client(live)
+    waiting = await join(live, 3)
+    await until(lambda: "the limit" in waiting.status()["waits_for"])
+    await stop(live, 3)
+    await stop(live, 2)
+    await (await join(live, 3)).ready()
+    assert roles(live.nodes[1]) == ["voter", "non-voter", "non-voter"]
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_change_of_the_list_does_not_wait_for_clients_that_have_gone(live: Live):
+    """The voter is away for a moment. Each of their hosts would take seconds to time out."""
+    await fill(live)
+    operator = admin(live, timeout_seconds=5)
+    await operator.nodes()
+    for number in (2, 3):
+        await stop(live, number)
+        live.cuts.add(("the operator", live.addresses[number - 1]))
+    live.crash(1)
+    await live.start(1)
+    await operator.add("127.0.0.1:8001")

@@ -380,3 +380,10 @@ async def test_a_stuck_queue_names_the_holder_of_the_lock_that_its_worker_awaits
         assert str(client.node._process.address) in dict(rows)["sessions"]
         for waiter in waiters:
             waiter.cancel()
+
+
+@cluster_test(worlds=PLAIN, trace="")
+async def test_a_node_outside_the_view_does_not_claim_that_there_are_no_services(live: Live) -> None:
+    await live.start(2)
+    with pytest.raises(InputError, match="because it waits for"):
+        await Run(live).lines()

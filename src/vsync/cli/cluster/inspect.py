@@ -110,7 +110,10 @@ class Report:
         """Read and print what was asked for."""
         arguments = self._arguments
         if arguments.service is None:
-            services = services_in(await status_of(arguments.address, network))
+            node = await status_of(arguments.address, network)
+            if not node["view"]:
+                raise InputError(f"{arguments.address} cannot list services, because it waits for {node['waits_for']}")
+            services = services_in(node)
             rows = [{"name": name, "members": members} for name, members in services.items()]
             self._print("services", rows, text.service_line)
             return

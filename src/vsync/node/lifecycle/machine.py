@@ -470,6 +470,7 @@ class LifecycleMachine(LifecycleState):
         roster, stored = self.roster, self.stored
         if (stored.cluster, stored.number) != (roster.cluster, roster.number):
             stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks, logs=stored.logs)
+        stored = replace(stored, is_non_voter=roster.is_non_voter)
         return self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
 
     def _restore_roster(self, stored: StoredState) -> None:
@@ -485,6 +486,7 @@ class LifecycleMachine(LifecycleState):
         if not stored.latest_list and is_fixed and (stored.cluster, stored.number) != (roster.cluster, roster.number):
             raise ForeignState(foreign)
         listed = stored.latest_list or roster.listed
+        roster.is_non_voter |= stored.is_non_voter
         roster.restore(stored.cluster, listed, stored.number, stored.added, stored.founders)
         roster.has_run = bool(stored.system)
         # The list has this address under one number, and the owner of the directory under another.

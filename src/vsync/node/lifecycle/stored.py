@@ -41,6 +41,7 @@ class StoredState(msgspec.Struct, frozen=True):
         promised: The latest generation to which it has pledged itself since that view.
         proposed: The lists that it has accepted or pledged itself to since that view.
         lease_ms: The longest lease that it may have granted.
+        is_non_voter: Its last entry was that of a non-voter, so it asks for a new one if ``nodes`` has none.
         checksum: Used only in the file.
     """
 
@@ -62,6 +63,7 @@ class StoredState(msgspec.Struct, frozen=True):
     promised: int = 0
     proposed: tuple[NodeList, ...] = ()
     lease_ms: int = 0
+    is_non_voter: bool = False
     checksum: bytes = b""
 
     @property

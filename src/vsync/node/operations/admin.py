@@ -59,7 +59,7 @@ class NodeInfo:
 class Admin:
     """Lists and changes the nodes of a running cluster: ``await Admin("10.0.0.1:7001").add("10.0.0.4:7001")``.
 
-    A change returns when all running nodes have stored it. If the node that was asked fails meanwhile, the others are
+    A change returns when all running nodes have stored it. If the node that was asked fails meanwhile, the voters are
     asked.
 
     Args:
@@ -241,7 +241,9 @@ class Admin:
     async def _ask(self, address: str, request: Nodes) -> NodesAnswer:
         answer = (await answer_of(address, self._network, request)).answer
         assert answer is not None
-        self._contacts = list(dict.fromkeys([address, *self._contacts, *(n.address for n in answer.nodes.nodes)]))
+        # Non-voters may be clients that have long gone, and each would use up seconds of the timeout.
+        further = [node.address for node in answer.nodes.nodes if node.role != "non-voter"]
+        self._contacts = list(dict.fromkeys([address, *self._contacts, *further]))
         if answer.running:  # the list is current, so forget the nodes that are gone
             self._contacts[1:] = [each for each in self._contacts[1:] if node_at(answer.nodes, each)]
         return answer

@@ -135,6 +135,8 @@ class Enrolment:
         elif was_listed and not roster.is_removed:
             request = Nodes("move", number=roster.number, machine=settings.machine, voting=settings.voting)
             _, moved = await self._ask(address, request)
+            if roster.is_removed:
+                return  # the answer has shown that it has lost its entry meanwhile, so there is nothing to move
             if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
                 why = f"cannot become the address of node {roster.number}, because {moved.refusal}"
                 if STILL_RUNNING in moved.refusal and settings.directory:  # and systemd may start it again
