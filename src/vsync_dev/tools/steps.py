@@ -34,9 +34,14 @@ Step = tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]
 
 
 @contextlib.contextmanager
-def recorded() -> Iterator[set[str]]:
-    """Gives the different steps that are taken while the block lasts, as lines of a trace."""
+def recorded(on_line: Callable[[str], None] = lambda line: None) -> Iterator[set[str]]:
+    """Gives the different steps that are taken in the block, as lines of a trace. ``on_line`` gets all, in order."""
     lines, planting = set[str](), Planting()
+
+    def add(taken: Iterator[Step]) -> None:
+        for line in map(line_of, taken):
+            lines.add(line)
+            on_line(line)
 
     def wrap(owner: object, name: str, describe: Callable[..., Iterator[Step]]) -> None:
         method = getattr(owner, name)
@@ -47,9 +52,9 @@ def recorded() -> Iterator[set[str]]:
             try:
                 result = method(machine, *given, **named)
             except Refused as refusal:
-                lines.update(map(line_of, describe(name, before, machine, refusal, *arguments, **named)))
+                add(describe(name, before, machine, refusal, *arguments, **named))
                 raise
-            lines.update(map(line_of, describe(name, before, machine, result, *arguments, **named)))
+            add(describe(name, before, machine, result, *arguments, **named))
             return result
 
         planting.setattr(owner, name, taken)

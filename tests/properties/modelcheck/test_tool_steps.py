@@ -48,10 +48,12 @@ NO_STEP = {
 }
 
 
-def steps_of(driver, seed: int = 0) -> set[str]:
+def steps_of(driver, seed: int = 0) -> list[str]:
+    """The steps in the order in which they were taken."""
     if driver not in MACHINES.values():
-        return {*map(steps.line_of, driver(Random(seed)))}
-    with steps.recorded() as lines:
+        return [*map(steps.line_of, driver(Random(seed)))]
+    lines = []
+    with steps.recorded(lines.append):
         driver(Random(seed))
     return lines
 
@@ -98,7 +100,7 @@ def test_the_inputs_reach_each_action_and_each_answer():
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("seed", seeds(1, 8))
+@pytest.mark.parametrize("seed", seeds(2, 12))
 def test_tlc_allows_each_step(seed):
     """A failure shows the shortest step that is rejected."""
     rejected = forbidden({step for driver in DRIVERS for step in steps_of(driver, seed)})
@@ -180,18 +182,9 @@ MISTAKES = {
 }  # fmt: skip
 
 
-def suspects(wrong: set[str], right: set[str]) -> list[str]:
-    """A few new steps, to save time. The one at which the runs part is likely to begin as one of the right run did."""
-
-    def start(step: str) -> str:
-        return repr(json.loads(step)["before"])
-
-    lost = {*map(start, right - wrong)}
-    return sorted(wrong - right, key=lambda step: (start(step) not in lost, len(step), step))[:20]
-
-
 @pytest.mark.java
 def test_tlc_rejects_each_planted_mistake():
+    """It does so at the first step that differs from the right run."""
     assert MISTAKES.keys() == {*DRIVERS}
     taken = {}
     for driver, mistakes in MISTAKES.items():
@@ -199,6 +192,6 @@ def test_tlc_rejects_each_planted_mistake():
         for name, mistake in mistakes.items():
             with pytest.MonkeyPatch.context() as patch:
                 plant(patch, *mistake)
-                taken[name] = suspects(steps_of(driver), right)
-    rejected = set(forbidden(set().union(*taken.values())))
-    assert [name for name, own in taken.items() if rejected.isdisjoint(own)] == []
+                taken[name] = next(step for step, other in zip(steps_of(driver), right, strict=True) if step != other)
+    rejected = forbidden(taken.values())
+    assert [name for name, step in taken.items() if step not in rejected] == []

@@ -17,7 +17,7 @@ from vsync.types import Address
 PROCESSES = [Address.of_site(number).process(1) for number in (1, 2, 3, 4)]
 PERMITS = {"lock": 1, "other": 1, "pair": 2}
 PATHS = [(1,), (1, 1), (1, 2), (1, 1, 1), (1, 1, 2), (2,)]
-REQUESTS_MAX = 7  # TLC's time grows quickly with them
+REQUESTS_MAX = 9  # TLC's time grows quickly with them
 
 
 def some(random: Random, values, chance: float = 0.7) -> list:
@@ -66,13 +66,16 @@ class _SemaphoreUsers:
         if not of_sessions:
             return
         name, old = self.random.choice(of_sessions)
+        self.sent.remove((name, old))
         claim = replace(self.new_claim(name), session=old.session, ticket=old.ticket, token=old.token * old.holds)
         mistake = self.random.randrange(12)
         if mistake == 0:
             claim.process, claim.number, claim.task = old.process, old.number, claim.number
         elif mistake == 1:
             claim.ticket, claim.token = claim.number, self.machine.tokens + 1
-        self.sent.remove((name, old))
+        elif mistake < 5 and self.machine.grace_mark:
+            name, other = self.random.choice(self.claims or [(name, old)])
+            claim.ticket, claim.token, claim.permits = claim.number, other.token, other.permits
         self.sent.append((name, claim))
         self.machine.claim(name, claim)
 
@@ -129,7 +132,7 @@ def semaphores(random: Random) -> None:
 def locks(random: Random) -> None:
     """Three levels, scans and ages, in two stores. A transaction asks or commits only while nothing within it waits."""
     machine = LocksMachine()
-    for number in range(400):
+    for number in range(500):
         present, store = machine.held + machine.waiting, random.choice("ssssst")
         key, writes = random.choice(["a", "a", "ab", "b"]), random.random() < 0.6
         new = Lock(random.choice(PROCESSES[:2]), random.choice(PATHS), key, writes, number, store, "s")
@@ -137,7 +140,7 @@ def locks(random: Random) -> None:
         if random.random() < 0.2:
             new = replace(new, key=random.choice(["", "a"]), writes=False, is_prefix=True)
         old = random.choice([*present, new])
-        match random.choices(["ask", "end", "withdraw", "fail", "join"], [30, 12, 3, 1, 1])[0]:
+        match random.choices(["ask", "end", "withdraw", "fail", "join"], [45, 12, 3, 1, 1])[0]:
             case "ask" if len(present) < REQUESTS_MAX and not any(x.descends_from(new) for x in machine.waiting):
                 machine.ask(new)
             case "end":
