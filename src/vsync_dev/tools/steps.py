@@ -103,13 +103,13 @@ def _locks(
         waiting = sorted([x for x in waiting if x.store != given[0]] + given[2], key=order_of)
     requests = [*waiting, replace(given[0], order=after.requests)] if method == "ask" else waiting
     ids = {x: position for position, x in enumerate(requests, start=1)}
-    ages = sorted({0, *(x.age for x in (*held, *requests, *after.held, *after.waiting))})
+    ages = _ages([*held, *requests, *after.held, *after.waiting])
 
     def lock(x: Lock) -> dict[str, Any]:
         key = [numbers[each] for each in (("store", x.store), *x.key)]
         of = [numbers[x.process, x.home, each] for each in x.path]
         mode = {"writes": x.writes, "scans": x.is_prefix}
-        return {"of": of, "key": key, **mode, "age": ages.index(x.age), "id": ids.get(x, 0)}
+        return {"of": of, "key": key, **mode, "age": ages[x.age, x.store], "id": ids.get(x, 0)}
 
     def state(held: list[Lock], waiting: list[Lock]) -> dict[str, Any]:
         return {"held": sorted(map(lock, held), key=str), "waiting": [*map(lock, waiting)]}
@@ -130,6 +130,15 @@ def _locks(
     else:
         names = [lock(x)["of"][0] for x in (*held, *waiting) if x.process not in given[0]]
         yield "Transactions!Fail", {"names": names, **answers}, first, last
+
+
+def _ages(locks: list[Lock]) -> dict[tuple[int, str], int]:
+    """The age in the specification for each age and store; see Transactions!Yields."""
+    pairs = sorted({(x.age, x.store) for x in locks}, key=lambda pair: (pair[0] == 0, pair))
+    ages = {pair: rank for rank, pair in enumerate(pairs, start=1)}
+    if pairs and pairs[-1][0] == 0:
+        ages[pairs[-1]] = 0
+    return ages
 
 
 def _migration(method: str, before: Roster, after: Roster, answer: Any, *given: Any) -> Iterator[Step]:

@@ -27,6 +27,7 @@ from vsync.tools.members.results import Outcome, ResultMemory, ResultsData
 from vsync_dev.tools import steps
 from vsync_dev.tools.campaign import forbidden
 
+RUNS_IN_GATE = 2
 MACHINES = {
     SemaphoresMachine: machines.semaphores,
     LocksMachine: machines.locks,
@@ -100,10 +101,12 @@ def test_the_inputs_reach_each_action_and_each_answer():
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("seed", seeds(2, 12))
+@pytest.mark.parametrize("seed", seeds(RUNS_IN_GATE, 12))
 def test_tlc_allows_each_step(seed):
     """A failure shows the shortest step that is rejected."""
-    rejected = forbidden({step for driver in DRIVERS for step in steps_of(driver, seed)})
+    with steps.recorded() as taken:
+        machines.deadlock_across_stores()
+    rejected = forbidden(taken.union(*(steps_of(driver, seed) for driver in DRIVERS)))
     assert not rejected, min(rejected, key=len)
 
 
@@ -136,6 +139,7 @@ MISTAKES = {
         "a revoked holder is not told": (SemaphoresMachine, "v_by_token", lambda f, *given: f(*given)[1:]),
         "no heir inherits": (SemaphoresMachine, "_fail", lambda f, m, failed, members: f(m, failed, ())),
         "nothing can be reclaimed": (SemaphoresMachine, "_may_reclaim", lambda *given: False),
+        "too many reclaim": (SemaphoresMachine, "_may_reclaim", lambda f, m, name, claim: f(m, "unused", claim)),
         "there is no grace period": (SemaphoresMachine, "begin", lambda f, m, mark: f(m, 0)),
         "a joiner has another count of tokens": (SemaphoresMachine, "load", counts_from_claims),
     },
@@ -182,16 +186,21 @@ MISTAKES = {
 }  # fmt: skip
 
 
+def first_wrong_step(driver, name: str) -> str:
+    for seed in range(RUNS_IN_GATE):
+        with pytest.MonkeyPatch.context() as patch:
+            plant(patch, *MISTAKES[driver][name])
+            wrong = steps_of(driver, seed)
+        for step, right in zip(wrong, right_steps(driver, seed), strict=True):
+            if step != right:
+                return step
+    pytest.fail(f"the gate would not notice that {name}: let {driver.__name__} reach that case more often")
+
+
 @pytest.mark.java
 def test_tlc_rejects_each_planted_mistake():
     """It does so at the first step that differs from the right run."""
     assert MISTAKES.keys() == {*DRIVERS}
-    taken = {}
-    for driver, mistakes in MISTAKES.items():
-        right = right_steps(driver)
-        for name, mistake in mistakes.items():
-            with pytest.MonkeyPatch.context() as patch:
-                plant(patch, *mistake)
-                taken[name] = next(step for step, other in zip(steps_of(driver), right, strict=True) if step != other)
+    taken = {name: first_wrong_step(driver, name) for driver, mistakes in MISTAKES.items() for name in mistakes}
     rejected = forbidden(taken.values())
     assert [name for name, step in taken.items() if step not in rejected] == []

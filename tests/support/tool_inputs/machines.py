@@ -17,7 +17,7 @@ from vsync.types import Address
 PROCESSES = [Address.of_site(number).process(1) for number in (1, 2, 3, 4)]
 PERMITS = {"lock": 1, "other": 1, "pair": 2}
 PATHS = [(1,), (1, 1), (1, 2), (1, 1, 1), (1, 1, 2), (2,)]
-REQUESTS_MAX = 9  # TLC's time grows quickly with them
+REQUESTS_MAX = 8  # TLC's time grows quickly with them
 
 
 def some(random: Random, values, chance: float = 0.7) -> list:
@@ -73,8 +73,8 @@ class _SemaphoreUsers:
             claim.process, claim.number, claim.task = old.process, old.number, claim.number
         elif mistake == 1:
             claim.ticket, claim.token = claim.number, self.machine.tokens + 1
-        elif mistake < 5 and self.machine.grace_mark:
-            name, other = self.random.choice(self.claims or [(name, old)])
+        elif mistake < 7 and self.machine.grace_mark:
+            name, other = self.random.choice([*self.claims, *self.sent[-12:], (name, old)])
             claim.ticket, claim.token, claim.permits = claim.number, other.token, other.permits
         self.sent.append((name, claim))
         self.machine.claim(name, claim)
@@ -102,6 +102,8 @@ class _SemaphoreUsers:
     def bequeath(self) -> None:
         process, heir = self.random.sample(PROCESSES[:3], 2)
         self.machine.bequeath(process, [claim.number for _, claim in some(self.random, self.claims)], heir)
+        if self.random.random() < 0.4:  # the migration ends, or both fail
+            self.machine.fail(some(self.random, [each for each in PROCESSES if each != process]))
 
     def fail(self) -> None:
         self.machine.fail(some(self.random, PROCESSES, 0.6), self.random.choice([None, PROCESSES]))
@@ -116,7 +118,7 @@ class _SemaphoreUsers:
     def restart(self) -> None:
         self.machine.fail(())
         self.machine.begin(self.random.choice([0, 1, 1, 1]))
-        for step in self.random.choices([self.repeat, self.ask, self.release, self.join], [4, 4, 1, 1], k=8):
+        for step in self.random.choices([self.repeat, self.ask, self.release, self.join], [6, 4, 1, 1], k=12):
             step()
         self.machine.open()
 
@@ -133,7 +135,7 @@ def locks(random: Random) -> None:
     """Three levels, scans and ages, in two stores. A transaction asks or commits only while nothing within it waits."""
     machine = LocksMachine()
     for number in range(500):
-        present, store = machine.held + machine.waiting, random.choice("ssssst")
+        present, store = machine.held + machine.waiting, random.choice("ssst")
         key, writes = random.choice(["a", "a", "ab", "b"]), random.random() < 0.6
         new = Lock(random.choice(PROCESSES[:2]), random.choice(PATHS), key, writes, number, store, "s")
         new = replace(new, age=random.choice([0, 0, 1, 2]))
@@ -157,6 +159,13 @@ def locks(random: Random) -> None:
                 for store in "st":
                     held, waiting = ([x for x in of if x.store == store] for of in (donor.held, donor.waiting))
                     machine.load(store, held, waiting, donor.requests)
+
+
+def deadlock_across_stores() -> None:
+    """The earlier request is refused here, because of its store. Random inputs seldom reach that."""
+    machine = LocksMachine()
+    for number, (process, store) in enumerate(zip(PROCESSES[:2] * 2, "stts", strict=True)):
+        machine.ask(Lock(process, (1,), "a", True, number, store, "s"))
 
 
 def migrations(random: Random) -> None:

@@ -160,7 +160,7 @@ class Deadlocks:
 
 
 def _youth(lock: Lock) -> tuple[float, str, int]:
-    """Spec: Transactions!Yields."""
+    """An older release's state has no order across stores, so their names decide.  Spec: Transactions!Yields."""
     return lock.age or math.inf, lock.store, lock.order
 
 
