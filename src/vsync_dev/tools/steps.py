@@ -37,6 +37,7 @@ Step = tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]
 def recorded(on_line: Callable[[str], None] = lambda line: None) -> Iterator[set[str]]:
     """Gives the different steps that are taken in the block, as lines of a trace. ``on_line`` gets all, in order."""
     lines, planting = set[str](), Planting()
+    busy: set[int] = set()  # the ids of the machines that are handling an input
 
     def add(taken: Iterator[Step]) -> None:
         for line in map(line_of, taken):
@@ -47,6 +48,9 @@ def recorded(on_line: Callable[[str], None] = lambda line: None) -> Iterator[set
         method = getattr(owner, name)
 
         def taken(machine: object, *given: Any, **named: Any) -> Any:
+            if id(machine) in busy:  # its own call is a part of that input
+                return method(machine, *given, **named)
+            busy.add(id(machine))
             before = _snapshot(machine)
             arguments = [copy.copy(each) if isinstance(each, Claim) else each for each in given]  # an input edits it
             try:
@@ -54,6 +58,8 @@ def recorded(on_line: Callable[[str], None] = lambda line: None) -> Iterator[set
             except Refused as refusal:
                 add(describe(name, before, machine, refusal, *arguments, **named))
                 raise
+            finally:
+                busy.remove(id(machine))
             add(describe(name, before, machine, result, *arguments, **named))
             return result
 
