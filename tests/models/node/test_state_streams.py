@@ -14,6 +14,7 @@ from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.client import state as client_state
+from vsync.node.client.state import run_synchronously, transferable
 from vsync.node.operations.operator_commands import evict
 from vsync.node.site.transfers import PIECE_BYTES, WINDOW
 from vsync.testing import block, simulate
@@ -501,3 +502,16 @@ async def test_a_join_raises_if_its_donor_can_never_save(live: Live) -> None:
         with pytest.raises(vsync.Refused, match="has failed 10 times"):
             await joiner.join("g", state=Log()).__aenter__()
         reading.cancel()
+
+
+def test_a_save_that_returns_an_iterator_gives_load_its_chunks() -> None:
+    class Lines(list):
+        def save(self):
+            return map(bytes, self)
+
+        def load(self, chunks):
+            self[:] = chunks
+
+    saved = run_synchronously(transferable(Lines([b"x", b"", b"y"]), "g").save_whole())
+    run_synchronously(transferable(loaded := Lines(), "g").load_whole(saved))
+    assert loaded == [b"x", b"", b"y"]

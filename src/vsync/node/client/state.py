@@ -15,7 +15,16 @@ import inspect
 import io
 import math
 from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterable,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+)
 from functools import partial
 from typing import Any, Final, Protocol, TypeVar
 
@@ -24,12 +33,16 @@ from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
 from vsync.node.host.waiters import Waiters
 from vsync.node.site.transfers import PIECE_BYTES
 from vsync.node.values import calls
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import Refused, State
 from vsync.traces.calls import StateDigest
 from vsync.types import Address
 
 CHUNK_BYTES: Final = 32
 """What a chunk counts towards the size of a piece besides its own bytes."""
+PACKED: Final = b"\xc1vsync chunks, version 1\n"
+"""Precedes the array of the chunks of a ``save`` that is no generator, but has returned an iterator. A joiner cannot
+tell that from its own ``save`` without calling it, so the bytes have to say that ``load`` expects chunks."""
 
 T = TypeVar("T")
 Chunks = AsyncGenerator[bytes, None]
@@ -73,7 +86,10 @@ class Transferable:
         """Return the state as bytes, joining any chunks. Raise ``TypeError`` if ``save`` returns something else."""
         if self.has_chunks:
             return await concatenated(self.save_chunks())
-        return as_bytes(await resolved(self._state.save()), f"save() of the state of {self._name!r}")
+        saved, source = await resolved(self._state.save()), f"save() of the state of {self._name!r}"
+        if isinstance(saved, Iterator | AsyncIterator):
+            return PACKED + encoded([as_bytes(chunk, source) async for chunk in paced(saved)])
+        return as_bytes(saved, source)
 
     async def save_chunks(self) -> Chunks:
         """Yield the state as chunks. It must not change until the last one has been taken."""
@@ -96,7 +112,12 @@ class Transferable:
         """Load these bytes. A state that expects chunks gets them as one chunk."""
         if self.on_load:
             self.on_load(StateDigest(data, has_borders=False))
-        await (self.load_chunks(paced([data])) if self.has_chunks else resolved(self._state.load(data)))
+        if data.startswith(PACKED):
+            await feed_chunks(self._state.load, paced(decoder_of(list[bytes])(data.removeprefix(PACKED))))
+        elif self.has_chunks:
+            await self.load_chunks(paced([data]))
+        else:
+            await resolved(self._state.load(data))
 
     async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
         """Load these chunks. A state that expects bytes gets them joined."""

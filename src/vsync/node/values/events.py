@@ -109,8 +109,8 @@ class State(Protocol):
         """Replace the whole state with one that another member has saved.
 
         Args:
-            data: The bytes that ``save`` returned. If ``save`` is a generator, an ``async`` ``load`` gets an async
-                iterator over the same chunks, and a plain one gets a list of them.
+            data: The bytes that ``save`` returned. If ``save`` is a generator or returns an iterator, an ``async``
+                ``load`` gets an async iterator over the same chunks, and a plain one gets a list of them.
         """
         ...
 
