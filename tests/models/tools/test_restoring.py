@@ -14,7 +14,7 @@ import pytest
 
 from support.node_clusters import until
 from vsync import Refused, StorageError, tools
-from vsync.node.durability.marks import Mark, position
+from vsync.node.durability.marks import Mark, position, restarted
 from vsync.node.storage import persistent_state
 from vsync.node.storage.database import RESTORING, Database
 from vsync.node.values.watermark_names import ERA, REMOVED_NODE, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW
@@ -264,6 +264,33 @@ def test_a_directory_that_is_damaged_or_half_restored_is_refused():
         with pytest.raises(StorageError, match=reason):
             restore(source)
         assert not os.path.exists("new")
+
+
+@pytest.mark.parametrize("accept_loss", [False, True])
+def test_a_log_that_does_not_continue_the_backup_does_not_replace_it(accept_loss):
+    saved, other = Mark(1, 1, 9, starter="a"), Mark(1, 2, 0, starter="b")
+    source = backup("backup", {"s": saved})
+    for name, log in {"started": other, "restarted": restarted(other, 2, "c", sufficed=True)}.items():
+        with pytest.raises(Refused, match="different histories"):
+            restore(source, directory(name, {"s": log}), accept_loss=accept_loss)
+    assert restore(source, directory("continued", {"s": restarted(saved, 2, "c")})).services == {"s": 9}
+
+
+def test_a_log_that_was_set_aside_is_not_skipped_unless_another_replaces_it():
+    Path(directory("old", {"s": Mark()}), "s.log.sqlite.damaged").touch()
+    with pytest.raises(Refused, match="set aside"):
+        restore("old", accept_loss=True)
+    assert restore("old", directory("other", {"s": mark(1)})).services == {"s": 1}
+
+
+def test_a_backup_may_be_followed_by_padding_but_not_by_another():
+    path = Path(backup("backup", {"s": mark(1)}))
+    data = path.read_bytes()
+    path.write_bytes(2 * data)
+    with pytest.raises(StorageError, match="several backups"):
+        restore(path)
+    path.write_bytes(data + bytes(512))
+    assert restore(path).services == {"s": 1}
 
 
 BEGIN = Begin("s", mark(1))

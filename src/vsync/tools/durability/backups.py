@@ -30,7 +30,7 @@ from vsync.node.storage.database import StorageError
 from vsync.node.storage.file_locks import private
 from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.events import OWN, T
-from vsync.node.values.watermark_names import TOKENS, VIEW, logged_services
+from vsync.node.values.watermark_names import STARTS, TOKENS, VIEW, logged_services
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.logs.file_thread import off_loop
@@ -170,7 +170,8 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
     status = node.status()  # that of a daemon may be a little old, so it only supplies names
     names = {TOKENS, *status["watermarks"], *(VIEW + group for group in status["groups"])}
     known = [name for name in sorted(names) if (await process.raise_watermark(name, 0)).value]
-    if unknown := sorted(without.difference(logged_services(known))):
+    # Of a service that its backup has left out, a restored cluster knows only the starts.
+    if unknown := sorted(name for name in without if VIEW + name not in known and STARTS + name not in known):
         raise Refused(f"there is no logged service {unknown[0]!r} to leave out: check the name")
     file.write(HEADER)
     caller, services = Caller.of(process), dict[str, int]()
@@ -187,7 +188,7 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
         if not wanted:
             break
     for name in without:  # otherwise a restored cluster would wait for its log
-        del watermarks[VIEW + name]
+        watermarks.pop(VIEW + name, None)
     RecordWriter(file).write(End(list(services), watermarks, answers[TOKENS].clock))
     groups = {name for name in status["groups"] if not name.startswith(OWN)}
     return Contents(services, watermarks, sorted(groups.difference(services, without)))

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final
 
 from vsync.node import Refused
+from vsync.node.durability.joins import fate_of, may_be_same_start
 from vsync.node.durability.marks import Known, Mark, position, reaches
 from vsync.node.durability.restarts import restored
 from vsync.node.storage import persistent_state
@@ -42,7 +43,7 @@ from vsync.tools.durability.backups import Contents
 from vsync.tools.logs.backup_format import BackupReader
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import Batch, LogFile
-from vsync.tools.logs.log_copies import log_path, logs_in, write_log
+from vsync.tools.logs.log_copies import damaged_logs_in, log_path, logs_in, write_log
 
 UNTIMED_TOKENS: Final = 1 << 40
 """How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""
@@ -56,6 +57,8 @@ class _Source:
         self.is_directory = os.path.isdir(path)
         self.watermarks: dict[str, int] = {}
         self.clock = 0
+        self.marks: dict[str, Mark] = {}  # by service
+        self.damaged: dict[str, Path] = {}  # by service: the log that a member has set aside
         self.incomplete: list[Path] = []  # the files that lack their write-ahead logs
         self.unverified: list[Path] = []  # the logs that lack the records of their progress
         self.may_be_for_logs = False  # members have written its logs, but no node seems to have opened its state
@@ -70,13 +73,14 @@ class _Source:
         with reading(self.path):
             logs, state = logs_in(self.path), self.path / persistent_state.FILE
             self.incomplete = [*filter(lacks_its_wal, [*logs.values(), state])]
+            self.damaged = damaged_logs_in(self.path)
         is_unopened = os.path.lexists(state) and not os.path.lexists(f"{state}{LOCK_SUFFIX}")
         with contextlib.ExitStack() as held:
             if os.path.lexists(state):
                 copy = held.enter_context(scratch_copy(state, scratch))  # no node starts until all logs are read
                 self.clock = state.stat().st_mtime_ns // 1000
                 self.watermarks = persistent_state.watermarks_in(copy.parent)
-            elif not logs:
+            elif not logs and not self.damaged:
                 raise StorageError(f"{self.path} is not a data directory: it has no logs, and no {state.name}")
             for name, path in logs.items():
                 with scratch_copy(path, scratch) as copy, contextlib.closing(LogFile(copy)) as file:
@@ -112,7 +116,7 @@ async def restore(
 
     Raises:
         Refused: There is no source, ``min_token`` is out of range, acknowledged updates may be missing, or the
-            sources are from before and after an earlier restore.
+            sources have different histories, as from before and after an earlier restore.
         StorageError: A source is damaged or in use, or the directory is not empty or cannot be written.
     """
     listed = [_Source(Path(each)) for each in ([sources] if isinstance(sources, str | os.PathLike) else sources)]
@@ -123,6 +127,8 @@ async def restore(
     with new_directory(Path(directory)) as partial:
         marks = await _copy_logs(listed, partial)
         _check_one_history(listed)
+        _check_none_set_aside(listed, accept_loss)
+        _check_contained(marks, listed, accept_loss)
         if not accept_loss:
             _check_not_behind(marks, listed)
         watermarks = _greatest(source.watermarks for source in listed)
@@ -147,6 +153,7 @@ async def _copy_logs(sources: list[_Source], directory: Path) -> dict[str, Mark]
     for source in sources:
         async with contextlib.aclosing(_services_of(source, directory)) as services:
             async for name, content in services:
+                source.marks[name] = content.mark
                 if name not in marks or content.mark.reach > marks[name].reach:
                     marks[name] = content.mark
                     await off_loop(functools.partial(write_log, log_path(directory, name), content))
@@ -191,6 +198,39 @@ def _check_one_history(sources: list[_Source]) -> None:
             f"nothing was restored, because {paths[min(paths)]} is from before a restore and {paths[max(paths)]} "
             f"from after it, so each may have updates that the other lacks: name sources of one cluster only{advice}"
         )
+
+
+def _check_none_set_aside(sources: list[_Source], accept_loss: bool) -> None:
+    """A damaged log matters unless another log has replaced it. A backup probably lacks its last updates."""
+    replaced = {name for source in sources if source.is_directory or accept_loss for name in source.marks}
+    for source in sources:
+        for name, path in source.damaged.items():
+            if name not in replaced:
+                raise Refused(
+                    f"nothing was restored, because the only log of {name!r} was set aside as {path}. Add a directory "
+                    f"with an intact log. Or, in a copy of {source.path}, take {path.suffix!r} out of the names of "
+                    "its files to salvage it, or delete them to do without it"
+                )
+
+
+def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss: bool) -> None:
+    """A service that has begun again on an empty disk can have more starts than its backup, but none of its data."""
+    for source in sources:
+        for name, mark in source.marks.items():
+            best = marks[name]
+            if mark.starts == best.starts:
+                is_lost = mark.updates > 0 and not may_be_same_start(mark, best)
+            else:
+                is_lost = fate_of(mark, best, Known()).is_refused
+            # Whoever accepts a loss does not mean the greater part, unless a forced recovery has given that up.
+            is_accepted = accept_loss and (best.updates >= mark.updates or best.era > mark.era)
+            if is_lost and not is_accepted:
+                other = next(each.path for each in sources if each.marks.get(name) == best)
+                raise Refused(
+                    f"nothing was restored, because {name!r} has different histories in {source.path} (updates: "
+                    f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty disk "
+                    "or a forced recovery: leave out the one that you do not want"
+                )
 
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:

@@ -96,6 +96,9 @@ class BackupReader:
             with reading(self.path), open(self.path, "rb", opener=open_descriptor) as file:
                 self._check_header(file)
                 yield from self._services(self._records(file))
+                if FORMAT.encode() in file.read(PIECE_BYTES):  # other bytes, such as padding, do no harm
+                    advice = "name each as a source of its own, or pass only the latest"
+                    raise StorageError(f"{self.path} has several backups, one after another: {advice}")
         except StorageError:
             raise
         except UNREADABLE as error:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 from pathlib import Path
 from typing import Final
 from urllib.parse import quote, unquote
@@ -30,6 +31,13 @@ def logs_in(directory: Path) -> dict[str, Path]:
     """Return the logs in a directory, by the names of their services."""
     paths = sorted(directory.iterdir())  # unlike glob, this fails if the directory cannot be read
     return {unquote(path.name.removesuffix(SUFFIX)): path for path in paths if path.name.endswith(SUFFIX)}
+
+
+def damaged_logs_in(directory: Path) -> dict[str, Path]:
+    """Return the logs that were set aside in a directory, by the names of their services."""
+    pattern = re.compile(rf"(.*){re.escape(SUFFIX)}\.damaged(-\d+)?")
+    matches = (pattern.fullmatch(path.name) for path in sorted(directory.iterdir()))
+    return {unquote(match[1]): directory / match[0] for match in matches if match}
 
 
 def has_room_for_copy(path: Path) -> bool:
