@@ -74,6 +74,8 @@ class Request(SimpleNamespace):
 class Item:
     """A replica whose data is the list of its changes."""
 
+    has_checkpoint = False  # so that a stop leaves the log as the test has made it
+
     def __init__(self, world, name: str, is_snapshot: bool) -> None:
         self.world, self.name, self.is_snapshot = world, name, is_snapshot
         self.data, self.checks, self.copy, self.on_update = [], [], None, None
@@ -362,6 +364,7 @@ class ScriptedMember(MemberInterface):
             system="system",
             address=A,
             on_list=[],
+            has_majority=True,
             raise_watermark=world._raise_watermark,
             report_admission=lambda name, is_pending: world.note("admission is pending", is_pending),
             between_events=world._between_events,
@@ -421,7 +424,7 @@ class _Lobby(contextlib.AbstractAsyncContextManager):
     """The group in which the member waits with those in ``World.waiting``."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._member = world, world.member
+        self._world, self._member, self._entries = world, world.member, {}
         world.note("lobby")
 
     async def __aexit__(self, *error) -> None:
@@ -432,10 +435,10 @@ class _Lobby(contextlib.AbstractAsyncContextManager):
         return [A, *self._world.waiting]
 
     def entry(self, handler, name: str) -> None:
-        self._own_mark = handler
+        self._entries[name] = handler
 
     async def ask(self, name: str, returns) -> Replies:
-        return replies({A: self._own_mark(None), **self._world.waiting})
+        return replies({A: self._entries[name](None), **self._world.waiting})
 
 
 @contextlib.asynccontextmanager

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from support.scripted_member import GROUP, NODES, A, B, C, Request, failing, replies, scripted
 from vsync import Excluded, Refused
-from vsync.node.durability.marks import Mark, position, restarted
+from vsync.node.durability.marks import Content, Mark, position, restarted
 from vsync.node.storage.headroom import Budget
 from vsync.node.values.watermark_names import VIEW
 from vsync.tools.durability import checkpoints, health, log_reuse
@@ -563,3 +563,10 @@ def test_a_log_of_another_start_or_era_is_not_continued_and_only_a_covered_view_
     assert is_superseded(Mark(1, 2), group, 3 << 32 | 4)
     assert not is_superseded(Mark(1, 2), group, 1 << 32 | 3)  # a restart may have raised it to the log of its starter
     assert not is_superseded(Mark(3, 4), group, 3 << 32 | 4)
+
+
+@pytest.mark.parametrize("is_agreed", [False, True])
+@pytest.mark.parametrize("view", [1, 2])
+def test_the_checkpoint_of_a_stop_is_continued_only_if_the_others_had_its_updates(is_agreed, view) -> None:
+    own = Tail(Mark(1, 1, 2, content=Content(is_agreed=is_agreed)), 2)
+    assert bool(continuation(own, tail(3, 2, "c"), Mark(1, view, 2), 3, is_of_source=True)) == is_agreed

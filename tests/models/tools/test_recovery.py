@@ -185,12 +185,12 @@ def test_a_disk_that_is_full_from_any_write_on(tmp_path) -> None:
 @pytest.mark.parametrize(
     "damage",
     [
-        "UPDATE records SET data = x'00' WHERE number = 2",
+        "UPDATE records SET data = x'00' WHERE number = 1",
         "DELETE FROM records WHERE number = (SELECT max(number) FROM records)",
     ],
 )
 def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
-    """A chunk is changed, or the last update is missing."""
+    """A chunk is changed, or the last record is missing."""
     update_alone(tmp_path, 1, [])
     with contextlib.closing(sqlite3.connect(tmp_path / "s.log.sqlite", isolation_level=None)) as sql:
         sql.execute(damage)

@@ -32,6 +32,14 @@ class KnownHolders(Struct, frozen=True, array_like=True):
         return {"era": self.era, "version": self.version, "nodes": list(self.nodes)}
 
 
+class Content(Struct, frozen=True, omit_defaults=True):
+    """What a log says of its data. The choice of the log for a restart does not depend on it."""
+
+    tools: tuple[str, ...] = ()  # the states that are enabled or retained, and so none that is pending
+    # Only for the checkpoint of a clean stop: whether the members that stayed are known to have all its updates.
+    is_agreed: bool | None = None
+
+
 class Mark(Struct, frozen=True, omit_defaults=True):
     """How far a log or a replica goes. It is stored in logs and backups, so its fields keep their names."""
 
@@ -50,6 +58,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     may_be_short: bool = False  # the log has lost the record of its progress, so it may lack its end
     covered: int = 0  # only for a log: the position of the latest view that its member saw covered
     known_holders: KnownHolders = KnownHolders()  # only for a log; older releases have recorded none
+    # Likewise. A sixteenth field would change the encoding of every mark, which stored journals have.
+    content: Content = Content()
 
     @property
     def is_restored(self) -> bool:

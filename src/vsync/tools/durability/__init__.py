@@ -19,6 +19,8 @@ writes updates in batches, and lets its replies go only after the write. Begin w
 - ``coverage``: asks whether all members have logged a view, so that updates can be acknowledged in it.
 - ``log_writer``: the write path: when updates are written and acknowledged (group commit).
 - ``checkpoints``: what a write consists of, and when a checkpoint is taken to compact the log.
+- ``last_checkpoint``: the checkpoint of a clean stop, after which a new release has no update to apply again.
+- ``new_tools``: which tools are still pending after a restart, and the era in which a new one begins.
 - ``log_space``: how much room the log needs on its disk, and the warning and the alarm when that runs out.
 - ``log_reuse``: how a member starts without room for a second copy of its log.
 - ``retained``: items of a log for which the service has no tool, as after a rollback: they are kept until it has one.

@@ -122,7 +122,7 @@ class BackupSource:
 
         async def take(note_progress: Callable[[], None]) -> None:
             taken.append((self._writer.mark, service._member.doubts.settlement()))
-            records.write(Begin(service.name, self._writer.mark))
+            records.write(Begin(service.name, self._writer.with_tools(self._writer.mark)))
             for name, item in service._member.states.replicas_in_use.items():
                 chunks, is_snapshot = await item.checkpoint()
                 if is_snapshot:

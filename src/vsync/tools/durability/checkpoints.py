@@ -158,7 +158,8 @@ class Checkpoints:
             # member has got. Each member answers this request after it has applied them.
             with contextlib.suppress(CallFailed):
                 await self._member.caller.ask(self._member.watch, ENTRIES, None, "cbcast", ALL)
-        self._reuse.is_source = isinstance(staging, Extension) and self._member.group.brought_state
+        is_continued = isinstance(staging, Extension) and self._member.group.brought_state
+        self._reuse.is_source = is_continued and self._machine.log.content.is_agreed is not False
         self._staged = staging
         self._on_staged()
         await self._is_replaced.wait()

@@ -75,12 +75,18 @@ def continuation(own: Tail, theirs: Tail, source: Mark, joined_at: int, *, is_of
     the logs have to agree wherever both have the updates. A large checkpoint has only updates that all members of its
     view have got. So if one hides all common updates, it is enough that both logs have ended in that view; provided
     that theirs ``is_of_source``: it is still the log from which the group was restarted, and no later checkpoint.
+
+    The checkpoint of a clean stop says whether the others have its updates. If so, the logs of later views have them.
     """
     shared = min(own.mark.updates, source.updates, joined_at)
     if max(own.first, theirs.first) > shared or theirs.end < joined_at:
         return None
     compared = max(own.first, theirs.first)
-    if compared == shared and not (is_of_source and own.mark.view == source.view):
+    if own.mark.content.is_agreed is None:
+        ends_alike = own.mark.view == source.view
+    else:
+        ends_alike = own.mark.content.is_agreed and own.mark.view <= source.view
+    if compared == shared and not (is_of_source and ends_alike):
         return None
     if own.between(compared, shared) != theirs.between(compared, shared):
         return None

@@ -11,13 +11,14 @@ Without its tool, an item's changes cannot be folded into its checkpoint. It is 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
 from vsync.node.client.state import Chunks, paced
 from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.logs.log import Batch
 from vsync.tools.members.interface import MemberInterface
-from vsync.tools.members.replica import ERA, Replica
+from vsync.tools.members.replica import CHECKPOINT, ERA, Replica
 
 RETAINED: Final = "retained items"
 """The name among the states that a joiner gets."""
@@ -36,7 +37,15 @@ class RetainedItems:
     def keep(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
         """Keep an item for which this member has no tool."""
         self._items[name] = chunks = _with_changes(chunks, changes)
-        self._member.states.logged[f"{RETAINED} {name}"] = _Unread(self._member, name, chunks)
+        self._member.states.logged[retained_name(name)] = _Unread(self._member, name, chunks)
+
+    def keep_while_pending(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
+        """Keep an item that this member has loaded, for joiners, until its tool is enabled."""
+        self._items[name] = _with_changes(chunks, changes)
+
+    def names(self) -> list[str]:
+        """Return the ``retained_name`` of each item."""
+        return [*map(retained_name, self._without_enabled())] if self._items else []
 
     def __bool__(self) -> bool:
         return bool(self._without_enabled())
@@ -56,7 +65,7 @@ class RetainedItems:
         replicas = self._member.states.replicas
         for name, chunks in decoder_of(dict[str, list[bytes]])(data).items():
             if name in replicas:
-                self._items[name] = chunks
+                self.keep_while_pending(name, chunks, [])
                 await load_item(replicas[name], chunks, [])
             else:
                 self.keep(name, chunks, [])
@@ -78,6 +87,19 @@ class RetainedItems:
             if type(state) is Replica and key not in member.rollout.pending:
                 self._items.pop(state.name, None)
         return self._items
+
+
+def retained_name(item: str) -> str:
+    """Return the name that a retained item has among the states of its service."""
+    return f"{RETAINED} {item}"
+
+
+def items_of(stored: Batch, optional: Collection[str]) -> Iterator[tuple[str, list[bytes], list[bytes]]]:
+    """Yield the name, the chunks and the changes of each item of a log."""
+    # The results of sessions have no checkpoint before they are used, so their changes may stand alone.
+    unsaved = {item: [CHECKPOINT] for item, _ in stored.changes if item in optional}
+    for name, chunks in (unsaved | (stored.checkpoint or {})).items():
+        yield name, chunks, [change for item, change in stored.changes if item == name]
 
 
 async def load_item(replica: Replica, chunks: list[bytes], changes: Iterable[bytes]) -> None:
