@@ -57,7 +57,7 @@ PROGRAMS = {
         "state.start(nodes=[2], then=1)",
     ],
     "full_restart_ignores_leases": ["state.add_node(voting=False)"],
-    "any_restart_ignores_leases": ["state.reseed(seed=0)", "state.add_node(voting=False)"],
+    "any_restart_ignores_leases": ["state.reseed(seed=1)", "state.add_node(voting=False)"],
     "proposed_list_survives": ["state.remove_node(node=1, interrupted=True)"],
     "forced_quorum_keeps_the_era": [
         "state.remove_node(node=1)",
