@@ -10,6 +10,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
+from vsync.testing import simulate
 from vsync.tools import EntryFailed, Service
 from vsync.tools.data.map_data import Expire, Reap
 from vsync.tools.members import space_alarm
@@ -252,3 +253,43 @@ async def test_a_stopping_member_finishes_its_scheduled_action_and_begins_no_oth
     a.stop()
     await asyncio.sleep(5)
     assert begun == [("first", a.me), ("second", b.me)]
+
+
+@virtual
+async def test_a_holder_that_a_restarted_service_refuses_does_not_wait_for_its_release(live: Live) -> None:
+    """It loses the lock, and its next request is refused."""
+    (member,), client = await services(live, tools.Semaphores, 1)
+    locks = tools.Semaphores(client)
+
+    async def restart() -> None:
+        member.stop()
+        await asyncio.sleep(1)
+        serving(member.node, lambda new: (tools.Semaphores(new), tools.check_senders(new, lambda _: False)))
+        await asyncio.sleep(5)
+
+    async with tools.Session(client.node) as session:
+        with pytest.raises(tools.LockLost):
+            async with locks.hold("x", session=session):
+                await restart()
+        with pytest.raises(EntryFailed):
+            async with asyncio.timeout(5), locks.hold("x", session=session):
+                pass
+
+
+def test_a_transaction_that_only_reads_is_no_update() -> None:
+    """Not even with a log, where its member sends an empty one."""
+
+    async def main(node: vsync.Node) -> bool:
+        store = tools.Store(service := Service(node, "bank"), "t")
+        tools.Recovery(service)
+        service.filter(lambda request: request.entry != "update t")
+        async with service:
+            await asyncio.sleep(1)
+            async with store.transaction() as transaction:
+                await transaction.get("k")
+            with pytest.raises(EntryFailed):
+                async with store.transaction() as transaction:
+                    await transaction.put("k", 1)
+        return True
+
+    assert simulate(main, nodes=1, directories=True).results == {1: True}
