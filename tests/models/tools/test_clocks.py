@@ -1,6 +1,7 @@
 """The synchronised clock, and sensors."""
 
 import asyncio
+import contextlib
 
 import pytest
 
@@ -8,6 +9,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
+from vsync.testing import simulate
 from vsync.tools import Service
 
 
@@ -92,3 +94,36 @@ async def test_a_clock_that_the_oldest_member_lacks_is_refused(live: Live) -> No
     await until(lambda: upgraded.is_open)
     with pytest.raises(vsync.Refused, match="no working clock"):
         await tools.Sensors(tools.Clock(client)).record("heat", 1)
+
+
+@pytest.mark.parametrize("logged", [False, True])
+@pytest.mark.parametrize("cleanup", ["calls", "raises", "is slow"])
+def test_the_cleanup_of_an_action_does_not_keep_its_member(cleanup: str, logged: bool) -> None:
+    """The block ends after the cleanup, and the next member runs the action again."""
+    begun, cleaned = [], []
+
+    async def main(node: vsync.Node) -> list[int]:
+        async def action(argument: None) -> None:
+            begun.append(node.number)
+            try:
+                await asyncio.sleep(100 if len(begun) == 1 else 0)
+            finally:
+                with contextlib.suppress(vsync.Refused, tools.CallFailed):
+                    await (flags.delete("busy") if cleanup == "calls" else asyncio.sleep(3 * (cleanup == "is slow")))
+                cleaned.append(node.number)
+                assert cleanup != "raises"
+
+        service = Service(node, "jobs")
+        flags, scheduler = tools.Map(service, "flags"), tools.Scheduler(tools.Clock(service), "jobs", action)
+        if logged:
+            tools.Recovery(service)
+        async with service:
+            if service.rank:
+                await service.serve()
+            await scheduler.set("job", 0)
+            await asyncio.sleep(2)
+        return cleaned.copy()
+
+    results = simulate(main, directories=logged, seconds=10).results
+    assert begun[0] in results[begun[0]]
+    assert len(set(begun)) == 2

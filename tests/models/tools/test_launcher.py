@@ -1,6 +1,7 @@
 """The launcher starts, restarts and ends programs."""
 
 import asyncio
+import contextlib
 import os
 import sys
 
@@ -145,3 +146,37 @@ async def test_a_command_is_stopped_with_its_children(live: Live) -> None:
         script = await tools.start_program(node, "script")
         await until(file.exists)
         assert (await script.stop(), file.read_text()) == (-15, "stopped\n")
+
+
+@pytest.mark.parametrize("calls", [False, True])
+def test_the_cleanup_of_a_program_does_not_keep_its_launcher(calls: bool) -> None:
+    """It may call that launcher, or raise. The program is not restarted."""
+    runs = []
+
+    async def parent(node: vsync.Node) -> None:
+        runs.append(await tools.start_program(node, "child"))
+        try:
+            await asyncio.sleep(100)
+        finally:
+            assert calls
+            await runs[0].stop()
+
+    async def main(node: vsync.Node) -> int:
+        async with tools.Launcher(node, {"parent": parent, "child": lambda _: asyncio.sleep(100)}, always=["parent"]):
+            await asyncio.sleep(1)
+        return len(runs)
+
+    assert simulate(main, nodes=1, seconds=10).results == {1: 1}
+
+
+@cluster_test(size=1, worlds=("virtual",))
+async def test_waits_that_are_given_up_do_not_pile_up(live: Live) -> None:
+    """A later wait still gets the status."""
+    (node,), tasks = await live.start(), set()
+    async with tools.Launcher(node, {"job": lambda _: asyncio.sleep(2)}) as launcher:
+        job = await tools.start_program(node, "job")
+        for _ in range(5):
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(job.wait(), 0.1)
+            tasks.add(len(launcher._member.entries.tasks))
+        assert (len(tasks), await job.wait(), await job.wait()) == (1, 0, 0)

@@ -27,6 +27,7 @@ from vsync.tools.rpc.background import Work
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.destinations import Destinations
+from vsync.tools.rpc.enclosing import inside, until_next_loss
 from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import EntryFailed
@@ -175,6 +176,8 @@ class Launcher(Service):
                 return await self._run(name, [], _Run(), lambda: None)
             except Exception:
                 self._member.log.warning("a program failed", program=name, traceback=traceback.format_exc())
+            if self._member.life.is_cut_off():
+                return
             backoff = BACKOFF_SECONDS[0] if time() - started > BACKOFF_SECONDS[1] else 2 * backoff or BACKOFF_SECONDS[0]
             await asyncio.sleep(min(backoff, BACKOFF_SECONDS[1]))
 
@@ -232,6 +235,7 @@ class Launched:
     def __init__(self, launcher: Client, at: str, id: str) -> None:
         self.at = at
         self._launcher, self._id = launcher, id
+        self._waiting: asyncio.Task[int] | None = None
 
     async def wait(self) -> int:
         """Wait until the program has ended.
@@ -240,7 +244,15 @@ class Launched:
             The exit status of a command, or minus the number of the signal that ended it. For a function, 0 if it
                 returned, 1 if it raised, the status that it passed to ``sys.exit``, and -15 if it was stopped.
         """
-        return await self._launcher.call("wait", (self._id, False), returns=int)
+        # The launcher keeps a task for each request, so all waits share one: a caller may poll with a timeout.
+        if not self._waiting or self._waiting.done():
+            with inside(()):  # the next wait may be in another session
+                self._waiting = asyncio.create_task(self._launcher.call("wait", (self._id, False), returns=int))
+            self._waiting.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+        waiting = self._waiting
+        async with until_next_loss(self._launcher.node):
+            await asyncio.wait([waiting])
+        return waiting.result()
 
     async def stop(self) -> int:
         """End the program, and wait for that. A function is cancelled; a command gets SIGTERM, and SIGKILL after 5 s.
