@@ -45,7 +45,7 @@ def first_failure(machine, first_seed, runs):
     """Return the error of the first failing run, or None."""
     brief = settings(
         max_examples=RUNS_PER_SEARCH,
-        stateful_step_count=STEPS,
+        stateful_step_count=getattr(machine, "STEPS", STEPS),
         phases=[Phase.generate],
         report_multiple_bugs=False,
         derandomize=False,
