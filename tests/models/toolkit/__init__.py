@@ -1,0 +1,10 @@
+"""The model of the toolkit: all tools together, in services whose members stop, migrate and crash.
+
+- `test_toolkit` has the state machine. Each of its rules is a fault, with calls around it. Begin there.
+- `tools` has a file for each tool, with its calls and its reference model. Read `tools.counters` first.
+- `reference` is what those files share: how to declare a call, which errors are allowed, and linearizability.
+- `program` is the application, a member or a client. It writes all that it asks for and reads into a `history`.
+  `deployment` runs it on simulated nodes.
+
+`test_mistakes` shows that the model can fail, and `test_coverage` that it makes each public call.
+"""

@@ -1,0 +1,206 @@
+"""The application under the model's control: a member of one service, or of none, and a client of the others."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from attrs import frozen
+
+import vsync
+from vsync import tools
+
+from .history import NEVER, SESSION_SECONDS, Call, Span
+
+SECRET = "secret"  # the credentials of each service
+
+
+@frozen(kw_only=True)
+class Design:
+    """How the programs of a run are written."""
+
+    services: str  # a letter each
+    logs: bool
+    sessions: bool  # all calls are in one, and members rejoin
+    daemons: bool
+    looks: bool  # all members read their replica whenever a call returns
+    variant: int  # for the choices that concern one tool
+
+
+class Program:
+    """A program at a node. It starts again whenever it ends, unless it is held back."""
+
+    def __init__(self, system, node, serves=None):
+        self.system, self.node, self.serves = system, node, serves
+        self.life: Life | None = None  # the latest
+        self.may_start = asyncio.Event()
+        self.may_start.set()
+        self.succeeds: Life | None = None  # whom its next life replaces
+
+    @property
+    def is_running(self):
+        return self.life is not None and self.life.is_running
+
+    async def run(self, parent):
+        while True:
+            with contextlib.suppress(vsync.Excluded):
+                async with parent.spawn() as node:
+                    await self._run_until_failure(node)
+
+    async def _run_until_failure(self, node):
+        """After a stop, the same process joins again, so it must have forgotten its last membership."""
+        while True:
+            await self.may_start.wait()
+            await node.acknowledge_exclusion()
+            self.life, self.succeeds = Life(self, node, self.succeeds), None
+            await self.life.run()
+            if self.life.error or self.life.killed < NEVER:
+                return
+
+
+class Life:
+    """One run of a program, with one `Service` and one `Session` at most."""
+
+    def __init__(self, program, node, predecessor):
+        self.program, self.node, self.predecessor, self.serves = program, node, predecessor, program.serves
+        self.system, self.history, design = program.system, program.system.history, program.system.design
+        self.created = self.history.now()
+        self.began = self.stopped = self.killed = self.ended = self.left = NEVER
+        self.error = self.session = self.service = None
+        self.tasks: dict[Call, asyncio.Task] = {}
+        self.outlasting: set[Call] = set()  # those that go on while it leaves
+        self._shared = {}
+        self._stopping = asyncio.Event()
+        self._requests = asyncio.Queue()
+        self._scope = asyncio.timeout(None)
+        self.history.lives.append(self)
+
+        self.clients = {name: tools.Client(node, name, wait=True) for name in design.services}
+        if self.serves:
+            self.service = tools.Service(node, self.serves, credentials=SECRET, rejoin=design.sessions)
+            self.clients[self.serves] = self.service
+            self.migration = tools.Migration(self.service)
+        self.handles = {tool: tool.attach(self, self.clients[tool.service]) for tool in self.system.tools.values()}
+        if self.serves and design.logs:
+            tools.Recovery(self.service, log_bytes=2**20 if design.variant % 2 else 200)
+        if design.sessions:
+            self.session = tools.Session(node, timeout=SESSION_SECONDS, expire_if_frozen=design.daemons)
+
+    def __repr__(self):
+        earlier = [life for life in self.history.lives if life.program is self.program].index(self)
+        return f"{'member' if self.serves else 'client'} {self.system.programs.index(self.program)}" + "'" * earlier
+
+    def shared(self, kind, client, **options):
+        """Return the tool of a kind that a service has only once."""
+        if (kind, client) not in self._shared:
+            self._shared[kind, client] = kind(client, **options)
+        return self._shared[kind, client]
+
+    # -- What has happened to it ----------------------------------------------------------------
+
+    @property
+    def is_running(self):
+        return self.began < NEVER and self.ended == self.killed == NEVER
+
+    def isolations(self, span):
+        return [fault for fault in self.history.faults_in(span) if self.program.node in fault.isolated]
+
+    def is_hit(self, span):
+        """Whether the others may have taken it for dead."""
+        return self.killed < span.ended or bool(self.isolations(span))
+
+    def is_frozen(self, span):
+        return any(fault.is_freeze for fault in self.isolations(span))
+
+    def may_lose_session(self, span):
+        return self.killed < span.ended or any(fault.is_long for fault in self.isolations(span))
+
+    # -- Its membership and its session ---------------------------------------------------------
+
+    async def run(self):
+        try:
+            async with self._scope, self._membership(), self.session or contextlib.nullcontext():
+                await self._serve()
+        except (vsync.VsyncError, TimeoutError) as error:
+            self.error = None if self._scope.expired() else error
+        else:
+            await asyncio.sleep(0.1 * bool(self.outlasting))
+        finally:
+            await self._cancel_calls()
+            self.left = self.history.now()
+        assert not self.error or self._may_fail(), f"{self} is healthy, but ends with {self.error!r}"
+
+    def _may_fail(self):
+        end = Span(began=min(self.ended, self.left), ended=self.left)
+        if self.began == NEVER and self.predecessor and self.predecessor.is_hit(end):
+            return True
+        return self.may_lose_session(end) if self.session and self.began < NEVER else self.is_hit(end)
+
+    def _membership(self):
+        if self.predecessor:
+            return self.migration.replacing(self.predecessor.service.me)
+        return self.service or contextlib.nullcontext()
+
+    async def _serve(self):
+        self.began = self.history.now()
+        starter = asyncio.create_task(self._start_calls())
+        try:
+            for tool in self.handles:
+                tool.greet(self)
+            await (self.service.serve() if self.service else self._stopping.wait())
+        finally:
+            self.ended = self.history.now()
+            starter.cancel()
+            if self.service or self.system.design.variant % 2:  # else the session closes under its calls
+                await self._cancel_calls(but=self.outlasting)
+
+    async def _cancel_calls(self, but=()):
+        tasks = [task for call, task in self.tasks.items() if call not in but]
+        for task in tasks:
+            task.cancel()
+        if tasks:
+            await asyncio.wait(tasks)
+
+    def stop(self):
+        self.stopped = self.history.now()
+        if self.service:
+            self.service.stop()
+        self._stopping.set()
+
+    def cancel(self):
+        if self.left == NEVER and not self._scope.expired():
+            self._scope.reschedule(0)
+
+    def abort(self):
+        """The process dies, and its node lives on."""
+        self.killed = self.history.now()
+        self.node.abort()
+        self.cancel()
+
+    # -- Its calls ------------------------------------------------------------------------------
+
+    def begin(self, tool, name, /, **arguments):
+        """Have a rule of a tool run in a task of this program, unless that is down."""
+        if self.is_running:
+            self._requests.put_nowait((tool, name, arguments))
+
+    async def _start_calls(self):
+        while True:
+            tool, name, arguments = await self._requests.get()
+            rule, timeout = getattr(tool, name), arguments.pop("timeout", None)
+            arguments = {name: values[0] for name, values in rule.choices.items()} | arguments
+            number, now = len(self.history.calls), self.history.now()
+            call = Call(began=now, id=number, life=self, tool=tool.name, name=name, kind=rule.kind, arguments=arguments)
+            self.history.calls.append(call)
+            self.tasks[call] = asyncio.create_task(self._call(tool, call, timeout))
+            self.tasks[call].add_done_callback(lambda task, tool=tool, call=call: self._note_end(tool, call, task))
+
+    async def _call(self, tool, call, timeout):
+        async with asyncio.timeout(timeout):
+            call.result = await getattr(tool, call.name)(call, self.handles[tool], **call.arguments)
+
+    def _note_end(self, tool, call, task):
+        call.ended = self.history.now()
+        call.error = asyncio.CancelledError() if task.cancelled() else task.exception()
+        del self.tasks[call]
+        tool.follow(call)

@@ -1,0 +1,81 @@
+"""The model of the toolkit finds planted mistakes, and a short program shows each."""
+
+from __future__ import annotations
+
+import inspect
+import textwrap
+
+import pytest
+
+from models.api.searching import error_of, first_failure, printed_program
+from vsync import tools
+from vsync.tools.locking.claims import SemaphoresMachine
+from vsync.tools.members.replica import Replica
+from vsync.tools.rpc.replies import CallMachine
+
+from .test_toolkit import Toolkit
+
+GIVE_UP = """self.replies.failed.append(member)
+        if isinstance(self.wants, int) and len(self.awaited) < self.wants:
+            self.awaited = {}
+"""
+
+#: Each has a function, a piece of its source, what replaces that, and the rules of a program that shows the harm.
+MISTAKES = {
+    "a call that loses a member forgets its replies": (
+        CallMachine.gone,
+        "self.replies.failed.append(member)",
+        GIVE_UP,
+        ["start(tools=['rpc'])", "crash(2, before=[(3, 'rpc.ask_thrice', {})])"],
+    ),
+    "a joiner counts tokens from its claims": (
+        SemaphoresMachine._reset,
+        "saved.tokens",
+        "max((x.token for claims in saved.lines.values() for x in claims), default=saved.tokens)",
+        ["start(tools=['locks'])", "stop(0, before=[(3, 'locks.keep', {}), (3, 'locks.hold', {})])"],
+    ),
+    "a joiner does not keep the changes that it has replayed": (
+        Replica._replay,
+        "is None else changes",
+        "is None else []",
+        ["start(tools=['item'])", "restart_each(before=[(3, 'item.update', {})])"],
+    ),
+    "the hand-over is a CBCAST": (
+        tools.Migration.__init__,
+        'self._hand_over, "gbcast"',
+        'self._hand_over, "cbcast"',
+        ["start(tools=['rpc'])", "migrate()"],
+    ),
+}
+
+
+def plant(name, monkeypatch):
+    function, old, new, _ = MISTAKES[name]
+    source, changed = textwrap.dedent(inspect.getsource(function)), {}
+    assert source.count(old) == 1, f"{function.__qualname__} has changed: adapt this mistake"
+    exec(source.replace(old, new), function.__globals__, changed)
+    monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_short_program_shows_a_mistake(name, monkeypatch):
+    """It passes without the mistake. With it, the error has a timeline."""
+    program = "\nstate.".join(["state = Toolkit()", *MISTAKES[name][-1]])
+    assert error_of(Toolkit, program) is None
+    plant(name, monkeypatch)
+    error = error_of(Toolkit, program)
+    assert isinstance(error, AssertionError)
+    assert "member 0 runs" in "".join(error.__notes__)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [*MISTAKES][:4])
+def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
+    """The program fails in the same way, and passes once the mistake is gone."""
+    plant(name, monkeypatch)
+    found = first_failure(Toolkit, 0, 300)
+    assert isinstance(found, AssertionError)
+    program = printed_program(found)
+    assert str(error_of(Toolkit, program)) == str(found)
+    monkeypatch.undo()
+    assert error_of(Toolkit, program) is None

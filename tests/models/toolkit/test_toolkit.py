@@ -1,0 +1,295 @@
+"""Hypothesis uses all tools on three simulated nodes, while members stop, migrate and crash.
+
+A mistake in a tool seldom shows unless a fault meets a call. So each rule here is a fault with three lists of calls:
+
+- those ``before`` it begin one by one. They build up state, such as a line of waiters for a lock.
+- those ``during`` it begin together, ``lag`` seconds ahead of it, so it finds their messages in flight.
+- those ``at_join`` begin when a member comes back, so they race with its state transfer.
+
+A call is written `(program, "tool.rule", arguments)`. Most runs use only a few tools, whose calls therefore meet
+often (swarm testing: Groce and others, 2012). A failure is printed as a program, which you can keep as a test.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import itertools
+import sys
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+
+import vsync
+from models.api.searching import search
+from support import effort
+
+from .deployment import NODES, Deployment
+from .history import NEVER, SESSION_SECONDS, History
+from .program import Design, Life
+from .tools import TOOLS
+
+BRIEF, EXCLUDING, LONG = 0.3, 1.6, SESSION_SECONDS + 2  # a node is suspected after 1 s
+TIMEOUTS = [None] * 16 + [0.001, 0.008, 0.02, 0.5]
+
+
+@functools.cache
+def calls_of(tool):
+    """The strategy for one call of a tool. Default arguments are left out, to keep a printed program short."""
+
+    def variants(name, method):
+        choices = method.choices | {"timeout": TIMEOUTS}
+        for values in itertools.product(*choices.values()):
+            yield f"{tool}.{name}", {k: v for k, v in zip(choices, values, strict=True) if v != choices[k][0]}
+
+    rules = TOOLS[tool].rules().items()
+    weighted = [each for name, method in rules for each in [st.sampled_from([*variants(name, method)])] * method.weight]
+    rule_and_arguments = st.sampled_from(weighted).flatmap(lambda each: each)
+    return st.builds(lambda program, call: (program, *call), st.integers(0, 5), rule_and_arguments)
+
+
+def calls(least, most):
+    return st.runner().flatmap(lambda self: st.lists(self.any_call, min_size=least, max_size=most))
+
+
+def fault_rule(**arguments):
+    return rule(before=calls(3, 6), during=calls(2, 5), at_join=calls(1, 3), lag=lags, **arguments)
+
+
+lags = st.sampled_from([0, 0.002, 0.005, 0.009, 0.015, 0.04])
+nodes = st.sampled_from(NODES)
+ranks = st.sampled_from([0, 0, 1, 2])  # the oldest member has the most duties
+services = st.sampled_from("aab")
+sometimes = st.sampled_from([False, False, True])
+any_tool = st.sampled_from([name for name, tool in TOOLS.items() for _ in range(tool.weight)])
+few_tools = st.lists(any_tool, min_size=3, max_size=3)
+
+
+class Toolkit(RuleBasedStateMachine):
+    STEPS = 3  # `start` and two faults. Many short runs try more combinations of tools than a few long ones.
+
+    def __init__(self):
+        super().__init__()
+        self.history = History()
+        self.system = None
+
+    @initialize(
+        tools=st.sampled_from([few_tools] * 39 + [st.permutations([*TOOLS])]).flatmap(lambda each: each),
+        services=st.sampled_from(["a"] * 5 + ["ab"]),
+        logs=sometimes,
+        sessions=st.booleans(),
+        filters=sometimes,
+        daemons=sometimes,
+        looks=st.booleans(),
+        variant=st.integers(0, 5),
+        jitter=st.integers(0, 7),
+    )
+    def start(self, *, tools=(), services="a", filters=False, variant=0, jitter=0, **options):
+        names = [*dict.fromkeys([*tools, *["access"] * filters])]
+        options = dict.fromkeys(["logs", "sessions", "daemons", "looks"], False) | options
+        self.design = Design(services=services, variant=variant, **options)
+        self.any_call = st.sampled_from([*tools, *names]).flatmap(calls_of) if names else st.nothing()
+        self.system = Deployment(self.history, self.design, [TOOLS[name] for name in names], jitter)
+        self.system.recover()
+
+    def call(self, before=(), during=(), at_join=(), lag=0):
+        for each in before:
+            self.system.begin_calls([each])
+            self.system.wait(0.2)
+        self.system.begin_calls(during)
+        self.system.at_join += at_join
+        self.system.wait(lag)
+
+    # -- Planned changes, which must harm nobody ------------------------------------------------
+
+    @fault_rule(program=st.integers(0, 5))
+    def stop(self, program, **calls):
+        """A member drains and joins again, or a client exits and starts again."""
+        self.call(**calls)
+        self._restart(self.system.programs[program % len(self.system.programs)].life)
+
+    @fault_rule(service=services)
+    def restart_each(self, service="a", **calls):
+        """Afterwards, all that the service knows has passed through a state transfer, and some of it through two."""
+        self.call(**calls)
+        for _ in NODES:
+            self._restart(self._members(service)[0])
+
+    @fault_rule(
+        service=services,
+        rank=ranks,
+        mishap=st.sampled_from([None, None, "twice", "twice", "gives up", "successor dies", "predecessor dies"]),
+        after=st.sampled_from([0.005, 0.02, 0.035, 0.05]),
+    )
+    def migrate(self, service="a", rank=0, mishap=None, after=0, before=(), **calls):
+        """Another member leaves, and comes back as the successor of this one, which then joins again."""
+        self.call(before)
+        old = self._members(service)[rank]
+        other = [life for life in self._members(service) if life is not old][-1]
+        program = other.program
+        with self.system.fault(f"{other} stops, and comes back to replace {old}"):
+            program.may_start.clear()
+            self.system.tell(other, Life.stop)
+            assert self.system.wait_until(lambda: other.left < NEVER), f"{other} does not stop"
+            self.call(**calls)
+            since, program.succeeds = self.history.now(), old
+            program.may_start.set()
+            self.system.wait(after + 0.001)
+            new = program.life
+            if mishap == "gives up" and new.began == NEVER:
+                self.system.tell(new, Life.cancel)
+            elif mishap in ("successor dies", "predecessor dies"):
+                self.system.tell(new if mishap == "successor dies" else old, Life.abort)
+        if old.ended < NEVER:
+            old.stopped = since
+        if mishap in (None, "twice"):
+            assert old.ended < NEVER, f"{old} still serves"
+        if mishap == "twice":
+            self.migrate(service, self._members(service).index(new))
+
+    @precondition(lambda self: not self.design.logs)  # a node has only one log for a service
+    @fault_rule(node=nodes, donor_dies=st.sampled_from([None, 0.01, 0.02, 0.03]))
+    def join(self, node, donor_dies=None, **calls):
+        self.call(**calls)
+        with self.system.fault(f"a member joins at node {node}"):
+            self.system.add_member(node, "a")
+            if donor_dies:
+                self.system.wait(donor_dies)
+                self.system.tell(self._members("a")[0], Life.abort)
+
+    # -- Failures -------------------------------------------------------------------------------
+
+    @fault_rule(node=nodes, how=st.sampled_from(["kill", "power", "application"]), unheard_by=st.none() | nodes)
+    def crash(self, node, how="kill", unheard_by=None, before=(), **calls):
+        """Its last messages may reach only one of the other nodes."""
+        self.call(before)
+        only = how if how == "application" and self.design.daemons else None
+        with self.system.fault(f"node {node} crashes"):
+            self.system.cut_link(node, unheard_by or node)
+            self.call(**calls)
+            self.system.kill([node], power=how != "power", only=only)
+            self.system.wait(BRIEF)
+            self.system.do(lambda cluster: cluster.start(node))
+        self._look()
+
+    @fault_rule(
+        node=nodes,
+        how=st.sampled_from(["partition", "partition", "split", "freeze", "hang"]),
+        seconds=st.sampled_from([EXCLUDING, EXCLUDING, LONG]),
+    )
+    def isolate(self, node, how="partition", seconds=EXCLUDING, at_join=(), **calls):
+        """A split leaves no majority. In a hang, a daemon keeps running. The last calls begin before the repair."""
+        self.call(**calls)
+        isolated, is_freeze = NODES if how == "split" else (node,), how in ("freeze", "hang")
+        only = "application" if how == "hang" and self.design.daemons else None
+        with self.system.fault(f"{how} of {isolated}", isolated=isolated, is_freeze=is_freeze, is_long=seconds == LONG):
+            if is_freeze:
+                self.system.do(lambda cluster: cluster.pause(node, only=only))
+            else:
+                self.system.do(lambda cluster: [cluster.cut(each) for each in isolated])
+            self.system.wait(seconds - BRIEF)
+            self.call(during=at_join, lag=BRIEF)
+            self._look()
+            self.system.do(lambda cluster: cluster.resume(node))
+        self._look()
+
+    @precondition(lambda self: self.design.logs)
+    @fault_rule(service=services | st.none(), seconds=st.sampled_from([BRIEF, EXCLUDING]), away=st.booleans())
+    def lose_all(self, service=None, seconds=BRIEF, away=False, **calls):
+        """All members of a service die, and its clients live on. Or else all nodes lose power.
+
+        If node 3 is ``away`` during the restart, its client cannot say yet which locks it holds.
+        """
+        self.call(**calls)
+        name, isolated = ("all members die", (3,) * away) if service else ("all nodes lose power", ())
+        with self.system.fault(name, is_outage=True, isolated=isolated):
+            if service:
+                for life in self._members(service):
+                    life.program.may_start.clear()
+                    self.system.tell(life, Life.abort)
+                self.system.wait(BRIEF if away else seconds)
+                if away:
+                    self.system.do(lambda cluster: cluster.cut(3))
+                    self.system.start_all()
+                    self.system.wait(EXCLUDING + BRIEF)
+            else:
+                self.system.kill(NODES, power=False)
+                self.system.wait(seconds)
+                self.system.do(lambda cluster: cluster.start(*NODES))
+        self._look()
+
+    def _members(self, service):
+        return self.history.members(service) or self.history.members("a")
+
+    def _restart(self, life):
+        with self.system.fault(f"{life} stops"):
+            self.system.tell(life, Life.stop)
+        self._look()
+
+    def _look(self):
+        for tool in self.system.tools.values():
+            for life in self.history.members(tool.service) if hasattr(tool, "look") else ():
+                life.begin(tool, "look")
+
+    # -- What must hold -------------------------------------------------------------------------
+
+    def teardown(self):
+        if self.system:
+            with self.system:
+                try:
+                    if sys.exception() is None:  # else the run has failed, or Hypothesis has abandoned it
+                        self._rest()
+                        self._check()
+                        self._shut_down()
+                finally:
+                    if error := sys.exception():
+                        error.add_note(self.history.timeline())
+
+    def _rest(self):
+        """No call hangs, and each tool still works at the member that has joined last."""
+        self.system.note_join()
+        self.system.settle()
+        if "access" in self.system.tools:
+            self.system.begin_calls([(0, "access.open", {})])
+            self.system.settle()
+        for tool in self.system.tools.values():
+            if hasattr(tool, "probe"):
+                self.history.members(tool.service)[-1].begin(tool, "probe")
+        self.system.settle()
+        self._look()
+        self.system.settle()
+
+    def _check(self):
+        """Each error has had its cause, and each tool has kept its promises."""
+        for call in self.history.calls:
+            if isinstance(call.error, vsync.VsyncError):
+                assert self.system.tools[call.tool].allows(call, call.error), f"{call} raises {call.error!r}"
+            elif isinstance(call.error, asyncio.CancelledError):
+                assert min(call.life.ended, call.life.killed) < call.ended, f"{call} is cancelled by nobody"
+            elif call.error and not isinstance(call.error, TimeoutError):
+                raise call.error
+        for tool in self.system.tools.values():
+            tool.check()
+
+    def _shut_down(self):
+        """All can stop, the clients first, and nothing runs on."""
+        for program in self.system.programs:
+            program.may_start.clear()
+        for are_members in False, True:
+            lives = [life for life in self.history.running() if bool(life.serves) == are_members]
+            for life in lives:
+                self.system.tell(life, Life.stop)
+            has_ended = self.system.wait_until(lambda lives=lives: all(life.left < NEVER for life in lives))
+            assert has_ended, f"{[life for life in lives if life.left == NEVER]} do not stop"
+        left_over = [work for work in self.history.work if work.ended == NEVER]
+        assert not left_over, f"{left_over} outlives its program"
+        # The processes are still open. So are their own sessions, and a release waits a while for its service.
+        tasks = [name for name in self.system.tasks_of_tools() if not name.startswith("SessionKeeper.")]
+        assert not tasks, f"these tasks are left over: {tasks}"
+
+
+@pytest.mark.main
+def test_the_toolkit():
+    """Every promise of every tool holds in every run."""
+    search(Toolkit, effort.seed(), effort.runs(18, 500))

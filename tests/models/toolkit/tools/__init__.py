@@ -1,0 +1,46 @@
+"""A file for each tool: what programs do with it, and what they may then see. `membership` is part of every run."""
+
+from . import (
+    access,
+    boards,
+    clocks,
+    cohorts,
+    configuration,
+    counters,
+    elections,
+    items,
+    launchers,
+    lifetimes,
+    locks,
+    maps,
+    monitors,
+    news,
+    queues,
+    rpc,
+    schedulers,
+    stores,
+)
+
+TOOLS = {
+    tool.name: tool
+    for tool in (
+        counters.Counters,
+        rpc.Rpc,
+        cohorts.Cohorts,
+        items.Items,
+        maps.Maps,
+        lifetimes.Lifetimes,
+        queues.Queues,
+        boards.Boards,
+        configuration.Configurations,
+        locks.Locks,
+        elections.Elections,
+        stores.Stores,
+        clocks.Clocks,
+        schedulers.Schedulers,
+        news.News,
+        monitors.Monitors,
+        launchers.Launchers,
+        access.Access,
+    )
+}

@@ -1,0 +1,88 @@
+"""Filters and access checks refuse what they are told to. The other tools' models show that they block no upkeep."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+
+import vsync
+from models.toolkit.history import NEVER, SESSION_SECONDS, Span
+from models.toolkit.program import SECRET
+from models.toolkit.reference import (
+    BOTH,
+    WRITE,
+    Tool,
+    rule,
+)
+from vsync import tools
+
+#: Rules that ask for something new, besides all of the kind WRITE.
+CHECKED = {"store.transact", "locks.hold", "locks.keep", "cohorts.act", "rpc.ask", "access.knock"}
+UNFILTERED_AT_MEMBERS = {"locks", "store", "configuration"}
+
+
+class Access(Tool):
+    """The gate is a `Configuration`, so all members decide alike. It says to whom the service is closed."""
+
+    name = "access"
+    weight = 0  # it comes with the argument `filters` of `Toolkit.start`
+    is_repeated = False
+
+    def attach(self, life, service):
+        def is_exempt(request):
+            return "gate" in request.entry or request.entry == "migrate"
+
+        gate = tools.Configuration(service, "gate", str, "nobody")
+        if self.is_member(life):
+            service.entry(lambda request: True, name="knock")
+            service.filter(lambda request: gate.value != "all" or is_exempt(request))
+            tools.check_senders(service, lambda request: gate.value != "clients" or is_exempt(request))
+            tools.check_joins(service, lambda process, credentials: credentials == SECRET)
+        return gate
+
+    @rule(weight=3, to=["all", "clients"], seconds=[0.7, 0.7, SESSION_SECONDS + 3])
+    async def close(self, call, gate, to, seconds):
+        if not self._is_closed():
+            self.history.closures.append(Span(began=self.history.now()))
+            await gate.set(to)
+            with self.working(call.life, call, to):
+                await asyncio.sleep(seconds)
+            await self.open(call, gate)
+
+    @rule(weight=0)
+    async def open(self, call, gate):
+        """The model does this at rest, too, since the program that has closed the gate may be dead."""
+        if self._is_closed():
+            await gate.set("nobody")
+            self.history.closures[-1].ended = self.history.now()
+
+    @rule()
+    async def knock(self, call, gate):
+        await call.life.clients[self.service].call("knock")
+
+    @rule(by_hand=BOTH)
+    async def intrude(self, call, gate, by_hand):
+        """Nobody checks the first member, so the intruder does not create the service."""
+        async with call.life.node.spawn() as node:
+            with contextlib.suppress(vsync.WrongCredentials, vsync.NoGroup):
+                if by_hand or self.design.logs:
+                    joining = node.join(self.service, create=False, credentials="wrong")
+                else:
+                    joining = tools.Service(node, self.service, credentials="wrong")
+                    tools.check_joins(joining, lambda process, credentials: True)
+                async with joining:
+                    raise AssertionError("a process joins with wrong credentials")
+
+    def _is_closed(self):
+        return any(closure.ended == NEVER for closure in self.history.closures)
+
+    def check(self):
+        for closed, call in itertools.product(self.work(), self.history.calls):
+            is_here = call.life.system.tools[call.tool].service == self.service
+            is_checked = call.kind == WRITE or f"{call.tool}.{call.name}" in CHECKED
+            is_trusted = self.is_member(call.life) and (
+                closed.subject == "clients" or call.tool in UNFILTERED_AT_MEMBERS
+            )
+            if is_here and is_checked and closed.began < call.began and call.ended < closed.ended:
+                assert is_trusted or not call.has_returned, f"{call} passes a gate that is closed to {closed.subject}"

@@ -1,0 +1,71 @@
+"""A `Board` has a value for each topic, and a list of postings. Its writes do not wait."""
+
+from __future__ import annotations
+
+from models.toolkit.history import NEVER
+from models.toolkit.reference import (
+    PLAIN,
+    SEND,
+    STANDING,
+    Linearizable,
+    rule,
+)
+from vsync import tools
+
+TOPICS = ["x", "y"]
+
+
+class Boards(Linearizable):
+    name = "board"
+    initial = ((), ())  # the topics with their values, and the postings
+
+    def attach(self, life, client):
+        return tools.Board(client, "board", int)
+
+    @rule(SEND, weight=3, topic=TOPICS, deletes=[False, False, True])
+    async def post(self, call, board, topic, deletes):
+        await board.post(topic, None if deletes else call.id)
+
+    @rule(SEND, weight=3)
+    async def add(self, call, board):
+        call.seen.append(await board.add("list", call.id))
+
+    @rule(SEND)
+    async def remove(self, call, board):
+        for id, value in [*(await board.postings("list")).items()][:1]:
+            call.seen.append(value)
+            await board.remove("list", id)
+
+    @rule(PLAIN)
+    async def postings(self, call, board):
+        return tuple((await board.postings("list")).values())
+
+    @rule(PLAIN)
+    async def look(self, call, board):
+        call.life.begin(self, "postings")
+        return await board.read()
+
+    @rule(STANDING, topic=TOPICS)
+    async def wait_for(self, call, board, topic):
+        return await board.wait_for(topic)
+
+    def step(self, state, call):
+        values, postings = state
+        match call.name:
+            case "post":
+                others = [each for each in values if each[0] != call["topic"]]
+                return (tuple(sorted(others + [(call["topic"], call.id)] * (not call["deletes"]))), postings), None
+            case "add":
+                return (values, (*postings, call.id)), None
+            case "remove":
+                return (values, tuple(each for each in postings if each not in call.seen)), None
+            case "postings":
+                return state, postings
+        return state, dict(values)
+
+    def check(self):
+        super().check()
+        for call in self.calls("wait_for"):
+            assert call.ended < NEVER or call["topic"] not in self.calls("look")[-1].result, f"{call} is not woken"
+            if call.has_returned:
+                assert self.history.calls[call.result]["topic"] == call["topic"], f"{call} returns {call.result}"

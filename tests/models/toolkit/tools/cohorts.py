@@ -1,0 +1,85 @@
+"""Coordinator-cohort: an action runs once and to its end, unless the member that runs it fails."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+from collections import Counter
+
+from models.toolkit.history import NEVER, Span
+from models.toolkit.reference import (
+    Tool,
+    rule,
+)
+from vsync import tools
+
+ENTRIES = ["coordinated", "lasting", "external", "at most once"]
+
+
+class Cohorts(Tool):
+    name = "cohorts"
+    weight = 2
+    is_repeated = False
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.paid = {}  # the outside world
+        self.told = Counter()  # the calls of `got_reply`
+
+    def attach(self, life, service):
+        async def act(request):
+            call = self.history.calls[request.body]
+            with self.working(life, call):
+                self.paid[request.id] = repr(life)
+                await asyncio.sleep(call["seconds"])
+            return repr(life)
+
+        def tell(request, result):
+            self.told[life, request.body] += 1
+
+        if self.is_member(life):
+            tools.coordinated(service, name="coordinated", got_reply=tell)(act)
+            tools.coordinated(service, name="lasting", got_reply=tell, seconds=None)(act)
+            tools.external(service, name="external", got_reply=tell, outcome=lambda r: self.paid.get(r.id))(act)
+            tools.external(service, name="at most once", got_reply=tell)(act)
+            life.migration.resumes("at most once")(act)
+        return service
+
+    @rule(weight=4, entry=ENTRIES, seconds=[0, 0.1, 1])
+    async def act(self, call, client, entry, seconds):
+        return await client.call(entry, call.id)
+
+    @rule(entry=ENTRIES)
+    async def keep_busy(self, call, client, entry):
+        """A member must be able to stop although it always has an action to finish."""
+        for _ in range(5):
+            call.life.begin(self, "act", entry=entry, seconds=0.3)
+            await asyncio.sleep(0.2)
+
+    def allows(self, call, error):
+        if isinstance(error, tools.EntryFailed) and call["entry"] == "at most once" and "unknown" in str(error):
+            members = [life for life in self.history.lives if self.is_member(life) and call.began < life.left + 2]
+            return any(life.is_hit(call) or life.began == NEVER for life in members)
+        return super().allows(call, error)
+
+    def check(self):
+        assert max(self.told.values(), default=1) == 1, f"got_reply is called twice: {self.told}"
+        for call in self.calls("act"):
+            runs = self.work(call)
+            for run in runs:
+                assert not run.error or run.life.is_hit(run) or run.life.began == NEVER, f"{run} is cut off"
+            for first, second in itertools.pairwise(runs):
+                both = Span(began=call.began, ended=second.began)
+                is_late = second.life.isolations(both)  # it does not know yet that it has been replaced
+                assert call["entry"] != "at most once", f"{call} runs twice"
+                assert call["entry"] != "external" or is_late, f"{call} runs again, though its outcome is known"
+                assert first.life.is_hit(both) or first.error or is_late, f"{call} runs again, after {first}"
+            if call.has_returned:
+                assert call.result in [repr(run.life) for run in runs], f"{call} returns, but has not run"
+                self._check_cohorts(call, runs)
+
+    def _check_cohorts(self, call, runs):
+        span = self.until_settled(call)
+        untold = [life for life in self.witnesses(span) if not self.told[life, call.id]]
+        if not any(life.is_hit(span) for life in (call.life, *(run.life for run in runs))):
+            assert set(untold) <= {run.life for run in runs}, f"{untold} do not hear the reply to {call}"

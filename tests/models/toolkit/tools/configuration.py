@@ -1,0 +1,61 @@
+"""A `Configuration` is one value, and all members have the same at each request, even one that comes by CBCAST."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import defaultdict
+
+import vsync
+from models.toolkit.reference import (
+    BOTH,
+    PLAIN,
+    STANDING,
+    WRITE,
+    Linearizable,
+    rule,
+)
+from vsync import tools
+
+
+class Configurations(Linearizable):
+    name = "configuration"
+    initial = -1
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.at_request = defaultdict(dict)
+
+    def attach(self, life, client):
+        def note(request):
+            self.at_request[request.id][life] = setting.value
+
+        setting = tools.Configuration(client, "setting", int, self.initial)
+        if self.is_member(life):
+            client.entry(note, name="note the setting")
+        return setting
+
+    @rule(WRITE, weight=3, with_requests=BOTH)
+    async def set(self, call, setting, with_requests):
+        if with_requests:
+            self.history.running()[0].begin(self, "request")
+        await setting.set(call.id)
+
+    @rule(PLAIN)
+    async def look(self, call, setting):
+        return await setting.get()
+
+    @rule(STANDING, weight=0)
+    async def request(self, call, setting):
+        with contextlib.suppress(vsync.Excluded, tools.Unanswered):  # `rpc` checks those
+            for _ in range(4):
+                await call.life.clients[self.service].send("note the setting")
+                await asyncio.sleep(0.003)
+
+    def step(self, value, call):
+        return (call.id, None) if call.name == "set" else (value, value)
+
+    def check(self):
+        super().check()
+        for values in self.at_request.values():
+            assert len({*values.values()}) == 1, f"members serve one request with different settings: {values}"

@@ -1,0 +1,77 @@
+"""Both kinds of `Election`: one leader at a time, in the order of the candidates, and all can learn who it is."""
+
+from __future__ import annotations
+
+import asyncio
+
+from models.toolkit.history import NEVER
+from models.toolkit.reference import (
+    STANDING,
+    Tool,
+    check_holders,
+    rule,
+)
+from vsync import tools
+
+from .locks import SECONDS, check_first_come_first_served, may_lose_lease
+
+
+class Elections(Tool):
+    name = "election"
+
+    @property
+    def has_service(self):
+        return self.design.variant % 2
+
+    def attach(self, life, client):
+        return tools.Election(life.shared(tools.Semaphores, client) if self.has_service else life.node, "boss", int)
+
+    @rule(weight=4, seconds=SECONDS)
+    async def lead(self, call, election, seconds):
+        async with election.lead(call.id, session=call.life.session if self.has_service else None) as token:
+            with self.working(call.life, call, token=token):
+                await asyncio.sleep(seconds)
+
+    @rule(weight=2)
+    async def leader(self, call, election):
+        call.seen.append(await election.leader())
+
+    @rule(STANDING)
+    async def observe(self, call, election):
+        async for leader in election.observe():
+            call.seen.append(leader)
+
+    @rule(weight=0)
+    async def probe(self, call, election):
+        await self.lead(call, election, 1)
+        await asyncio.sleep(1)
+        assert await election.leader() is None, "a leader is left over"
+
+    def allows(self, call, error):
+        by_lease = not (self.has_service and call.life.session)
+        return (by_lease and may_lose_lease(self, call, error)) or super().allows(call, error)
+
+    def check(self):
+        terms = self.work()
+        check_holders(terms)
+        check_first_come_first_served(self.history, [each for each in terms if self._stands_at_once(each.call)])
+        tokens = {term.call.id: term.token for term in terms}
+        for call in self.calls("leader", "observe"):
+            leaders = [each for each in call.seen if each]
+            for each in leaders:
+                candidacy = self.history.calls[each.value]
+                assert tokens.get(each.value) in (None, each.token) or candidacy.life.is_hit(candidacy), (
+                    f"{call} sees {each}"
+                )
+            assert leaders == sorted(leaders, key=lambda each: each.token), f"{call} goes back: {leaders}"
+            values = [each and each.value for each in call.seen]
+            if call.ended == NEVER:
+                assert values[-2:] == [terms[-1].call.id, None], f"{call} misses the last leader: {values}"
+            for term in terms if call.has_returned else ():
+                if term.began < call.began and call.ended < term.ended and not term.life.is_frozen(term):
+                    assert values == [term.call.id], f"{call} sees {values} during {term}"
+
+    def _stands_at_once(self, call):
+        """The tasks of one process stand in turn."""
+        others = [each for each in self.calls("lead") if each.life is call.life and each.id < call.id]
+        return not any(each.overlaps(call) for each in others)

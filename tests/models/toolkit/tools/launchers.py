@@ -1,0 +1,90 @@
+"""A `Launcher` starts a program at most once, where it is told or has room, and reports how it has ended."""
+
+from __future__ import annotations
+
+import asyncio
+
+import vsync
+from models.toolkit.history import NEVER
+from models.toolkit.reference import (
+    STANDING,
+    Mistake,
+    Tool,
+    rule,
+)
+from vsync import tools
+
+STATUS = {"returns": 0, "raises": 1, "is stopped": -15}
+
+
+class Launchers(Tool):
+    name = "launcher"
+    is_repeated = False
+
+    def greet(self, life):
+        if life.program in life.system.programs[:3]:
+            life.begin(self, "host")
+
+    def follow(self, call):
+        if call.name == "host" and isinstance(call.error, vsync.Excluded):
+            self.greet(call.life)
+
+    @rule(STANDING, weight=0)
+    async def host(self, call, _):
+        async def job(node, id):
+            launch = self.history.calls[int(id)]
+            with self.working(call.life, launch, node.address):
+                await asyncio.sleep(5 if launch["end"] == "is stopped" else 0.5)
+            if launch["end"] == "raises":
+                raise Mistake
+
+        async def flaky(node):
+            call.seen.append("a start")
+            if len(call.seen) == 1:
+                raise Mistake
+
+        programs = {"job": job, "flaky": flaky, "idle": lambda node: asyncio.sleep(1)}
+        async with call.life.node.spawn() as node:
+            await tools.Launcher(node, programs, always=["flaky"]).serve()
+
+    @rule(end=[*STATUS], at=[None, 0, 2])
+    async def start(self, call, _, end, at):
+        node = call.life.node
+        address = "" if at is None else node.cluster[at]
+        program = await tools.start_program(node, "job", str(call.id), at=address)
+        assert address in ("", program.at)
+        call.seen.append(program.at)
+        await asyncio.sleep(0.3)
+        return await (program.stop() if end == "is stopped" else program.wait())
+
+    @rule(weight=0)
+    async def probe(self, call, _):
+        await asyncio.sleep(1.5)
+        while any(run.ended == NEVER for run in self.work()):
+            await asyncio.sleep(0.5)
+        places = await asyncio.gather(*(tools.launch(call.life.node, "idle") for _ in range(3)))
+        assert len(set(places)) == 3, f"three programs for three idle launchers go to {places}"
+
+    def _is_disturbed(self, call):
+        """Whether a launcher has come or gone."""
+        return self.history.faults_in(call) or any(0 < call.began - each.began < 0.3 for each in self.calls("host"))
+
+    def allows(self, call, error):
+        is_missing = call.name == "start" and isinstance(error, tools.CallFailed | vsync.Refused)
+        return (is_missing and self._is_disturbed(call)) or super().allows(call, error)
+
+    def check(self):
+        for call in self.calls("start"):
+            runs = self.work(call)
+            assert len(runs) <= 1, f"{call} starts its program twice"
+            if call.has_returned and runs:
+                (run,) = runs
+                assert [run.subject] == call.seen, f"{call} is told the wrong node"
+                assert run.ended < call.ended, f"{call} does not wait for {run}"
+                expected = -15 if run.error else int(call["end"] == "raises")
+                assert call.result == expected or run.life.is_hit(call), f"{call} returns {call.result}"
+            if call.has_returned and not self._is_disturbed(call):
+                assert runs, f"{call} starts nothing"
+                assert call.result == STATUS[call["end"]], f"{call} returns {call.result}"
+        for call in self.calls("host"):
+            assert call.ended < NEVER or len(call.seen) == 2, f"a program that fails once has {len(call.seen)} starts"

@@ -1,0 +1,170 @@
+"""`Semaphores`: never too many holders, growing tokens, first come first served, and no lock left or lost."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+
+import vsync
+from models.toolkit.history import NEVER, SESSION_SECONDS, Span
+from models.toolkit.reference import (
+    Tool,
+    check_holders,
+    rule,
+)
+from vsync import tools
+
+PERMITS = {"x": 1, "y": 1, "pair": 2, "fragile": 1}
+SECONDS = [0.02, 0.7, 2.5]
+ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
+
+
+def check_first_come_first_served(history, holds):
+    for first, second in itertools.combinations(holds, 2):
+        waiting = Span(began=second.call.began - SESSION_SECONDS, ended=second.began)
+        if not (second.life.is_hit(second.call) or history.has_outage(waiting) or history.was_closed(waiting)):
+            arrived = history.deadline(second.call.began, ARRIVAL_SECONDS)
+            assert first.call.began < arrived, f"{first.call} overtakes {second.call}"
+
+
+def may_lose_lease(tool, call, error):
+    """Whether a lock without a session may end, or be refused, with this error."""
+    is_lost = isinstance(error, vsync.Excluded | tools.Unanswered)
+    return is_lost and (call.life.is_hit(call) or tool.history.has_outage(call))
+
+
+class Locks(Tool):
+    name = "locks"
+    weight = 3
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.freed = []  # when
+
+    def attach(self, life, client):
+        async def locked(request):
+            await locks.acquire("y")
+            try:
+                await asyncio.sleep(0.1)
+            finally:
+                locks.release("y")
+
+        locks = life.shared(tools.Semaphores, client)
+        if self.is_member(life):
+            client.entry(locked)
+        return locks
+
+    @contextlib.asynccontextmanager
+    async def _holding(self, call, locks, name):
+        session = None if call.arguments.get("by_lease") else call.life.session
+        async with locks.hold(name, permits=PERMITS[name], free_on_failure=name != "fragile", session=session) as token:
+            with self.working(call.life, call, name, token):
+                yield
+
+    @rule(weight=6, name=["x", "x", "pair", "fragile"], seconds=SECONDS, by_lease=[False, False, True])
+    async def hold(self, call, locks, name, seconds, by_lease):
+        async with self._holding(call, locks, name):
+            await asyncio.sleep(seconds)
+
+    @rule(weight=3, name=["x", "pair", "fragile", "fragile"])
+    async def contend(self, call, locks, name):
+        """This program holds until the next fault has had its effect, and two others wait."""
+        async with self._holding(call, locks, name):
+            for life in [life for life in self.history.running() if life is not call.life][-2:]:
+                life.begin(self, "hold", name=name, seconds=0.7)
+            await asyncio.sleep(1.3)
+            for _ in range(SESSION_SECONDS + 1):
+                await asyncio.sleep(any(fault.ended == NEVER for fault in self.history.faults))
+
+    @rule(by_lease=[True])
+    async def hold_as_a_client(self, call, _, by_lease):
+        """The process of a member can be a client too. Its block outlasts the membership, but its lock does not."""
+        locks = tools.Semaphores(tools.Client(call.life.node, self.service, wait=True))
+        call.life.outlasting.add(call)
+        await self.contend(call, locks, "x")
+
+    @rule(weight=2, names=["xy", "yx"])
+    async def hold_both(self, call, locks, names):
+        async with self._holding(call, locks, names[0]):
+            await asyncio.sleep(0.5)
+            async with self._holding(call, locks, names[1]):
+                pass
+
+    @rule(weight=3, by_lease=[True])
+    async def keep(self, call, locks, by_lease):
+        """Take a lock of its own for good. It passes from successor to successor."""
+        if call is self.calls("keep")[0]:
+            for life in self.history.members(self.service):
+                life.begin(self, "keep")
+        return await locks.acquire(f"kept {call.id}")
+
+    @rule(weight=2, by_lease=[True])
+    async def lock_in_entries(self, call, locks, by_lease):
+        for _ in range(3):
+            await call.life.clients[self.service].send("locked")
+            await asyncio.sleep(0.06)
+
+    @rule(weight=0)
+    async def probe(self, call, locks):
+        for kept in self.calls("keep"):
+            if kept.has_returned:
+                await self._check_kept(kept, locks)
+        try:
+            async with self._holding(call, locks, "fragile"):
+                pass
+        except tools.Abandoned:
+            assert self._may_be_abandoned(call), "a lock is abandoned, though no holder has failed"
+            await self._free(call)
+        async with contextlib.AsyncExitStack() as all_permits:
+            for name in "x", "y", "pair", "pair", "fragile":
+                await all_permits.enter_async_context(self._holding(call, locks, name))
+
+    async def _free(self, call):
+        """An operator's script frees the lock, and exits at once."""
+        self.freed.append(self.history.now())
+        async with call.life.node.spawn() as node:
+            await node.ready()
+            tools.Semaphores(tools.Client(node, self.service)).free("fragile")
+        await asyncio.sleep(0.1)
+
+    async def _check_kept(self, kept, locks):
+        name, since, owners = f"kept {kept.id}", Span(began=kept.began), [kept.life]
+        for life in self.history.lives:
+            if life.predecessor is owners[-1] and self.is_member(life) and owners[-1].ended < life.left:
+                owners.append(life)
+        is_harmed = self.history.has_outage(since) or any(life.is_hit(since) for life in owners)
+        if owners[-1].is_running and not is_harmed:
+            assert owners[-1].handles[self].held().get(name) == [kept.result], f"{owners} have lost the lock of {kept}"
+            assert await locks.revoke(name, kept.result), f"the lock of {kept} was freed in silence"
+        elif owners[-1].killed < NEVER or (self.is_member(kept.life) and not owners[-1].is_running):
+            assert not await locks.revoke(name, kept.result), f"the lock of {kept} outlives {owners}"
+
+    def _may_be_abandoned(self, call):
+        users = [each for each in self.calls() if each.arguments.get("name") == "fragile" and each.began < call.ended]
+        return any(each.life.is_hit(self.until_settled(each)) or self.history.has_outage(each) for each in users)
+
+    def allows(self, call, error):
+        if isinstance(error, tools.Abandoned):
+            return call["name"] == "fragile" and self._may_be_abandoned(call)
+        if isinstance(error, tools.Deadlock):
+            rivals = [each for each in self.calls("hold_both") if each["names"][::-1] == call.arguments.get("names")]
+            return any(self.until_settled(each).overlaps(call) or each.life.is_hit(each) for each in rivals)
+        by_lease = call.arguments.get("by_lease") or not call.life.session
+        return (by_lease and may_lose_lease(self, call, error)) or super().allows(call, error)
+
+    def check(self):
+        holds = {name: [each for each in self.work() if each.subject == name] for name in PERMITS}
+        for name, permits in PERMITS.items():
+            check_holders(holds[name], permits)
+        check_first_come_first_served(self.history, [each for each in holds["x"] if each.call.name == "hold"])
+        for first, second in itertools.pairwise(holds["fragile"]):
+            has_failed = first.error and (
+                first.life.killed < first.ended or isinstance(first.call.error, tools.LockLost)
+            )
+            if (
+                has_failed
+                and first.life.is_hit(first)
+                and not self.history.has_outage(Span(began=first.began, ended=second.began))
+            ):
+                assert any(time < second.began for time in self.freed), f"{second} is not told that {first} failed"

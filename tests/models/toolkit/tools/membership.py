@@ -1,0 +1,79 @@
+"""A `Service` and its `Migration`: all members have the same ranks and the same state, a joiner included."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+from collections import defaultdict
+
+import msgspec
+
+from models.toolkit.history import NEVER
+from models.toolkit.reference import (
+    Tool,
+    rule,
+)
+
+
+class Membership(Tool):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.name = f"members of {self.service}"
+        self.rankings = defaultdict(list)  # by member
+        self.sizes = {}  # of the latest view, by member
+        self.states = defaultdict(dict)  # by view and member
+
+    def attach(self, life, service):
+        def note(view):
+            self.rankings[life].append(service.members)
+            if len(service.group.view.members) > self.sizes.get(life, NEVER):
+                life.system.note_join()
+            self.sizes[life] = len(service.group.view.members)
+            restarts = sum(fault.is_outage and fault.began < life.created for fault in self.history.faults)
+            key = restarts, service.group.view.number, service.group.view.members  # the last two repeat after a restart
+            self.states[key].setdefault(life, _decoded(service.save()))
+
+        if self.is_member(life):
+            service.on_view(note)
+        return service
+
+    @rule()
+    async def probe(self, call, service):
+        await service.caught_up()
+        await service.until(lambda: service.members[service.rank] == service.me)
+
+    def check(self):
+        members = self.history.members(self.service)
+        assert len({life.service.members for life in members}) == 1, f"{members} disagree on their ranks"
+        for states in self.states.values():
+            for (one, first), (other, second) in itertools.pairwise(states.items()):
+                for name in sorted(first.keys() & second.keys()):
+                    assert first[name] == second[name], (
+                        f"in one view, {one} and {other} differ in {name!r}: {first[name]} against {second[name]}"
+                    )
+        for life, rankings in self.rankings.items():
+            if life.predecessor and life.began < NEVER:
+                self._check_succession(life, rankings)
+
+    def _check_succession(self, life, rankings):
+        """The successor takes the very place of the old member."""
+        old = life.predecessor.service.me
+        for before, after in itertools.pairwise(rankings):
+            if old in before and old not in after and life.predecessor.killed == NEVER:
+                changed = [a for a, b in itertools.zip_longest(before, after) if a != b]
+                assert changed == [old], f"the migration to {life} turns the ranks {before} into {after}"
+            if old not in after:
+                break
+
+
+def _decoded(value):
+    """A saved state has MessagePack within MessagePack, and equal values may have different encodings."""
+    match value:
+        case bytes():
+            with contextlib.suppress(msgspec.DecodeError):
+                return _decoded(msgspec.msgpack.decode(value))
+        case list():
+            return [*map(_decoded, value)]
+        case dict():
+            return {key: _decoded(each) for key, each in value.items()}
+    return value

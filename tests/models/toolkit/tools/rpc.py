@@ -1,0 +1,176 @@
+"""Group RPC: each member serves a request once, all agree on the ranks, and the caller gets what it can get."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import defaultdict
+
+import vsync
+from models.toolkit.history import NEVER
+from models.toolkit.reference import (
+    BOTH,
+    Tool,
+    check_one_order,
+    rule,
+)
+from vsync import tools
+
+#: What the members do, by rank: Reply, be Slow, Defer, send a Null reply, or answer with an Error.
+PLANS = ["RRR", "RSS", "SRS", "SSR", "DDD", "NRD", "NNS", "RER"]
+SLOW_SECONDS = 1.5
+QUORUM = 2
+
+
+class Rpc(Tool):
+    name = "rpc"
+    weight = 2
+    is_repeated = False
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.served = defaultdict(list)  # by call and number of the request: each member, with its `Request`
+        self.ordered = defaultdict(list)  # by member: the requests that have not come by CBCAST
+        self.signals = defaultdict(list)  # by member: their times
+
+    def attach(self, life, service):
+        def note(request):
+            call = self.history.calls[request.body[0]]
+            self.served[call, request.body[1]].append((life, request))
+            if call.arguments.get("by", "cbcast") != "cbcast":
+                self.ordered[life].append(tuple(request.body))
+            return call
+
+        def answer(request, call):
+            match _part(call, request.rank):
+                case "N":
+                    request.skip()
+                case "E":
+                    request.refuse("on purpose")
+                case "D":
+                    defer(request)
+                case _:
+                    return call.id, request.rank
+
+        def defer(request):
+            def reply():
+                with contextlib.suppress(vsync.VsyncError):  # this member may be gone
+                    request.reply((request.body[0], request.rank))
+
+            request.defer()
+            asyncio.get_running_loop().call_later(SLOW_SECONDS, reply)
+
+        async def slow(request):
+            call = note(request)
+            with self.working(life, call):
+                await asyncio.sleep(SLOW_SECONDS * (_part(call, request.rank) == "S"))
+            return answer(request, call)
+
+        def race_the_hand_over(view):
+            if len(service.group.view.members) > len(service.members) and service.rank == 1:
+                life.begin(self, "stream")
+
+        if self.is_member(life):
+            service.on_view(race_the_hand_over)
+            service.entry(lambda request: answer(request, note(request)), name="plain")
+            service.entry(slow)
+            service.entry(slow, name="vote", quorum=QUORUM)
+            service.on_signal("signal", lambda: self.signals[life].append(self.history.now()))
+            life.migration.resumes("plain")(defer)
+            life.migration.resumes("vote")(defer)
+        return service
+
+    @rule(weight=6, plan=PLANS, wants=[tools.ALL, 1, 2, 2, tools.QUORUM], by=["cbcast", "abcast"], listed=BOTH)
+    async def ask(self, call, client, plan, wants, by, listed):
+        client = tools.Destinations(call.life.node, [self.service]) if listed else client
+        entry = "vote" if wants == tools.QUORUM else "slow" if "S" in plan else "plain"
+        return await client.ask(entry, (call.id, 0), wants=wants, by=by)
+
+    @rule(weight=3, wants=[2, tools.ALL])
+    async def ask_thrice(self, call, client, wants):
+        """Whichever member fails next, one call has its reply already, and two wait for it."""
+        for plan in "RSS", "SRS", "SSR":
+            call.life.begin(self, "ask", plan=plan, wants=wants)
+
+    @rule(weight=3, by=["cbcast", "abcast"])
+    async def stream(self, call, client, by):
+        """One of these is in flight when the ranks change."""
+        for number in range(6):
+            await client.send("plain", (call.id, number), by=by)
+            await asyncio.sleep(0.003)
+
+    @rule()
+    async def ask_the_youngest(self, call, client):
+        """It may still be getting its state."""
+        node = call.life.node
+        for member in (await node.lookup(self.service))[-1:]:
+            with contextlib.suppress(tools.Unanswered):  # it has left
+                replies = await tools.Destinations(node, [(self.service, member)]).ask("plain", (call.id, 0))
+                assert {reply.sender for reply in replies} <= {member}
+
+    @rule()
+    async def signal(self, call, client):
+        await client.signal("signal")
+
+    @rule()
+    async def filter_replies(self, call, client):
+        async with call.life.node.spawn() as node, tools.filtering(node, lambda arrival: False):
+            with contextlib.suppress(tools.EntryFailed):
+                reply = await tools.Client(node, self.service).call("plain", (call.id, 0))
+                raise AssertionError(f"the reply {reply} passes a filter that drops all")
+
+    def allows(self, call, error):
+        if call.name == "ask" and isinstance(error, tools.CallFailed) and error.replies.members:
+            return True  # `_check_replies` decides
+        return super().allows(call, error)
+
+    def check(self):
+        check_one_order(self.ordered)
+        for work in self.work():
+            assert not work.error or work.life.is_hit(work) or work.life.began == NEVER, f"{work} is cut off"
+        for (call, _), served in self.served.items():
+            lives, rankings = [life for life, _ in served], {request.members for _, request in served}
+            assert len(set(lives)) == len(lives), f"{call} is served twice: {lives}"
+            assert len(rankings) == 1, f"the members serve {call} with different ranks: {rankings}"
+            assert len({request.id for _, request in served}) == 1, f"{call} has several ids"
+        ids = [served[0][1].id for served in self.served.values()]
+        assert len(set(ids)) == len(ids), "two requests have one id"
+        for call in filter(self.is_sure, self.calls("ask", "stream")):
+            for life in self.witnesses(self.until_settled(call)):
+                assert life in dict(self.served[call, 0]), f"{life} misses {call}"
+        for call in self.calls("signal"):
+            for life in self.witnesses(call) if call.has_returned else ():
+                assert any(call.began < time < call.ended for time in self.signals[life]), f"{life} misses {call}"
+        for call in self.calls("ask"):
+            if (call.has_returned or isinstance(call.error, tools.CallFailed)) and not self.history.was_closed(call):
+                self._check_replies(call, call.error.replies if call.error else call.result)
+
+    def _check_replies(self, call, replies):
+        ranks = [rank for _, rank in replies.bodies]
+        wants = QUORUM if call["wants"] == tools.QUORUM else call["wants"]
+        assert all(id == call.id and _part(call, rank) in "RSD" for id, rank in replies.bodies), f"{call}: {replies}"
+        assert len(set(ranks)) == len(ranks), f"{call} has two replies for one rank: {replies}"
+        assert set(replies.errors.values()) <= {"on purpose"}, f"{call} has the errors {replies.errors}"
+        if call.has_returned and wants != tools.ALL:
+            assert len(ranks) == wants, f"{call} returns {replies}"
+            return
+        assert not call.error or replies.errors or len(ranks) < (1 if wants == tools.ALL else wants), f"{call} fails"
+        for life, request in self.served[call, 0]:  # it has waited for all, so only those that are gone may be missing
+            part = _part(call, request.rank)
+            if request.rank < len(request.members) and self._owes_an_answer(life, call, part):
+                assert part not in "RSD" or request.rank in ranks, f"{call} does not wait for the reply of {life}"
+                assert part != "E" or call.error, f"{call} hides the error of {life}"
+
+    def _owes_an_answer(self, life, call, part):
+        """A deferred request ends with its member, unless a successor resumes it."""
+        if life.is_hit(call) or life.began == NEVER:
+            return False
+        if part != "D" or call.ended < min(life.stopped, life.ended):
+            return True
+        return any(self._owes_an_answer(each, call, part) for each in self.history.lives if each.predecessor is life)
+
+
+def _part(call, rank):
+    if call.arguments.get("wants") == tools.QUORUM and rank >= QUORUM:
+        return "N"  # only the oldest answer
+    return call.arguments.get("plan", "RRR")[rank % 3]

@@ -1,0 +1,85 @@
+"""A `Scheduler` runs each action once, in order and never early. Only a failure of its member repeats one."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+
+from models.toolkit.reference import (
+    WRITE,
+    Tool,
+    rule,
+)
+from vsync import tools
+
+from .clocks import clock_of
+
+PERIOD_SECONDS = 2
+
+
+class Schedulers(Tool):
+    name = "scheduler"
+    is_repeated = False  # since the clock of a member is not
+
+    def attach(self, life, client):
+        async def act(id: int):
+            call = self.history.calls[id]
+            with self.working(life, call, await clock.now()):
+                await asyncio.sleep(0.6 * (call["action"] == "slow"))
+            if call["action"] == "raises":
+                raise tools.LockLost("on purpose")
+
+        clock = clock_of(life, client)
+        return clock, tools.Scheduler(clock, "scheduler", act if self.is_member(life) else None)
+
+    @rule(weight=5, delay=[0, 0.5, 2.5], action=["quick", "slow", "slow", "raises", "repeats"], key=[None, None, "key"])
+    async def set(self, call, handles, delay, action, key):
+        clock, scheduler = handles
+        call.seen.append(await clock.now() + delay)
+        await scheduler.set(key or str(call.id), call.seen[0], call.id, every=PERIOD_SECONDS * (action == "repeats"))
+
+    @rule(WRITE, key=["key"])
+    async def cancel(self, call, handles, key):
+        return await handles[1].cancel(key)
+
+    @rule(weight=0)
+    async def probe(self, call, handles):
+        """Wait until the schedule is empty. An action that repeats is cancelled when it has done so."""
+        while pending := await handles[1].pending():
+            for each in self.calls("set"):
+                key = each["key"] or str(each.id)
+                is_current = each.seen and key in pending and round(_periods(pending[key], each), 7).is_integer()
+                if each["action"] == "repeats" and len(self.work(each)) > 1 and is_current:
+                    assert await handles[1].cancel(key)
+                    break
+            else:
+                await asyncio.sleep(1)
+
+    def check(self):
+        healthy = [run for run in self.work() if not run.life.is_hit(self.until_settled(run))]
+        for first, second in itertools.pairwise(healthy):
+            assert first.ended < second.began, f"{second} begins beside {first}"
+            if (
+                second.call.has_returned
+                and second.call.ended + 0.1 < first.began
+                and second is self.work(second.call)[0]
+            ):
+                is_first_time = first is self.work(first.call)[0] and not self.history.faults_in(first)
+                assert not is_first_time or first.call.seen <= second.call.seen, f"{first} overtakes {second}"
+        for call in self.calls("set"):
+            runs, repeats = self.work(call), call["action"] == "repeats"
+            rivals = [each for each in self.calls("set", "cancel") if call["key"] and each["key"] and each is not call]
+            if call.has_returned and all(each.has_returned and each.ended < call.began for each in rivals):
+                assert any(not run.error for run in runs), f"{call} does not run"
+                assert len(runs) > repeats, f"{call} does not repeat"
+            for count, run in enumerate(run for run in runs if run in healthy):
+                assert not run.error, f"{run} is cut off"
+                assert _periods(run.subject, call) >= count, f"{run} is early, or a repetition"
+                assert repeats or run is runs[-1], f"{call} runs again after {run}"
+                for each in rivals:
+                    is_replaced = call.has_returned and each.has_returned and call.ended < each.began
+                    assert not is_replaced or run.began < each.ended, f"{run} begins after {each}"
+
+
+def _periods(time, call):
+    return (time - call.seen[0]) / PERIOD_SECONDS
