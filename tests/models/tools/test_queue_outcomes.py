@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import dataclasses
 import pickle
 
 import pytest
@@ -220,3 +221,41 @@ def test_a_job_for_each_revision_misses_no_change() -> None:
 
     simulate(main, nodes=1, seconds=4)
     assert index == {"17": "Anne"}
+
+
+@one_node
+async def test_a_failed_job_is_listed_whatever_the_check_of_its_type_raises(live: Live) -> None:
+    """Otherwise one such job would hide all others."""
+
+    @dataclasses.dataclass
+    class Order:
+        amount: int
+
+        def __post_init__(self) -> None:
+            assert self.amount > 0
+
+    _, client = await services(live, build, 1)
+    await tools.Queue(client, "q").put({"amount": 0}, attempts=1)
+    orders = tools.Queue(client, "q", Order)
+    with pytest.raises(AssertionError):
+        await finish(orders)
+    assert await orders.failed() == [({"amount": 0}, 1, 1)]
+
+
+@one_node
+async def test_an_idle_worker_learns_that_its_session_was_closed(live: Live) -> None:
+    """It does not wait for a job that it could not take, and it leaves the line."""
+
+    async def work(queue: tools.Queue, session: tools.Session) -> None:
+        async with queue.take(session=session):
+            pass
+
+    (member,), client = await services(live, build, 1)
+    for queue, node in ((member.tool, member.node), (build(client), client.node)):
+        async with tools.Session(node, expire_if_frozen=True) as session:
+            worker = asyncio.create_task(work(queue, session))
+            await until(lambda: member.tool._hosted.data.claims)
+            await asyncio.sleep(1)
+        with pytest.raises(vsync.Excluded, match="closed"):
+            await asyncio.wait_for(worker, 10)
+        await until(lambda: not member.tool._hosted.data.claims)
