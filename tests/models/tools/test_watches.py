@@ -147,3 +147,19 @@ async def test_an_edit_keeps_the_owner_and_the_lifetime_of_a_key(live: Live) -> 
     assert list(await operator.scan()) == ["by value", "new", "put", "released", "timed", "timed too"]
     await asyncio.sleep(3)
     assert list(await operator.scan()) == ["by value", "new", "put", "released"]
+
+
+@one_node
+async def test_a_watch_that_is_polled_with_a_timeout_is_not_compacted_by_other_keys(live: Live) -> None:
+    """Nor does it keep their changes in memory, in the backlog of an earlier scan."""
+    (member,), _ = await services(live, build, 1)
+    map = member.tool
+    changes = map.watch("a/", after=(await map.scan()).revision)
+    for _ in range(10):
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(anext(changes), 0.1)
+        await map.transact({}, dict.fromkeys("bcdefghijk", 1))
+        await asyncio.sleep(11)
+    await map.put("a/1", 1)
+    assert (await anext(changes)).key == "a/1"
+    assert map._hosted.data.history.backlogs.size == 0

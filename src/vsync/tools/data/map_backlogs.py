@@ -52,7 +52,7 @@ class Backlogs:
     def __init__(self) -> None:
         self.size = 0
         self._by_prefix: dict[str, Backlog] = {}
-        self._lengths: set[int] = set()  # of these prefixes
+        self._lengths: list[int] = []  # of these prefixes, the longest first
 
     def note(self, prefix: str, revision: int, dropped: int) -> None:
         """Note that a reader needs the changes after a revision. The history has ``dropped`` all up to that one."""
@@ -62,10 +62,10 @@ class Backlogs:
             self._by_prefix[prefix].note(revision)
         else:
             self._by_prefix[prefix] = Backlog(dropped, revision)
-            self._lengths.add(len(prefix))
+            self._lengths = sorted({*self._lengths, len(prefix)}, reverse=True)
 
     def covering(self, prefix: str, revision: int) -> Backlog | None:
-        """Return a backlog that has all the dropped changes of a prefix after a revision."""
+        """Return the narrowest backlog that has all the dropped changes of a prefix after a revision."""
         return next((backlog for backlog in self._above(prefix) if backlog.start <= revision), None)
 
     def offer(self, row: Row) -> None:
@@ -93,7 +93,7 @@ class Backlogs:
             elif not is_awaited(prefix):
                 self.size -= self._by_prefix.pop(prefix).size
             backlog.asked = revision if is_awaited(prefix) else None
-        self._lengths = set(map(len, self._by_prefix))
+        self._lengths = sorted(set(map(len, self._by_prefix)), reverse=True)
 
     def _above(self, key: str) -> Iterator[Backlog]:
         for length in self._lengths:

@@ -242,7 +242,10 @@ class MapData:
         return Page(rows, is_last, self.revision, self.epoch)
 
     def has_changed(self, topic: str, since: int) -> bool:
-        return not self._keeps(topic, since) or any(self.history.since(topic, since))
+        if not self._keeps(topic, since):
+            return True
+        self._note_reader(topic, since)  # a watch that is polled with a timeout only waits, and never gets to read
+        return any(self.history.since(topic, since))
 
     def is_current(self, key: str, revision: int) -> bool:
         """Whether this is still the last change of a key that exists."""
