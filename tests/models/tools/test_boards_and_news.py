@@ -87,3 +87,20 @@ async def test_each_first_subscriber_gets_what_any_node_posts_afterwards(live: L
 
     for number in range(6):
         await asyncio.gather(*(subscribe(node, f"subject {number}") for node in nodes[: 1 + number % 3]))
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_the_wait_of_a_client_lasts_as_long_as_the_service_has_a_member(live: Live) -> None:
+    """Also if that one has only just joined."""
+    (old,), client = await services(live, lambda service: tools.Board(service, "b"), 1)
+    posted, never = (asyncio.create_task(tools.Board(client, "b").wait_for(topic)) for topic in "xy")
+    await asyncio.sleep(0.5)
+    async with client.node.spawn() as node:
+        board = tools.Board(new := tools.Service(node, "s"), "b")
+        async with new:
+            old.task.cancel()
+            await until(lambda: len(new.members) == 1)
+            await board.post("x", 1)
+            assert await posted == 1
+    with pytest.raises(tools.Unanswered):
+        await never
