@@ -293,3 +293,19 @@ async def test_a_service_that_has_just_opened_is_found_from_every_node(live: Liv
         service.entry(lambda request: 1, name="e")
         async with service:
             assert all(await asyncio.gather(*(tools.Client(node, service.name).call("e") for node in nodes)))
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_a_client_learns_that_an_entry_now_requires_another_multicast(live: Live) -> None:
+    """After a rolling restart, it is refused once, and not for as long as it lives."""
+    (old,), client = await services(live, lambda service: service.entry(lambda request: "old", name="e"), 1)
+    assert await client.call("e") == "old"
+    async with client.node.spawn() as node:
+        new = Service(node, "s")
+        new.entry(lambda request: "new", name="e", requires="abcast")
+        async with new:
+            old.stop()
+            await old.task
+            with pytest.raises(EntryFailed, match="requires abcast"):
+                await client.call("e")
+            assert await client.call("e") == "new"

@@ -13,6 +13,7 @@ import asyncio
 
 from msgspec.structs import replace
 
+from vsync.tools.rpc.entries import requirement
 from vsync.tools.rpc.envelopes import OWN, Answer, raw
 from vsync.tools.rpc.filter_chain import FilterChain
 from vsync.tools.rpc.group_watches import GroupWatch
@@ -63,6 +64,8 @@ class PendingCall:
                 self.machine.gone(member)
         else:
             self.machine.answered(member, self._filtered(self._filters, sender, answer) if self._filters else answer)
+        if answer.what == "error" and self.machine.replies.errors.get(member, "").startswith(requirement(self.entry)):
+            self.to.entries.pop(self.entry, None)  # a new version of the service has changed it, so look it up again
         if self.machine.is_over:
             self.done.set()
 
