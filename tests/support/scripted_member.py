@@ -252,7 +252,7 @@ class World:
             number=1,
             address="a",
             cluster=list(NODES),
-            settings=SimpleNamespace(directory=directory, failure_seconds=1, disk_seconds_max=None),
+            settings=SimpleNamespace(directory=directory, socket="", failure_seconds=1, disk_seconds_max=None),
             address_of=lambda member: NODES[member.site - 1],
             status=lambda: {"sites": dict(enumerate(NODES)), **self.status},
             lookup=lookup,
