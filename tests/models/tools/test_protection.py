@@ -229,3 +229,19 @@ async def test_a_stranger_gets_no_state_and_calls_no_entry_of_the_members(live: 
         with pytest.raises(EntryFailed, match="only members"):
             await tools.Client(other, "t").ask("vsync.enable", (0, {}))
         assert (await public.ask("vsync.enable", (0, {}))).skipped == [public.me]
+
+
+@alone
+async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_leaves(live: Live) -> None:
+    """The joiner has the group's old credentials then, and gets no state that says so."""
+    (node,) = await live.start()
+    async with node.spawn() as second, node.spawn() as third:
+        async with Service(node, "s"):
+            last = serving(second, lambda service: tools.check_joins(service, lambda *_: service.stop() or True))
+            await until(lambda: last.is_open)
+        heir = serving(third, lambda service: tools.check_joins(service, lambda *_: False), credentials="new")
+        await until(lambda: heir.is_open)
+        assert heir.group.brought_state
+        with pytest.raises(vsync.WrongCredentials):
+            async with Service(node, "s"):
+                pass
