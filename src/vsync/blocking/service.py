@@ -93,13 +93,13 @@ class Service(Client):
         member = self._member
         if not member or member.is_inherited:
             return
-        self._member, self._stopped = None, Outcome()
         self._is_over.set()
         try:
             if member.drained.is_done and isinstance(error[1], Exception | None):
                 member.block_ended.set(None)
                 wait_for_any([member.finished], None)  # this may take longer than the node's timeout
         finally:
+            self._member, self._stopped = None, Outcome()  # only now, since the threads of its tasks use its tools
             self._block.__exit__(*error)
 
     def serve(self) -> None:
@@ -267,6 +267,7 @@ class _Member:
         self._life.drain_seconds = SECONDS
         if self._stopped.is_done:
             service.stop()
+            await self._life.drain()  # it has no work yet, but the end of the block waits only after a drain
         async with service:
             self._is_decided.set()
             try:

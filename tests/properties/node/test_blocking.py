@@ -478,6 +478,49 @@ def test_a_stopped_blocking_member_finishes_its_tasks_and_serves_its_own_calls(s
     assert finished == [1, 2, 3]
 
 
+@pytest.mark.parametrize("rejoins", [False, True])
+def test_the_last_task_of_a_stopped_member_can_use_its_blocking_tools(socket: str, rejoins: bool) -> None:
+    """The end of the block waits for it, also if the member has joined again since `serve` returned."""
+    added, views = [], threading.Semaphore(0)
+
+    def work() -> None:
+        assert service._is_over.wait(30)
+        added.append(counter.add())
+
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service = blocking.Service(node, "b")
+        counter = blocking.Counter(service, "c")
+        service.add(lambda inner: inner.entry(lambda request: asyncio.to_thread(work), name="work"))
+        service.add(lambda inner: inner.on_view(lambda view: views.release()))
+        with service:
+            service.stop()
+            service.serve()
+            if rejoins:
+                node.run(lambda node: node.kill("b"))
+                assert all(views.acquire(timeout=30) for _ in range(2))
+            service.send("work")
+    assert added == [1]
+
+
+@pytest.mark.parametrize("is_logged", [False, True])
+def test_a_watch_continues_when_its_member_has_joined_again(socket: str, tmp_path: Path, is_logged: bool) -> None:
+    """If the map was lost meanwhile, it says so."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service, views = blocking.Service(node, "b"), threading.Semaphore(0)
+        map = blocking.Map(service, "m", int)
+        service.add(lambda inner: is_logged and tools.Recovery(inner, tmp_path))
+        service.add(lambda inner: inner.on_view(lambda view: views.release()))
+        with service:
+            changes = map.watch(after=0, timeout=30)
+            map.put("before", 1)
+            assert next(changes).key == "before"
+            node.run(lambda node: node.kill("b"))
+            assert all(views.acquire(timeout=30) for _ in range(2))
+            map.put("after", 2)
+            with contextlib.nullcontext() if is_logged else pytest.raises(tools.Compacted):
+                assert next(changes).key == "after"
+
+
 def test_a_watch_of_a_blocking_member_ends_with_its_block(socket: str) -> None:
     """The read that waits and a later one both say so."""
     with serving(socket), blocking.Node(socket=socket) as node:
