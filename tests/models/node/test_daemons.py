@@ -16,6 +16,7 @@ import vsync
 from support.node_clusters import Live, Member, cluster_test, until
 from vsync.errors import InputError
 from vsync.locate import examples_directory
+from vsync.node.client.attached import SocketLine
 from vsync.node.values.frames import framed
 from vsync.testing.local import PYTHON, LocalCluster
 
@@ -187,3 +188,19 @@ async def test_a_joiner_whose_transfer_fails_is_told_which_state_it_has_missed(l
         donor.writer.transport.abort()
         refusal = await joiner.next("refusal")
         assert (refusal["cause"], refusal["lineage"]) == ("again", donor.joined["lineage"])
+
+
+@cluster_test(1, worlds=("virtual daemons",), trace="")
+async def test_an_error_leaves_the_block_of_a_node_whose_daemon_is_frozen(live: Live) -> None:
+    """The last multicast is never confirmed, and the daemon does not say that its lease is over."""
+    await live.start()
+
+    async def program() -> None:
+        async with live.node(1) as node:
+            me = await node.ready()
+            live.patch.setattr(SocketLine, "submit", lambda *_, **__: None)
+            await node.cbcast(me, 1)
+            raise KeyError
+
+    with pytest.raises(KeyError):
+        await asyncio.wait_for(program(), 10)

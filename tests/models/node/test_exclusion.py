@@ -158,3 +158,18 @@ def test_added_reports_a_group_that_was_lost_before_it_was_handed_out():
         return "told"
 
     assert simulate(main, nodes=1).results == {1: "told"}
+
+
+@pytest.mark.parametrize("source", ["group", "sites", "majority"])
+def test_an_exclusion_that_any_read_has_raised_is_not_raised_again(source):
+    async def main(node):
+        sources = {"group": node.join("inner"), "sites": node.monitor(), "majority": node.monitor_majority()}
+        async with node.join("outer"), node.spawn() as other:
+            async with sources[source] as events:
+                await other.kill("outer")
+                with pytest.raises(vsync.Excluded):
+                    await anext(events)
+            with contextlib.suppress(vsync.Excluded):  # it would restart main for ever
+                return await node.lookup("outer")
+
+    assert simulate(main, nodes=1).results == {1: ()}

@@ -1,11 +1,12 @@
 """A process that is slow, or hangs, blocks only those who send to it."""
 
 import asyncio
+import contextlib
 
 import pytest
 
 import vsync
-from support.node_clusters import Live, Member, cluster_test, until
+from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.client.attached import SocketLine
@@ -138,3 +139,42 @@ async def test_a_short_limit_does_not_exclude_a_reader_that_blocks_others_for_a_
         await member.group.cbcast("x" * 10_000)
         await asyncio.sleep(0.4)
     assert len(member.log) == 20
+
+
+@cluster_test(size=1, worlds=("virtual", "virtual daemons"), trace="", unread_seconds_max=3)
+async def test_a_donor_is_not_excluded_for_a_joiner_that_has_given_up(live: Live):
+    """The only copy of the state would be lost."""
+    (node,) = await live.start()
+    async with node.join("g", state=Log([7])) as group, node.spawn() as joiner:
+        for patience in (1, 6):
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(joiner.join("g", state=Log()).__aenter__(), patience)
+            await asyncio.sleep(10)
+            await group.flush()
+
+
+@cluster_test(size=1, worlds=("virtual",), trace="", unread_seconds_max=5)
+async def test_a_donor_that_is_stuck_gives_way_to_a_joiner_that_keeps_retrying(live: Live):
+    """No single attempt lasts for ``unread_seconds_max``."""
+    (node,) = await live.start()
+    async with node.join("g", state=Log([7])) as stuck, node.spawn() as healthy, node.spawn() as joiner:
+        Member(healthy, "g")
+        while len(stuck.view.members) < 2:
+            await anext(stuck)
+        copy = Log()
+        for _ in range(4):
+            await asyncio.sleep(2)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(2), joiner.join("g", state=copy):
+                    break
+        assert copy == [7]
+
+
+@cluster_test(size=1, worlds=("virtual",), trace="", unread_bytes_max=1000, unread_seconds_max=2)
+async def test_the_unread_events_of_a_group_that_was_left_exclude_nobody(live: Live):
+    (node,) = await live.start()
+    async with node.join("g") as group:
+        await group.cbcast("x" * 2000)
+        await group.leave()
+        await asyncio.sleep(5)
+        assert [event async for event in group][-1].body == "x" * 2000

@@ -85,3 +85,19 @@ async def test_services_are_dispatched_in_one_order_even_while_one_loads(live: L
     for task in tasks:
         task.cancel()
     await asyncio.wait(tasks)
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_the_stream_continues_where_other_reads_have_stopped(live: Live):
+    """They change neither its order nor the type of its messages."""
+    (node,) = await live.start()
+    events = node.events(int)
+    async with node.join("a") as a, node.join("b") as b:
+        await anext(a)
+        await anext(b)
+        for to, body in [("b", 1), ("a", 2), (a.me, "text"), ("b", 3), (a.me, 4)]:
+            await node.cbcast(to, body)
+        await node.flush()
+        assert [(await anext(events))[1].body for _ in range(2)] == [1, 2]
+        assert (await node.receive(str)).body == "text"
+        assert [(await anext(events))[1].body for _ in range(2)] == [3, 4]

@@ -50,7 +50,7 @@ class Group(Generic[T]):
         self.me = process.address
         self._process = process
         self._membership = membership
-        self._reporting = Reporting([process] if membership.is_plain else [])
+        self._reporting = membership.reporting = Reporting([process] if membership.is_plain else [])
         self._try_append = process.outbox.try_append
         self._routes: dict[str, Route] = {kind: ((self.address,), kind) for kind in get_args(Primitive)}
 

@@ -21,7 +21,7 @@ class Monitor:
 
     def __init__(self, events: Stream[Any], first: tuple[Address, ...]) -> None:
         self.first = first
-        self._events = events
+        self.stream = events
         self._size = len(first)
 
     def __aiter__(self) -> Self:
@@ -30,7 +30,7 @@ class Monitor:
     async def __anext__(self) -> Any:
         if not self._size:
             raise StopAsyncIteration
-        event = await anext(self._events)
+        event = await anext(self.stream)
         if isinstance(event, ProcessEvent):
             self._size += 1 if isinstance(event, ProcessJoined) else -1
         return event
