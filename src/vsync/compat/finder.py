@@ -114,6 +114,10 @@ class _Nothing(Loader):
 
 
 def install() -> None:
-    """Makes old names importable. Further calls have no effect."""
-    if not any(isinstance(finder, OldNames) for finder in sys.meta_path):
-        sys.meta_path.insert(0, OldNames())
+    """Makes old names importable, and removes the finder of an earlier import.
+
+    Tools such as coverage.py import a package and then restore `sys.modules`, so this module can run twice. Its two
+    finders would be of different classes, and would ask each other forever.
+    """
+    others = [finder for finder in sys.meta_path if type(finder).__module__ != __name__]
+    sys.meta_path[:] = [OldNames(), *others]

@@ -99,3 +99,13 @@ def test_find_spec_tells_whether_a_moved_package_has_a_module():
     sys.modules.pop("vsync.examples.chat", None)
     assert importlib.util.find_spec("vsync.examples.chat").origin.endswith("chat.py")
     assert importlib.util.find_spec("vsync.examples.nowhere") is None
+
+
+def test_vsync_can_be_imported_again_after_its_modules_were_forgotten() -> None:
+    """coverage.py does that to find `--source=app.part`, if `app` imports vsync."""
+    code = (
+        "import sys, unittest.mock\n"
+        "with unittest.mock.patch.dict(sys.modules): import vsync\n"
+        "from vsync.types import Travels"
+    )
+    subprocess.run([sys.executable, "-c", code], check=True)
