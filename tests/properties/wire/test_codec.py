@@ -372,3 +372,9 @@ def test_the_encoding_does_not_change_within_a_version(packet, expected):
 def test_the_weight_of_a_table_bounds_its_encoding(table):
     """Limits count the weight of a table, which is known before it is encoded."""
     assert len(encode(table)) - 1 <= table.weight
+
+
+def test_the_weight_of_a_table_allows_for_long_addresses():
+    """An incarnation above 65,535 takes more bytes."""
+    table = SymbolTable.of({"sites": [Address.of_site(1, 1 << 16)] * 100})
+    assert len(encode(table)) - 1 <= table.weight
