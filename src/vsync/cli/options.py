@@ -32,10 +32,15 @@ positive = at_least(1)
 
 def output_file(word: str) -> str:
     """An argparse type for a file to write: "-" if it leads to the file or the pipe that is standard output."""
+    return STANDARD_STREAM if leads_to_standard_output(word) else word
+
+
+def leads_to_standard_output(path: str) -> bool:
+    """Return whether a path, such as /dev/stdout, names the file or the pipe that is standard output."""
     with contextlib.suppress(OSError):
-        if os.path.samestat(found := os.stat(word), os.fstat(1)) and not stat.S_ISCHR(found.st_mode):
-            return STANDARD_STREAM
-    return word
+        found = os.stat(path)
+        return os.path.samestat(found, os.fstat(1)) and not stat.S_ISCHR(found.st_mode)
+    return False
 
 
 def add_profile_options(parser: argparse.ArgumentParser) -> None:

@@ -36,6 +36,9 @@ class Parser(argparse.ArgumentParser):
                 arguments = self.parse(words[: words.index("--")])
                 arguments.program = [*arguments.program, *words[words.index("--") + 1 :]]
                 return arguments
+        if "--" in words:
+            with contextlib.suppress(InputError):  # intermixed parsing loses a `--` that no positional precedes
+                return self.parse_args(words)
         arguments, unknown = self.parse_known_intermixed_args(words)
         if not unknown:
             return arguments

@@ -7,6 +7,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from types import FrameType
 
 from vsync.cli.commands import ALIASES
@@ -30,6 +31,12 @@ OPTIONAL_PACKAGES = {
 
 def run_command(name: str, words: Sequence[str]) -> int:
     """Run the command with these arguments, and return the exit code."""
+    if not sys.stderr:  # closed, as by `2>&-`
+        with Path(os.devnull).open("w", errors="replace") as nowhere, contextlib.redirect_stderr(nowhere):
+            return run_command(name, words)
+    if not sys.stdout:
+        _print_error(f"standard output is closed. To discard the output, redirect it to {os.devnull}.")
+        return Exit.NOT_CHECKED
     code: int = Exit.NOT_CHECKED
     try:
         with _one_interrupt(), exit_on_signals():
@@ -61,7 +68,9 @@ def _run(name: str, words: Sequence[str]) -> int:
             raise  # it may be standard output that cannot be written to
         _print_error(_message(error))
         outcome = Outcome(exit=Exit.NOT_CHECKED, error=_message(error))
-    except Exception as error:
+    except SystemExit:
+        raise  # after --help, or a signal
+    except BaseException as error:  # a stray CancelledError is no Exception
         _report_bug()
         outcome = Outcome(exit=Exit.NOT_CHECKED, error=f"internal error: {type(error).__name__}: {error}")
     terminal.finish(outcome.as_json(name))

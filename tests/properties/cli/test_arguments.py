@@ -1,5 +1,6 @@
 """Help, completion, and the errors for wrong commands and options."""
 
+import asyncio
 import re
 import shutil
 import subprocess
@@ -12,8 +13,9 @@ import shtab
 from support.command_line import HEADER, VIEW, CommandLine, unwrapped, written
 from support.paths import ROOT
 from vsync import __version__
+from vsync.cli import main
 from vsync.cli.commands import COMMANDS, DEV, GROUPS
-from vsync.cli.parser import all_commands
+from vsync.cli.parser import all_commands, load_command
 from vsync.locate import traces_directory
 
 TRACES = traces_directory()
@@ -212,3 +214,37 @@ def test_paths_are_completed_whatever_the_usage_calls_them(vsync):
     assert vsync("completion", "bash") == 0
     for argument in ("grade_pos_1", "import_pos_1", "restore_pos_0", "restore_pos_1"):
         assert f"_shtab_vsync_{argument}_COMPGEN=" in vsync.out
+    assert "_shtab_vsync_node___keys_COMPGEN=" in vsync.out
+
+
+@pytest.mark.parametrize("words", [("--", "-a"), ("--all", "--", "-a"), ("b", "--all", "--", "-a")])
+def test_what_follows_two_dashes_is_no_option(words: tuple[str, ...]) -> None:
+    """A script can name any file, also one that begins with a dash."""
+    assert load_command("check").parser.parse(words).file[-1] == "-a"
+
+
+def test_no_kind_of_exception_looks_like_a_violation(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Python would exit with 1 after one that is no `Exception`."""
+
+    def cancel(*_: object) -> None:
+        raise asyncio.CancelledError
+
+    monkeypatch.setattr("vsync.cli.traces.explain.FileCheck", cancel)
+    assert vsync("explain", "run.jsonl", "--json") == 2
+    assert "CancelledError" in vsync.json["error"]
+
+
+@pytest.mark.parametrize(("stream", "code"), [("stdout", 2), ("stderr", 0)])
+def test_a_command_needs_standard_output_but_no_standard_error(tmp_path: Path, stream: str, code: int) -> None:
+    """Python has None for a stream that the shell has closed, as with `2>&-`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(sys, stream, None)
+        assert main(["check", written(tmp_path / "run.jsonl", HEADER, VIEW), "--allow", "missing-logs"]) == code
+
+
+def test_the_report_stays_out_of_a_trace_on_standard_output(tmp_path: Path) -> None:
+    """It goes to standard error, so the next program of a pipeline can read the trace."""
+    words = ["check", "--merge", written(tmp_path / "a.jsonl", HEADER, VIEW), "-o", "/dev/stdout", "--json"]
+    done = subprocess.run([sys.executable, "-m", "vsync", *words], capture_output=True, text=True, check=False)
+    assert "vsync-trace" in done.stdout
+    assert "exit_code" in done.stderr

@@ -14,7 +14,9 @@ from vsync.cli import main
 @pytest.mark.main
 def test_all_nodes_of_the_demo_end_with_the_same_state(capsys: pytest.CaptureFixture[str]) -> None:
     """The node that was killed has sold two cars. On a busy host a node may be excluded, and then sells another."""
-    assert main(["demo", "--json"]) == 0
-    first, second, third = json.loads(capsys.readouterr().out)["states"].values()
+    assert main(["demo", "--json", "-o", "-"]) == 0
+    trace, report = capsys.readouterr()
+    assert json.loads(trace.splitlines()[0])["format"] == "vsync-trace"
+    first, second, third = json.loads(report)["states"].values()
     assert first == second == third
     assert Counter(first) >= Counter([1, 1, 2, 3])

@@ -25,7 +25,7 @@ DESCRIPTION = (
 )
 EXIT_CODES = {0: "the script was printed"}
 
-FILE_METAVARS = {"FILE", "FILE.svg", "FOLDER", "LOG", "PATH", "SOURCE"}  # the FOLDER of grade may be an archive
+FILE_METAVARS = {"FILE", "FILES", "FILE.svg", "FOLDER", "LOG", "PATH", "SOURCE"}  # grade's FOLDER may be an archive
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -9,6 +9,7 @@ Spec: VSProperties. Paper: Birman and Joseph 1987, sections 2.4 and 3.8.
 import argparse
 import asyncio
 import json
+import sys
 import tempfile
 from collections import Counter
 from collections.abc import Callable
@@ -19,6 +20,7 @@ from rich.text import Text
 from vsync.check.checker import check_file
 from vsync.check.results import Status
 from vsync.cli.layout import command, suggested
+from vsync.cli.options import output_file
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.start import demo_applications
 from vsync.cli.terminal import Terminal
@@ -26,6 +28,7 @@ from vsync.errors import EngineError, InputError
 from vsync.locate import examples_directory
 from vsync.node.net.keys import write_key
 from vsync.testing.local import LocalCluster
+from vsync.traces.format import STANDARD_STREAM
 from vsync.traces.joined import join
 from vsync.traces.writer import write_whole
 
@@ -54,7 +57,7 @@ INTRODUCTION = (
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("demo", nargs="?", choices=tuple(OPTIONS), default="cars", help="the demo (default: cars)")
-    parser.add_argument("-o", "--output", type=Path, metavar="FILE", help="cars: save the trace, for vsync show")
+    parser.add_argument("-o", "--output", type=output_file, metavar="FILE", help="cars: save the trace, for vsync show")
     parser.add_argument(
         "--step",
         type=int,
@@ -78,6 +81,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 def _cars(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    is_piped = arguments.output == STANDARD_STREAM
+    if is_piped:
+        terminal.results_to_messages()
     terminal.show(Text(INTRODUCTION))
     with tempfile.TemporaryDirectory(prefix="vsync-demo-") as scratch:
         folder = Path(scratch)
@@ -89,8 +95,10 @@ def _cars(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             ) from None
         join([(log.name, log) for log in sorted(folder.glob("*.jsonl"))], folder / "trace")
         result = check_file(folder / "trace")
-        if arguments.output:
-            write_whole(arguments.output, (folder / "trace").read_text(encoding="utf-8"))
+        if is_piped:
+            sys.stdout.buffer.write((folder / "trace").read_bytes())
+        elif arguments.output:
+            write_whole(Path(arguments.output), (folder / "trace").read_text(encoding="utf-8"))
     violated = [violation.guarantee for violation in result.violations]
     same = all(state == states[1] for state in states.values())
     held = result.with_status(Status.HELD)
@@ -102,7 +110,7 @@ def _cars(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         Text(f"The three lists {'are the same' if same else 'DIFFER'}.", style=style),
         Text(f"Checked the {result.counts.events} events that the nodes recorded: {verdict}.", style=style),
     )
-    if arguments.output:
+    if arguments.output and not is_piped:
         terminal.show(
             Text(), suggested({command("vsync", "show", arguments.output): "draws the run"}, terminal.columns)
         )

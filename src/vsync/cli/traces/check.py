@@ -53,7 +53,15 @@ from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
 from vsync.check.wording import listed
 from vsync.cli.layout import command
-from vsync.cli.options import add_check_options, check_options, positive, refuse_alone, refuse_beside, warn_of_checkout
+from vsync.cli.options import (
+    add_check_options,
+    check_options,
+    leads_to_standard_output,
+    positive,
+    refuse_alone,
+    refuse_beside,
+    warn_of_checkout,
+)
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
@@ -127,6 +135,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    if arguments.output and leads_to_standard_output(arguments.output):
+        terminal.results_to_messages()
     refuse_alone(arguments, "--spec", ("--prefix", "--cores", "--spec-directory"), why="it applies only to TLC")
     directory = arguments.spec_directory
     if directory is None:
