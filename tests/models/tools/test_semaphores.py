@@ -15,6 +15,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
+from vsync.testing import simulate
 from vsync.tools import Service
 from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.types import Address
@@ -149,3 +150,72 @@ class SemaphoresSearch(RuleBasedStateMachine):
 
 
 TestSemaphores = SemaphoresSearch.TestCase
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_release_in_a_block_gives_back_the_acquired_permit(live: Live) -> None:
+    """The block keeps its own, so none is left at its end."""
+    (a,), _ = await services(live, tools.Semaphores, 1)
+    async with a.tool.hold("x", permits=2) as token:
+        await a.tool.acquire("x", permits=2)
+        a.tool.release("x")
+        assert a.tool.held() == {"x": [token]}
+    assert a.tool.held() == {}
+
+
+@pytest.mark.parametrize(("seconds", "credentials"), [(None, "right"), (1e-6, "right"), (1e-6, "wrong")])
+def test_a_failed_join_interrupts_a_holder_before_the_next_begins(seconds: float | None, credentials: str) -> None:
+    """The process holds the lock as a client. Then it cannot load the service's state, or gives its join up."""
+    events = []
+
+    class Unloadable:
+        def save(self) -> bytes:
+            return b"state"
+
+        def load(self, data: bytes) -> None:
+            raise ValueError("unknown format")
+
+    async def hold(locks: tools.Semaphores) -> None:
+        with contextlib.suppress(tools.LockLost):
+            async with locks.hold("x"):
+                events.append("begins")
+                try:
+                    await asyncio.sleep(3)
+                finally:
+                    events.append("ends")
+
+    async def main(node: vsync.Node) -> None:
+        shown = "right" if node.number == 1 else credentials
+        locks = tools.Semaphores(service := Service(node, "s", state=Unloadable(), credentials=shown))
+        if node.number == 1:
+            async with service:
+                await asyncio.sleep(1)
+                await hold(locks)
+        else:
+            await asyncio.sleep(0.5)
+            holding = asyncio.create_task(hold(tools.Semaphores(tools.Client(node, "s"))))
+            await asyncio.sleep(1)
+            with pytest.raises((ValueError, TimeoutError)):
+                async with asyncio.timeout(seconds), service:
+                    pass
+            await holding
+        await asyncio.Event().wait()
+
+    simulate(main, nodes=2, seconds=9)
+    assert events == ["begins", "ends"] * 2
+
+
+def test_held_lists_the_permit_of_a_session_while_there_are_no_members() -> None:
+    """Such a permit survives them."""
+
+    async def main(node: vsync.Node) -> bool:
+        tools.Semaphores(service := Service(node, "s"))
+        async with node.spawn() as other, tools.Session(other) as session, contextlib.AsyncExitStack() as member:
+            await member.enter_async_context(service)
+            locks = tools.Semaphores(tools.Client(other, "s"))
+            async with locks.hold("x", session=session) as token:
+                await member.aclose()
+                await asyncio.sleep(1)
+                return locks.held() == {"x": [token]}
+
+    assert simulate(main, nodes=1).results[1]
