@@ -293,3 +293,27 @@ def test_a_transaction_that_only_reads_is_no_update() -> None:
         return True
 
     assert simulate(main, nodes=1, directories=True).results == {1: True}
+
+
+@virtual
+async def test_filters_see_the_settings_and_readings_of_members(live: Live) -> None:
+    """They have the same names as those of clients. A refusal is logged, since release 0.7.0 let these pass."""
+    refused = []
+
+    def build(service: Service) -> tuple[tools.Configuration, tools.Sensors]:
+        service.filter(lambda request: request.entry not in refused)
+        return tools.Configuration(service, "mode", int, 0), tools.Sensors(tools.Clock(service), keep=60)
+
+    (a, b), _ = await services(live, build, 2)
+    mode, sensors = a.tool
+    await sensors.record("heat", 1)
+    await mode.set(1)
+    refused += "set configuration mode", "record a reading"
+    await sensors.record("heat", 2)
+    with pytest.raises(EntryFailed, match="filter"):
+        await mode.set(2)
+    await asyncio.sleep(2)
+    for mode, sensors in (a.tool, b.tool):
+        assert (mode.value, [each.value for each in await sensors.between(0)]) == (1, [1])
+    assert len({each.fields["change"] for each in live.caplog.records if each.event == "behavior has changed"}) == 2
+    live.caplog.clear()
