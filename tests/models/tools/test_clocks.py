@@ -127,3 +127,22 @@ def test_the_cleanup_of_an_action_does_not_keep_its_member(cleanup: str, logged:
     results = simulate(main, directories=logged, seconds=10).results
     assert begun[0] in results[begun[0]]
     assert len(set(begun)) == 2
+
+
+def test_an_action_that_is_set_again_while_it_runs_is_not_lost() -> None:
+    """The end of the first does not remove the second, although it has the same time and argument."""
+    ran = []
+
+    async def flush(argument: None) -> None:
+        ran.append(argument)
+        await asyncio.sleep(1)
+
+    async def main(node: vsync.Node) -> None:
+        scheduler = tools.Scheduler(tools.Clock(service := tools.Service(node, "s")), "jobs", flush)
+        async with service:
+            for seconds in (0.5, 4):
+                await scheduler.set("flush", 0)
+                await asyncio.sleep(seconds)
+
+    simulate(main, nodes=1)
+    assert len(ran) == 2

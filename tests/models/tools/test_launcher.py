@@ -180,3 +180,17 @@ async def test_waits_that_are_given_up_do_not_pile_up(live: Live) -> None:
                 await asyncio.wait_for(job.wait(), 0.1)
             tasks.add(len(launcher._member.entries.tasks))
         assert (len(tasks), await job.wait(), await job.wait()) == (1, 0, 0)
+
+
+def test_the_last_program_to_end_is_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
+    """That holds even if it was the first to start."""
+    monkeypatch.setattr("vsync.tools.coordination.launcher.ENDED_MAX", 1)
+
+    async def main(node: vsync.Node) -> int:
+        async with tools.Launcher(node, {"sleep": lambda node, seconds: asyncio.sleep(int(seconds))}):
+            long = await tools.start_program(node, "sleep", "1")
+            await tools.start_program(node, "sleep", "0")
+            await asyncio.sleep(2)
+            return await long.wait()
+
+    assert simulate(main, nodes=1).results[1] == 0

@@ -109,7 +109,7 @@ class Launcher(Service):
         self._member.entries.cancel_seconds += TERMINATE_SECONDS
         self._member.hooks.background += [partial(self._supervise, self._known(name)) for name in always]
         self.entry(self._load, name="load")
-        self._runs: dict[str, _Run] = {}  # by the id of the request, oldest first
+        self._runs: dict[str, _Run] = {}  # by the id of the request
         self.entry(self._start, name="start", seconds=None)
         self.entry(self._start_with_arguments, name="run", seconds=None)
         self.entry(self._wait, name="wait", seconds=None)
@@ -156,6 +156,7 @@ class Launcher(Service):
             if run.child and run.child.returncode is not None:
                 run.status = run.child.returncode
             run.ended.set()
+            self._runs[request.id] = self._runs.pop(request.id)  # the last to end is the last to be forgotten
             if len(self._runs) > ENDED_MAX + self._launched:
                 del self._runs[next(id for id, each in self._runs.items() if each.ended.is_set())]
 
