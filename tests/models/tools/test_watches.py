@@ -163,3 +163,20 @@ async def test_a_watch_that_is_polled_with_a_timeout_is_not_compacted_by_other_k
     await map.put("a/1", 1)
     assert (await anext(changes)).key == "a/1"
     assert map._hosted.data.history.backlogs.size == 0
+
+
+@cluster_test(3, worlds=("virtual",))
+async def test_a_watch_that_rides_out_an_exclusion_does_not_fail_the_next_call(live: Live) -> None:
+    """The node is partitioned right after the barrier of a read. The application has lost no multicast."""
+    (member,), client = await services(live, build, 1)
+    values = build(client)
+    await member.tool.put("k", 1)
+    changes = values.watch(after=0)
+    await anext(changes)
+    live.cut(3)
+    reader = following(changes, 1)
+    await member.tool.put("k", 2)
+    await asyncio.sleep(5)
+    live.cuts.clear()
+    await reader
+    assert await values.get("k") == 2

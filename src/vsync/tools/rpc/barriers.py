@@ -47,7 +47,8 @@ async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> No
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while True:
         await caller.process.wait_for_capacity((watch.address,))
-        batch = caller.batches.ask(watch, entry, body, "cbcast")  # batched, so that the replies need no multicasts
+        with caller.repeating():  # it changes nothing, so only those who wait for it need to hear of its loss
+            batch = caller.batches.ask(watch, entry, body, "cbcast")  # batched, so that the replies need no multicasts
         await batch.waiting[index := len(batch.waiting) - 1]
         if not batch.is_over:
             raise Excluded(caller.process.ended)
