@@ -14,6 +14,8 @@ from collections.abc import Mapping
 import pytest
 from sortedcontainers import SortedList
 
+from support.node_clusters import Live, cluster_test
+from support.services import logged_services, serving
 from vsync import Node, tools
 from vsync.testing import simulate
 from vsync.tools.data.queue_outcomes import FREE_INTERRUPTIONS
@@ -250,3 +252,36 @@ def test_calls_that_were_held_back_are_sent_in_order_when_the_stall_ends() -> No
     members, results = {}, []
     simulate(main, faults=drive, directories=True, seconds=18)
     assert results[:2] == [ABANDONED_MAX + 1, ABANDONED_MAX + 2]
+
+
+@pytest.mark.parametrize("kind", ["watch", "read", "wait_for"])
+@cluster_test(3, worlds=("virtual",), remember=True, seconds=100)
+async def test_long_polls_are_held_back_only_if_their_answers_are_overdue(live: Live, kind: str) -> None:
+    """Abandoned ones delay nobody at a healthy service. While it lacks logs, their answers do not pile up."""
+
+    def build(client: tools.Client) -> tuple[tools.Map, tools.Board]:
+        return tools.Map(client, "m"), tools.Board(client, "b")
+
+    async def poll() -> None:
+        for _ in range(2 * ABANDONED_MAX):
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(call(), 0.05)
+
+    (survivor, *others), client = await logged_services(live, build)
+    values, board = build(client)
+    call = {"watch": values.watch().__anext__, "read": board.read, "wait_for": lambda: board.wait_for("t")}[kind]
+    await poll()
+    await asyncio.wait_for(board.read(), 0.5)
+    for each in others:
+        each.stop()
+        await each.task
+    await board.post("t", 1)
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(values.put("k", 1), 0.5)
+    await poll()
+    await asyncio.sleep(10)
+    held = len(survivor._member.gate._held)
+    await poll()
+    assert len(survivor._member.gate._held) == held
+    serving(others[0].node, lambda service: (tools.Recovery(service), build(service)))
+    assert await call()

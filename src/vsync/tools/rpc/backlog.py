@@ -7,12 +7,14 @@ since what holds up the earlier ones would hold it up too.
 
 That is true of updates, reads and barriers, and only those count. An application's entry may defer its answers until
 the very call that would be held back. But any call waits while the node has no lease, and has queued enough.
+
+A long poll is a read that even a healthy member leaves unanswered for some seconds. So abandoned polls hold back the
+next one only once the oldest of them is overdue.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Hashable
 from typing import Final
 
@@ -22,12 +24,20 @@ from vsync.tools.rpc.group_watches import GroupWatch
 
 ABANDONED_MAX: Final = 16
 """With so many abandoned requests to an entry in flight, the next call waits."""
+OVERDUE_SECONDS: Final = 10
+"""Twice the time after which a member ends a long poll, since a cohort that takes over begins it again."""
 
 
 def is_read(watch: GroupWatch, entry: str) -> bool:
     """Whether an entry reads a store or a replicated item."""
-    verb, _, item = entry.partition(" ")
-    return entry == OWN + "read" or (verb == "read" and f"update {item}" in watch.entries)
+    if entry.startswith(("read ", "wait map ", "wait queue ")):
+        _, _, item = entry.partition(" ")
+        return f"update {item}" in watch.entries or f"update {item.removeprefix('board ')}" in watch.entries
+    return entry == OWN + "read"
+
+
+def _takes_long_polls(entry: str) -> bool:
+    return entry.startswith(("wait ", "read board "))
 
 
 class Backlog:
@@ -36,7 +46,7 @@ class Backlog:
     def __init__(self, process: Process) -> None:
         self.requests: dict[Hashable, tuple[GroupWatch, str]] = {}  # each with its group and entry
         self.abandoned_max: int = ABANDONED_MAX
-        self._counts = Counter[tuple[GroupWatch, str]]()
+        self._since: dict[tuple[GroupWatch, str], dict[Hashable, float]] = {}  # when each was abandoned, oldest first
         self._process = process
         self._waiting = 0  # how many calls are held back
 
@@ -44,16 +54,17 @@ class Backlog:
         """Note that a call has stopped waiting for a request."""
         if request not in self.requests:
             self.requests[request] = watch, entry
-            self._counts[watch, entry] += 1
+            self._since.setdefault((watch, entry), {})[request] = asyncio.get_running_loop().time()
 
     def discard(self, request: Hashable) -> None:
         """Note that a request is no longer in flight."""
         if key := self.requests.pop(request, None):
-            self._counts[key] -= 1
-            if self._counts[key] == self.abandoned_max - 1:
+            was_full = self._is_full(*key)
+            del self._since[key][request]
+            if not self._since[key]:
+                del self._since[key]
+            if was_full and not self._is_full(*key):
                 self._process.wake(self)
-            if not self._counts[key]:
-                del self._counts[key]
 
     async def wait_for_room(self, watch: GroupWatch, entry: str) -> None:
         """Wait until a call may send its request. Raises ``Excluded``."""
@@ -66,4 +77,11 @@ class Backlog:
                 self._waiting -= 1
 
     def _has_room(self, watch: GroupWatch, entry: str) -> bool:
-        return self._process.has_room() and self._counts.get((watch, entry), 0) < self.abandoned_max
+        return self._process.has_room() and not self._is_full(watch, entry)
+
+    def _is_full(self, watch: GroupWatch, entry: str) -> bool:
+        since = self._since.get((watch, entry))
+        if not since or len(since) < self.abandoned_max:
+            return False
+        oldest = next(iter(since.values()))
+        return not _takes_long_polls(entry) or asyncio.get_running_loop().time() - oldest > OVERDUE_SECONDS
