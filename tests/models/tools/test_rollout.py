@@ -184,3 +184,33 @@ async def test_a_log_is_not_replaced_by_the_state_of_a_group_without_logs(live: 
     await until(lambda: a.is_open)
     with pytest.raises(tools.StorageError, match="runs without logs"):
         await serving(members[2].node, logged).task
+
+
+@pytest.mark.parametrize("is_rolled_out", [True, False])
+@cluster_test(2, worlds=("virtual",), remember=True)
+async def test_a_session_from_before_the_logs_survives_a_restart_if_its_keys_do(live: Live, is_rolled_out) -> None:
+    """Its client has seen only members without logs. If the logs begin with the restart, the keys are lost."""
+
+    def logged(service):
+        return tools.Map(service, "m"), tools.Recovery(service)
+
+    async def hold_a_key() -> None:
+        async with tools.Session(client.node) as session:
+            await keys.put("k", 1, ephemeral=session)
+            await asyncio.Event().wait()
+
+    members, client = await services(live, lambda service: tools.Map(service, "m"), 2)
+    keys, holder = tools.Map(client, "m"), asyncio.create_task(hold_a_key())
+    await asyncio.sleep(1)
+    if is_rolled_out:
+        members = [await replace(each, logged) for each in members]
+        await asyncio.sleep(1)
+    for each in members:
+        each.task.cancel()
+    await asyncio.sleep(1)
+    members = [serving(each.node, logged) for each in members]
+    await asyncio.sleep(3)
+    assert await keys.get("k") == (1 if is_rolled_out else None)
+    holder.cancel()
+    with pytest.raises(asyncio.CancelledError if is_rolled_out else tools.LockLost):
+        await holder
