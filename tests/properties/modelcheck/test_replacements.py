@@ -12,7 +12,8 @@ import pytest
 from properties.modelcheck.test_boundary import accepted_among, two_members
 from properties.modelcheck.test_store_histories import sequential
 from support.command_line import unwrapped
-from vsync.locate import docs_directory, module_folders, modules_from, spec_file, traces_directory
+from support.paths import ROOT
+from vsync.locate import module_folders, modules_from, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import read_module
 from vsync.modelcheck.validation.histories import NARROWED, REPLACED
 from vsync.modelcheck.validation.protocol import WRITERS
@@ -100,8 +101,8 @@ def test_each_replacement_was_written_for_the_present_definition() -> None:
     assert tomllib.loads(RECORD.read_text(encoding="utf-8")) == digests
 
 
-def test_the_manual_names_all_that_is_replaced_for_whole_sites() -> None:
-    page = (docs_directory() / "concepts/verification.md").read_text(encoding="utf-8")
+def test_the_notes_name_all_that_is_replaced_for_whole_sites() -> None:
+    page = (ROOT / "spec/checks/README.md").read_text(encoding="utf-8")
     assert [name for name in (*TRACE_SYSTEM.replaced, *IF_NEEDED) if f"`{name}`" not in page] == []
 
 

@@ -134,9 +134,9 @@ def test_a_step_does_not_hold_if_an_action_is_never_enabled(vsync, copy, monkeyp
 
 
 @pytest.mark.long
-def test_the_manual_names_the_proofs_on_which_apalache_has_current_verdicts() -> None:
+def test_the_notes_name_the_proofs_on_which_apalache_has_current_verdicts() -> None:
     """After `vsync models --engine apalache --pin NAME`, add the proof there."""
-    manual = (ROOT / "docs/concepts/verification.md").read_text(encoding="utf-8")
-    [named] = re.findall(r"#apalache\) has checked (.*?) at small sizes", manual)
+    notes = (ROOT / "spec/checks/README.md").read_text(encoding="utf-8")
+    [named] = re.findall(r"Apalache has checked (.*?) at small sizes", notes)
     stale = {model.proof for model in proof_models(spec_file("apalache.toml")) if not model.confirmed_by()}
     assert set(re.findall(r"`(\w+)`", named)) == PROOFS.keys() - stale
