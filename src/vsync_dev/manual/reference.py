@@ -42,7 +42,7 @@ def metrics() -> str:
 def guarantees() -> str:
     """The safety guarantees, from their checkers."""
     return table(
-        ["Guarantee", "Rule", "Needs", "Not exercised if"],
+        ["Guarantee", "Rule", "Needs", "Not checked if"],
         (
             (name, first_paragraph(each.__doc__), ", ".join(each.needs), each.unexercised)
             for name, each in GUARANTEES.items()
