@@ -189,3 +189,42 @@ async def test_a_change_of_the_list_does_not_wait_for_clients_that_have_gone(liv
     live.crash(1)
     await live.start(1)
     await operator.add("127.0.0.1:8001")
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_client_that_has_gone_is_rarely_dialled_and_yet_admitted_at_once(live: Live):
+    await fill(live)
+    await stop(live, 3)
+    await asyncio.sleep(10)
+    network, dialled = live.supervisor(1).network, []
+    dial = network.dial
+    live.patch.setattr(network, "dial", lambda *arguments: dialled.append(arguments) or dial(*arguments))
+    await asyncio.sleep(20)
+    assert 0 < len(dialled) <= 7
+    dialled.clear()
+    await until(lambda: dialled)
+    await asyncio.sleep(0.1)
+    await asyncio.wait_for((await join(live, 3, voting=False)).ready(), 1)
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_clients_with_directories_may_get_each_other_s_addresses(live: Live):
+    await fill(live)
+    await stop(live, 2)
+    await stop(live, 3)
+    await client(live, 2, directory=live.folder / "3")
+    await client(live, 3, directory=live.folder / "2")
+    await works(*map(Member, live.nodes.values()))
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_removed_client_stays_out_at_a_new_address(live: Live):
+    """At its second start, its stored list no longer has its entry."""
+    await fill(live)
+    await stop(live, 3)
+    await admin(live).remove(3)
+    for host in (4, 5):
+        await client(live, directory=live.folder / "3")
+        assert "has been removed" in live.supervisor(host).failure
+    await admin(live).add(live.addresses[4], voting=False)
+    await (await client(live, 5, directory=live.folder / "3")).ready()

@@ -470,7 +470,7 @@ class LifecycleMachine(LifecycleState):
         roster, stored = self.roster, self.stored
         if (stored.cluster, stored.number) != (roster.cluster, roster.number):
             stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks, logs=stored.logs)
-        stored = replace(stored, is_non_voter=roster.is_non_voter)
+        stored = replace(stored, is_non_voter=roster.is_non_voter, listed_at=roster.listed_at)
         return self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
 
     def _restore_roster(self, stored: StoredState) -> None:
@@ -487,10 +487,13 @@ class LifecycleMachine(LifecycleState):
             raise ForeignState(foreign)
         listed = stored.latest_list or roster.listed
         roster.is_non_voter |= stored.is_non_voter
+        roster.listed_at = stored.listed_at
         roster.restore(stored.cluster, listed, stored.number, stored.added, stored.founders)
         roster.has_run = bool(stored.system)
-        # The list has this address under one number, and the owner of the directory under another.
-        if roster.me and roster.number != stored.number and stored.number in roster.addresses:
+        # The list has this address under one number, and the owner of the directory under another. That is harmless
+        # only between clients, which have neither votes nor logs, and may get each other's addresses.
+        are_clients = stored.is_non_voter and roster.is_non_voter and not stored.logs
+        if roster.me and roster.number != stored.number and stored.number in roster.addresses and not are_clients:
             raise ForeignState(foreign)
         if is_fixed and roster.moved_from:
             raise ForeignState(f"{foreign}. If node {roster.number} has moved from {roster.moved_from}, set join")

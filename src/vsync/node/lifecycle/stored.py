@@ -42,6 +42,7 @@ class StoredState(msgspec.Struct, frozen=True):
         proposed: The lists that it has accepted or pledged itself to since that view.
         lease_ms: The longest lease that it may have granted.
         is_non_voter: Its last entry was that of a non-voter, so it asks for a new one if ``nodes`` has none.
+        listed_at: The address in that entry, by which the cluster can tell whether it was removed.
         checksum: Used only in the file.
     """
 
@@ -64,6 +65,7 @@ class StoredState(msgspec.Struct, frozen=True):
     proposed: tuple[NodeList, ...] = ()
     lease_ms: int = 0
     is_non_voter: bool = False
+    listed_at: str = ""
     checksum: bytes = b""
 
     @property

@@ -75,18 +75,21 @@ async def initialize(
 async def _candidates(address: str, network: Network) -> list[Candidate]:
     """Return the nodes of the new cluster, or raise ``InputError`` if one is not empty."""
     first = _empty(await _ask(address, Create(), network))
-    addresses = []
+    contacts: dict[str, str] = {}  # for each address, the entry of ``join`` that stands for it
     for contact in first.join:
         try:
-            addresses += await network.addresses_of(contact)
+            contacts |= dict.fromkeys(await network.addresses_of(contact), normalized(contact))
         except OSError as error:
             raise _NoAnswer(f"cannot reach a node at {contact}: {describe_error(error)}", CONTACT_MUST_RUN) from None
+    addresses = list(contacts)
     answers = await _ask_all(addresses, Create(), network)
     others = [_empty(answer) for answer in answers if isinstance(answer, Candidate)]
-    for answer in answers:
-        if isinstance(answer, _NoAnswer):
-            raise _NoAnswer(answer, CONTACT_MUST_RUN)
     named = {candidate.address: candidate for candidate in (first, *others)}
+    for contact, answer in zip(contacts.values(), answers, strict=True):
+        # The name of a single node may also have an IPv6 address, say, at which that node does not listen.
+        has_answered = any(candidate.address == contact for candidate in others)
+        if isinstance(answer, _NoAnswer) and not has_answered:
+            raise _NoAnswer(answer, CONTACT_MUST_RUN)
     if listening := [candidate.address for candidate in named.values() if candidate.is_listening]:
         raise _NoAnswer(f"{listening[0]} has only just started", "Give the command a longer --timeout")
     return [*named.values(), *await _restored_elsewhere(named, {address, *first.join, *addresses}, network)]

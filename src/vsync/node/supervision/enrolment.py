@@ -47,7 +47,6 @@ NOT_RESTORED: Final = (
 class Enrolment:
     """The enrolment of one node.
 
-    ``unanswered`` has the contacts from which its last complete try had no answer; all of them before that.
 
     ``handle`` gives the machine an input: a contact's list, a possible first list, or a refusal.
     """
@@ -58,13 +57,27 @@ class Enrolment:
         self._machine = machine
         self._roster = roster = machine.roster
         self._settings = roster.settings
-        self.unanswered = roster.settings.join
+        self._silent = roster.settings.join
+        self._names: dict[str, str] = {}  # for each address, the contact that has resolved to it
         self._network = network
         self._handle = handle
         self._problems: dict[str, str] = {}  # why each contact was of no use when it was last asked
         self._objection = ""  # why the cluster has not listed this node, although it runs
         self._foreign: set[str] = set()  # the contacts that are in another cluster
         self._log = Log(roster.settings.address)
+
+    @property
+    def unanswered(self) -> tuple[str, ...]:
+        """The contacts from which its last complete try had no answer; all of them before that.
+
+        A node that is listed by its name appears by that name. Its IP address would pass for an unlisted node, for
+        which a restart waits.
+        """
+        contacts = []
+        for address in self._silent:
+            name = self._names.get(address, address)
+            contacts.append(name if name != address and node_at(self._roster.listed, name) else address)
+        return tuple(contacts)
 
     @property
     def problem(self) -> str:
@@ -103,7 +116,7 @@ class Enrolment:
             for task in asking:
                 task.cancel()
         self._objection = ""
-        self.unanswered = tuple(sorted(silent)) if self._settings.join else ()
+        self._silent = tuple(sorted(silent)) if self._settings.join else ()
         if self._settings.names_nodes and others and others != addresses:
             settings = replace(self._settings, cluster=(self._settings.address, *others), machines=())
             cluster = self._roster.name_for(settings.digest)
@@ -115,7 +128,9 @@ class Enrolment:
         unknown: list[str] = []
         for contact in self._settings.contacts:
             try:
-                addresses += await self._network.addresses_of(contact)
+                found = await self._network.addresses_of(contact)
+                addresses += found
+                self._names |= dict.fromkeys(found, contact)
             except OSError as error:
                 self._problems[contact] = f"cannot reach a node at {contact}: {describe_error(error)}"
                 unknown.append(contact)
@@ -144,7 +159,8 @@ class Enrolment:
                 self._handle(lambda: self._machine.refused(why))
         else:
             voting = settings.voting and not was_listed  # only a non-voter returns
-            _, added = await self._ask(address, Nodes("add", machine=settings.machine, voting=voting))
+            request = Nodes("add", machine=settings.machine, voting=voting, listed_at=roster.listed_at)
+            _, added = await self._ask(address, request)
             self._objection = f"the cluster refuses, because {added.refusal}" if added and added.refusal else ""
             if was_listed and BARRED in self._objection:
                 self._handle(lambda: self._machine.refused(WAS_REMOVED))
