@@ -508,7 +508,7 @@ async def test_bad_requests_are_refused(live: Live):
     assert len(await admin(live).nodes()) == 3
     live.crash(2, 3)
     await until(lambda: not live.nodes[1].has_majority)
-    with pytest.raises(vsync.ChangeUnconfirmed, match="may still happen"):
+    with pytest.raises(vsync.ChangeUnconfirmed, match="nothing was changed"):
         await admin(live, timeout_seconds=2).remove(3)
     assert [each.running for each in await admin(live).nodes()] == [None] * 3
 

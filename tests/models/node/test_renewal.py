@@ -81,8 +81,8 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
         assert await asyncio.to_thread(main, ["member", *words, "--key", str(hosts.key), "--json"]) == exit
         output, errors = capsys.readouterr()
         messages = unwrapped(errors)
-        assert ("Keep the data directory" in messages) == (exit == 1)
-        assert ("may still happen" in messages and f"add {first[0]} to finish" in messages) == (exit == 1)
+        assert "Keep the data directory" not in messages
+        assert ("nothing was changed" in messages) == (exit == 1)
         return json.loads(output)
 
     async def all_vote() -> None:
@@ -129,7 +129,9 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
         for address in successors[2:4]:
             hosts.processes[address].kill()
             await hosts.ended(address)
-        await member("replace", successors[4], successors[2], first[0], "--timeout", "0.5", exit=1)
+        await hosts.all_have("has_majority", lambda has_majority: not has_majority)
+        fields = await member("replace", successors[4], successors[2], first[0], "--timeout", "0.5", exit=1)
+        assert fields["keep_directory"]
 
     try:
         asyncio.run(run())

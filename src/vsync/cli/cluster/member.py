@@ -110,7 +110,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 terminal.say(status.with_keys(admin.warning, arguments), style="yellow")
     fields: dict[str, Any] = {"nodes": rows}
     if arguments.action in ("list", "remove", "replace"):
-        fields["keep_directory"] = bool(admin.warning)
+        fields["keep_directory"] = bool(admin.warning) or rows is None  # without a majority, nobody can tell
     return Outcome(exit=Exit.VIOLATED if rows is None else Exit.HOLDS, fields=fields)
 
 

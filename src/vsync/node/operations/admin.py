@@ -6,6 +6,7 @@ Spec: SiteViewsNodes.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
 import os
 from collections.abc import Sequence
@@ -113,7 +114,8 @@ class Admin:
             ChangeUnconfirmed: The time is up.
         """
         _check_name(machine)
-        if node := node_at((await self._first_answer()).nodes, address := normalized(address)):
+        address = normalized(address)
+        if node := node_at((await self._current_answer()).nodes, address):
             raise InputError(f"{address} is in the cluster already, as node {node.number}")
         return await self.request(Nodes("add", address, 0, machine, voting))
 
@@ -133,7 +135,7 @@ class Admin:
             InputError: There is no such node, the change would cost the majority, or no node answers.
             ChangeUnconfirmed: The time is up.
         """
-        old = _named(await self._first_answer(), node)
+        old = _named(await self._current_answer(), node)
         nodes = await self._remove(Nodes("remove", old.address))
         await self._check_copies(old.address, nodes)
         return nodes
@@ -156,8 +158,8 @@ class Admin:
             ChangeUnconfirmed: The time is up. The old node may have been removed; then add the new one.
         """
         _check_name(machine)
-        answer = await self._first_answer()
         address = normalized(address)
+        answer = await self._current_answer()
         try:
             old = _named(answer, node)
         except InputError as error:
@@ -186,7 +188,7 @@ class Admin:
         """Repeat a request until it is done. Whenever a node cannot help, ask the next."""
         delay = ""
         try:
-            async with asyncio.timeout(self._timeout_seconds if self._timeout_seconds < math.inf else None):
+            async with self._timeout():
                 while True:
                     try:
                         answer = await self._ask(self._contacts[0], request)
@@ -224,6 +226,30 @@ class Admin:
 
     def _warn(self, removed: str, reason: str, remedy: str) -> None:
         Log(removed).warning("keep the data directory of the removed node", reason=reason, remedy=remedy)
+
+    def _timeout(self) -> asyncio.Timeout:
+        return asyncio.timeout(self._timeout_seconds if self._timeout_seconds < math.inf else None)
+
+    async def _current_answer(self) -> NodesAnswer:
+        """Find a node that has a majority, and make it the first contact.
+
+        No change may rest on what another node says. In its list, a number may belong to a node that has another one
+        by now. And if its disk is new, it knows of no logged service.
+        """
+        answer = await self._first_answer()
+        try:
+            async with self._timeout():
+                while not answer.running:
+                    await asyncio.sleep(POLL_SECONDS)
+                    self._contacts.append(self._contacts.pop(0))
+                    with contextlib.suppress(InputError):
+                        answer = await self._ask(self._contacts[0], Nodes())
+        except TimeoutError:
+            raise ChangeUnconfirmed(
+                f"no majority has confirmed the list of nodes within {self._timeout_seconds:g} s, "
+                "so nothing was changed: check `vsync status`"
+            ) from None
+        return answer
 
     async def _first_answer(self) -> NodesAnswer:
         """Ask the contacts in turn, and raise the error of the first if none answers."""
