@@ -258,3 +258,20 @@ def test_a_spawned_process_waits_for_its_daemon_like_the_first_one(fail: str, re
 
     began = []
     assert simulate(main, nodes=1, daemons=True, faults=faults, seconds=20).results[1] >= 12
+
+
+def test_a_monitor_that_begins_at_a_frozen_daemon_reports_the_loss_once() -> None:
+    """Losses and returns alternate."""
+
+    async def main(node):
+        await asyncio.sleep(4)
+        async with node.monitor_majority() as events:
+            return [(await anext(events)).present for _ in range(2)]
+
+    async def freeze(cluster):
+        await asyncio.sleep(1)
+        cluster.pause(1, only="daemon")
+        await asyncio.sleep(5)
+        cluster.resume(1, only="daemon")
+
+    assert simulate(main, nodes=1, daemons=True, faults=freeze).results[1] == [False, True]

@@ -17,6 +17,7 @@ from vsync.node.client import state as client_state
 from vsync.node.client.state import run_synchronously, transferable
 from vsync.node.operations.operator_commands import evict
 from vsync.node.site.transfers import PIECE_BYTES, WINDOW
+from vsync.node.values.calls import Stalled
 from vsync.testing import block, simulate
 from vsync.testing.virtual_network import Plug
 from vsync.types import Address
@@ -515,3 +516,80 @@ def test_a_save_that_returns_an_iterator_gives_load_its_chunks() -> None:
     saved = run_synchronously(transferable(Lines([b"x", b"", b"y"]), "g").save_whole())
     run_synchronously(transferable(loaded := Lines(), "g").load_whole(saved))
     assert loaded == [b"x", b"", b"y"]
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("nodes", [3, 4])
+def test_donors_that_wait_for_each_other_give_way_to_other_holders(nodes: int, daemons: bool) -> None:
+    """Nodes 1 and 2 each stop reading their own group to join the other's. With three nodes, only 2 has its state."""
+    copies = {}
+
+    async def main(node):
+        own, other = "ab" if node.number % 2 else "ba"
+        await asyncio.sleep(node.number > 2)
+        is_first = node.number <= 2 and asyncio.get_running_loop().time() < 1
+        async with node.join(own, state=Log([own] if is_first else [])) as group:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(2 if node.number <= 2 else None):
+                    async for _ in group:
+                        pass
+            await asyncio.sleep(0.1)
+            async with node.join(other, state=copies.setdefault(other, Log())):
+                async for _ in node.events():
+                    pass
+
+    simulate(main, nodes=nodes, daemons=daemons, unread_seconds_max=2, seconds=12)
+    assert copies == {"a": ["a"], "b": ["b"]}
+
+
+def test_the_last_holder_stays_if_it_stalls_just_as_its_joiner_is_excluded() -> None:
+    """A report to a daemon can cross the notice that the joiner has gone."""
+
+    async def main(node):
+        async with node.spawn() as other, node.join("g", state=Log()) as group:
+            joiner = Member(other)
+            await asyncio.sleep(1)
+            other._process.line.fail("it is too slow")
+            node._process.line.submit(Stalled("a joiner waits"))
+            await asyncio.wait([joiner.task])
+            return group.me == await node.ready()
+
+    assert simulate(main, nodes=1).results[1]
+
+
+@pytest.mark.parametrize("seconds", [4.6, 4.9])
+def test_a_joiner_whose_node_has_restarted_is_not_taken_for_a_holder(seconds: float) -> None:
+    """It is still in the view, but no longer says that it waits. The slow donor remains the last holder."""
+
+    async def main(node):
+        await asyncio.sleep(node.number - 1)
+        if node.number < 3:
+            async with node.join("g", state=Log()) as group:
+                await asyncio.sleep(7)
+                return group.me == await node.ready()
+
+    async def restart(cluster):
+        await asyncio.sleep(seconds)
+        cluster.crash(2, power=False)
+        cluster.start(2)
+
+    assert simulate(main, faults=restart, directories=True, unread_seconds_max=2, seconds=8).results[1]
+
+
+def test_a_plain_load_that_was_never_called_leaves_the_joiner_its_state() -> None:
+    """It is called only when all chunks have come, and the only donor fails before that."""
+
+    class Failing(Log):
+        def save(self):
+            yield bytes(2 * WINDOW * PIECE_BYTES)
+            raise OSError
+
+    async def main(node):
+        await asyncio.sleep(node.number)
+        with contextlib.suppress(OSError, vsync.StateIncomplete):
+            async with node.join("g", state=Failing()) as group:
+                while node.number == 1:
+                    await anext(group)
+                return group.brought_state
+
+    assert simulate(main, nodes=2).results[2]

@@ -79,6 +79,7 @@ class Transferable:
     def __init__(self, state: State, name: str) -> None:
         self.has_chunks = inspect.isgeneratorfunction(state.save) or inspect.isasyncgenfunction(state.save)
         self.is_partial = False
+        self.collects_chunks = self.has_chunks and not inspect.iscoroutinefunction(state.load)  # before ``load`` begins
         self._state = state
         self._name = name
 
@@ -329,7 +330,7 @@ class Receiver:
                         state.is_partial = True
                         await state.load_whole(data)
                     else:
-                        state.is_partial = True
+                        state.is_partial |= not state.collects_chunks
                         await state.load_chunks(chunks)
             except Exception:
                 if not self._has_failed:

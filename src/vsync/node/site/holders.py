@@ -67,8 +67,12 @@ class Holders:
         """Return whether a process must stay however slow it is: it is the youngest holder of an awaited state.
 
         If all holders hang, their sites exclude the older ones, and so agree on the survivor without communicating.
+        It stays needed for a moment after its joiner has gone, since it may report a stall before it hears of that.
         """
-        return any(waiting and holders[-1:] == [process] for _, holders, waiting in self._transfers())
+        since = self._loop.time() - GRACE_SECONDS
+        return any(
+            holders[-1] == process and self._awaited[group.name][0] >= since for group, holders, _ in self._transfers()
+        )
 
     def spared(self) -> set[Address]:
         """Return the suspected sites that this one must not propose for exclusion."""
@@ -127,6 +131,12 @@ class Holders:
         waiting: dict[str, set[Address]] = {}
         for name, process in (*self.awaiting(), *(each for hello in hellos if hello for each in hello.awaiting)):
             waiting.setdefault(name, set()).add(process)
+        # A joiner whose node has restarted announces nothing, but is still a member. It must not pass for a holder.
+        for name, (_, waited) in self._awaited.items():
+            group = self._site.group_named(name)
+            for process in waited.intersection(group.view.members if group else ()):
+                if process.at != self._site.who and not self._may_run(process.at):
+                    waiting.setdefault(name, set()).add(process)
         self._awaited |= {name: (now, processes) for name, processes in waiting.items()}
         for name, (awaited_at, waited) in list(self._awaited.items()):
             group, lacking = self._site.group_named(name), waiting.get(name, set())
