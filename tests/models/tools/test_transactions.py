@@ -46,6 +46,17 @@ async def test_transactions_nest_and_isolate(live: Live) -> None:
 
 
 @cluster_test(worlds=("virtual",))
+async def test_a_request_that_is_given_up_blocks_no_reader_behind_it(live: Live) -> None:
+    """That holds although its transaction stays open."""
+    (a, b), client = await services(live, lambda service: tools.Store(service, "t", int), 2)
+    async with a.tool.transaction() as reader, b.tool.transaction() as writer:
+        await reader.get("x")
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(writer.put("x", 1), 1)
+        assert await asyncio.wait_for(tools.Store(client, "t", int).snapshot(), 1) == {}
+
+
+@cluster_test(worlds=("virtual",))
 async def test_what_would_hang_or_get_past_a_lock_is_refused(live: Live) -> None:
     """And a semaphore can be released whose task has ended."""
     (a,), client = await services(live, lambda s: (tools.Store(s, "x"), tools.Store(s, "y"), tools.Semaphores(s)), 1)
