@@ -28,7 +28,8 @@ class Deployment(deployment.Deployment):
         self.programs += [Program(self, node, "a") for node in NODES] + [Program(self, 1), Program(self, 3)]
         self.programs += [Program(self, node, name) for name in design.services[1:] for node in NODES]
         self.at_join = []  # the calls that begin when a member next sees another join
-        history.clock = self.do(lambda cluster: asyncio.get_running_loop().time)
+        self._loop = self.do(lambda cluster: asyncio.get_running_loop())
+        history.clock = self._loop.time
 
     def do(self, action):
         return self._stepped.step(action)
@@ -52,8 +53,8 @@ class Deployment(deployment.Deployment):
             life.begin(self.tools[tool], rule, **arguments)
 
     def tasks_of_tools(self):
-        functions = [task.get_coro().cr_code for task in self.do(lambda cluster: asyncio.all_tasks())]
-        return sorted(each.co_qualname for each in functions if each.co_filename.startswith(*tools.__path__))
+        functions = [task.get_coro().cr_code for task in asyncio.all_tasks(self._loop)]
+        return {each.co_qualname for each in functions if each.co_filename.startswith(*tools.__path__)}
 
     def note_join(self):
         calls, self.at_join = self.at_join, []

@@ -18,6 +18,7 @@ PLAIN = "plain read"  # may show a write in progress, which a later read elsewhe
 STEPS = "steps"  # makes several calls
 STANDING = "standing"  # goes on until the end of the run
 
+BUSY_SECONDS = 0.15  # from `Tool.get_busy` to the fault
 BOTH = (False, True)
 
 
@@ -63,6 +64,9 @@ class Tool:
 
     def greet(self, life):
         """A program has begun to run."""
+
+    def get_busy(self, lives):
+        """A fault is near. Begin what it would hurt most. There is one of these programs at each node."""
 
     def follow(self, call):
         """A call has ended."""

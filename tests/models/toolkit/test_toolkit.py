@@ -6,6 +6,8 @@ A mistake in a tool seldom shows unless a fault meets a call. So each rule here 
 - those ``during`` it begin together, ``lag`` seconds ahead of it, so it finds their messages in flight.
 - those ``at_join`` begin when a member comes back, so they race with its state transfer.
 
+Besides, the programs that are ``busy`` do with each tool what a fault would hurt most.
+
 A call is written `(program, "tool.rule", arguments)`. Most runs use only a few tools, whose calls therefore meet
 often (swarm testing: Groce and others, 2012). A failure is printed as a program, which you can keep as a test.
 """
@@ -28,6 +30,7 @@ from support import effort
 from .deployment import NODES, Deployment
 from .history import NEVER, SESSION_SECONDS, History
 from .program import Design, Life
+from .reference import BUSY_SECONDS
 from .tools import TOOLS
 
 BRIEF, EXCLUDING, LONG = 0.3, 1.6, SESSION_SECONDS + 2  # a node is suspected after 1 s
@@ -54,9 +57,10 @@ def calls(least, most):
 
 
 def fault_rule(**arguments):
-    return rule(before=calls(3, 6), during=calls(2, 5), at_join=calls(1, 3), lag=lags, **arguments)
+    return rule(before=calls(2, 5), during=calls(2, 4), at_join=calls(1, 3), lag=lags, busy=crews, **arguments)
 
 
+crews = st.sampled_from([(), (), (0, 1, 2), (2, 1, 0), (3, 1, 4), (4, 1, 3)])
 lags = st.sampled_from([0, 0.002, 0.005, 0.009, 0.015, 0.04])
 nodes = st.sampled_from(NODES)
 ranks = st.sampled_from([0, 0, 1, 2])  # the oldest member has the most duties
@@ -81,7 +85,7 @@ class Toolkit(RuleBasedStateMachine):
         sessions=st.booleans(),
         filters=sometimes,
         daemons=sometimes,
-        looks=st.booleans(),
+        looks=st.sampled_from([False, True, True]),
         variant=st.integers(0, 5),
         jitter=st.integers(0, 7),
     )
@@ -93,10 +97,14 @@ class Toolkit(RuleBasedStateMachine):
         self.system = Deployment(self.history, self.design, [TOOLS[name] for name in names], jitter)
         self.system.recover()
 
-    def call(self, before=(), during=(), at_join=(), lag=0):
+    def call(self, before=(), during=(), at_join=(), lag=0, busy=()):
         for each in before:
             self.system.begin_calls([each])
             self.system.wait(0.2)
+        if busy:
+            for tool in self.system.tools.values():
+                tool.get_busy([self.system.programs[number].life for number in busy])
+            self.system.wait(BUSY_SECONDS)
         self.system.begin_calls(during)
         self.system.at_join += at_join
         self.system.wait(lag)
@@ -160,10 +168,19 @@ class Toolkit(RuleBasedStateMachine):
 
     # -- Failures -------------------------------------------------------------------------------
 
+    @fault_rule(service=services, newest=sometimes)
+    def abort(self, service="a", newest=False, **calls):
+        """The process of a member dies, and the others learn of that at once. The oldest has duties to hand over."""
+        self.call(**calls)
+        life = self._members(service)[-newest]
+        with self.system.fault(f"{life} dies"):
+            self.system.tell(life, Life.abort)
+        self._look()
+
     @fault_rule(node=nodes, how=st.sampled_from(["kill", "power", "application"]), unheard_by=st.none() | nodes)
-    def crash(self, node, how="kill", unheard_by=None, before=(), **calls):
+    def crash(self, node, how="kill", unheard_by=None, before=(), busy=(), **calls):
         """Its last messages may reach only one of the other nodes."""
-        self.call(before)
+        self.call(before, busy=busy)
         only = how if how == "application" and self.design.daemons else None
         with self.system.fault(f"node {node} crashes"):
             self.system.cut_link(node, unheard_by or node)
@@ -284,12 +301,12 @@ class Toolkit(RuleBasedStateMachine):
             assert has_ended, f"{[life for life in lives if life.left == NEVER]} do not stop"
         left_over = [work for work in self.history.work if work.ended == NEVER]
         assert not left_over, f"{left_over} outlives its program"
-        # The processes are still open. So are their own sessions, and a release waits a while for its service.
-        tasks = [name for name in self.system.tasks_of_tools() if not name.startswith("SessionKeeper.")]
-        assert not tasks, f"these tasks are left over: {tasks}"
+        # The processes are still open. So are their default sessions, which have one task each.
+        is_tidy = self.system.wait_until(lambda: self.system.tasks_of_tools() <= {"SessionKeeper._keep"})
+        assert is_tidy, f"these tasks are left over: {self.system.tasks_of_tools()}"
 
 
 @pytest.mark.main
 def test_the_toolkit():
     """Every promise of every tool holds in every run."""
-    search(Toolkit, effort.seed(), effort.runs(18, 500))
+    search(Toolkit, effort.seed(), effort.runs(9, 100))

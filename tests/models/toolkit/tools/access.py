@@ -9,12 +9,7 @@ import itertools
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Span
 from models.toolkit.program import SECRET
-from models.toolkit.reference import (
-    BOTH,
-    WRITE,
-    Tool,
-    rule,
-)
+from models.toolkit.reference import BOTH, WRITE, Tool, rule
 from vsync import tools
 
 #: Rules that ask for something new, besides all of the kind WRITE.

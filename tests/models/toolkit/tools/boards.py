@@ -3,13 +3,7 @@
 from __future__ import annotations
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    PLAIN,
-    SEND,
-    STANDING,
-    Linearizable,
-    rule,
-)
+from models.toolkit.reference import PLAIN, SEND, STANDING, Linearizable, rule
 from vsync import tools
 
 TOPICS = ["x", "y"]

@@ -7,10 +7,7 @@ import itertools
 from collections import Counter
 
 from models.toolkit.history import NEVER, Span
-from models.toolkit.reference import (
-    Tool,
-    rule,
-)
+from models.toolkit.reference import Tool, rule
 from vsync import tools
 
 ENTRIES = ["coordinated", "lasting", "external", "at most once"]
@@ -44,6 +41,12 @@ class Cohorts(Tool):
             tools.external(service, name="at most once", got_reply=tell)(act)
             life.migration.resumes("at most once")(act)
         return service
+
+    def get_busy(self, lives):
+        """Each member acts for a caller at its own node."""
+        for life in lives:
+            life.begin(self, "act", entry=ENTRIES[(self.design.variant + len(self.history.faults)) % 4], seconds=1)
+        lives[0].begin(self, "keep_busy", entry="at most once")
 
     @rule(weight=4, entry=ENTRIES, seconds=[0, 0.1, 1])
     async def act(self, call, client, entry, seconds):

@@ -7,14 +7,7 @@ import contextlib
 from collections import defaultdict
 
 import vsync
-from models.toolkit.reference import (
-    BOTH,
-    PLAIN,
-    STANDING,
-    WRITE,
-    Linearizable,
-    rule,
-)
+from models.toolkit.reference import BOTH, PLAIN, STANDING, WRITE, Linearizable, rule
 from vsync import tools
 
 
@@ -34,6 +27,9 @@ class Configurations(Linearizable):
         if self.is_member(life):
             client.entry(note, name="note the setting")
         return setting
+
+    def get_busy(self, lives):
+        lives[0].begin(self, "set", with_requests=True)
 
     @rule(WRITE, weight=3, with_requests=BOTH)
     async def set(self, call, setting, with_requests):

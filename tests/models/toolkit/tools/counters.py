@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from models.toolkit.reference import (
-    PLAIN,
-    READ,
-    WRITE,
-    Linearizable,
-    rule,
-)
+from models.toolkit.reference import BUSY_SECONDS, PLAIN, READ, WRITE, Linearizable, rule
 from vsync import tools
 
 
 class Counters(Linearizable):
     name = "counter"
     initial = 0
+    busy_until = 0
 
     def attach(self, life, client):
         return tools.Counter(client, "counter")
+
+    def get_busy(self, lives):
+        """Write without a pause, so that the fault finds a write that is applied, and not yet answered."""
+        self.busy_until = self.history.now() + BUSY_SECONDS + 0.04
+        for life in lives[::2]:
+            life.begin(self, "add")
+
+    def follow(self, call):
+        if call.name == "add" and call.has_returned and call.ended < self.busy_until:
+            call.life.begin(self, "add")
+        else:
+            super().follow(call)
 
     @rule(WRITE, weight=4, amount=[1, -1, 10])
     async def add(self, call, counter, amount):

@@ -5,12 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    STANDING,
-    Tool,
-    check_holders,
-    rule,
-)
+from models.toolkit.reference import STANDING, Tool, check_holders, rule
 from vsync import tools
 
 from .locks import SECONDS, check_first_come_first_served, may_lose_lease
@@ -25,6 +20,10 @@ class Elections(Tool):
 
     def attach(self, life, client):
         return tools.Election(life.shared(tools.Semaphores, client) if self.has_service else life.node, "boss", int)
+
+    def get_busy(self, lives):
+        for life in lives:
+            life.begin(self, "lead", seconds=2.5 if life is lives[0] else 0.3)
 
     @rule(weight=4, seconds=SECONDS)
     async def lead(self, call, election, seconds):

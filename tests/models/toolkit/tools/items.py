@@ -2,16 +2,7 @@
 
 from __future__ import annotations
 
-from models.toolkit.reference import (
-    BOTH,
-    PLAIN,
-    READ,
-    SEND,
-    WRITE,
-    Linearizable,
-    Mistake,
-    rule,
-)
+from models.toolkit.reference import BOTH, PLAIN, READ, SEND, WRITE, Linearizable, Mistake, rule
 from vsync import tools
 
 

@@ -6,12 +6,7 @@ import asyncio
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    STANDING,
-    Mistake,
-    Tool,
-    rule,
-)
+from models.toolkit.reference import STANDING, Mistake, Tool, rule
 from vsync import tools
 
 STATUS = {"returns": 0, "raises": 1, "is stopped": -15}

@@ -8,13 +8,7 @@ import itertools
 from typing import NamedTuple
 
 from models.toolkit.history import NEVER, SESSION_SECONDS, Call, Span
-from models.toolkit.reference import (
-    PLAIN,
-    READ,
-    WRITE,
-    Linearizable,
-    rule,
-)
+from models.toolkit.reference import PLAIN, READ, WRITE, Linearizable, rule
 from vsync import tools
 
 KEYS = ["x", "y", "z"]
@@ -34,6 +28,10 @@ class Lifetimes(Linearizable):
 
     def attach(self, life, client):
         return tools.Map(client, "lifetimes", int, resume_ttl=self.design.variant > 2)
+
+    def get_busy(self, lives):
+        for life, key in zip(lives, KEYS, strict=True):
+            life.begin(self, "put", key=key, lifetime="ttl" if life is lives[1] else "session")
 
     @rule(WRITE, weight=5, key=KEYS, lifetime=["ttl", "session", "session", None])
     async def put(self, call, map, key, lifetime):

@@ -8,11 +8,7 @@ import itertools
 
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Span
-from models.toolkit.reference import (
-    Tool,
-    check_holders,
-    rule,
-)
+from models.toolkit.reference import Tool, check_holders, rule
 from vsync import tools
 
 PERMITS = {"x": 1, "y": 1, "pair": 2, "fragile": 1}
@@ -61,6 +57,10 @@ class Locks(Tool):
         async with locks.hold(name, permits=PERMITS[name], free_on_failure=name != "fragile", session=session) as token:
             with self.working(call.life, call, name, token):
                 yield
+
+    def get_busy(self, lives):
+        lives[0].begin(self, "contend", name="fragile" if self.design.variant % 3 == 2 else "x")
+        lives[1].begin(self, "keep")
 
     @rule(weight=6, name=["x", "x", "pair", "fragile"], seconds=SECONDS, by_lease=[False, False, True])
     async def hold(self, call, locks, name, seconds, by_lease):
@@ -150,6 +150,8 @@ class Locks(Tool):
         if isinstance(error, tools.Deadlock):
             rivals = [each for each in self.calls("hold_both") if each["names"][::-1] == call.arguments.get("names")]
             return any(self.until_settled(each).overlaps(call) or each.life.is_hit(each) for each in rivals)
+        if call.name == "hold_as_a_client" and isinstance(error, tools.Unanswered) and call.life.ended < call.ended:
+            return self.is_member(call.life)  # its place in line ends with its membership, too
         by_lease = call.arguments.get("by_lease") or not call.life.session
         return (by_lease and may_lose_lease(self, call, error)) or super().allows(call, error)
 

@@ -5,15 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    BOTH,
-    PLAIN,
-    READ,
-    STANDING,
-    WRITE,
-    Linearizable,
-    rule,
-)
+from models.toolkit.reference import BOTH, PLAIN, READ, STANDING, WRITE, Linearizable, rule
 from vsync import tools
 
 KEYS = ["a/1", "a/2", "b"]
@@ -31,6 +23,9 @@ class Maps(Linearizable):
 
     def attach(self, life, client):
         return tools.Map(client, "map", int)
+
+    def get_busy(self, lives):
+        lives[0].begin(self, "watch")
 
     @rule(WRITE, weight=4, key=KEYS, same=BOTH)
     async def put(self, call, map, key, same):

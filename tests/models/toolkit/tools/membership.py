@@ -9,10 +9,7 @@ from collections import defaultdict
 import msgspec
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    Tool,
-    rule,
-)
+from models.toolkit.reference import Tool, rule
 
 
 class Membership(Tool):

@@ -6,11 +6,7 @@ import asyncio
 from collections import defaultdict
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    STANDING,
-    Tool,
-    rule,
-)
+from models.toolkit.reference import STANDING, Tool, rule
 from vsync import tools
 
 

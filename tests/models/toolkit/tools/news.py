@@ -5,12 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from models.toolkit.reference import (
-    STANDING,
-    Tool,
-    check_one_order,
-    rule,
-)
+from models.toolkit.reference import STANDING, Tool, check_one_order, rule
 from vsync import tools
 
 

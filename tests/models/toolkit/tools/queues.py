@@ -7,13 +7,7 @@ import contextlib
 import itertools
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    WRITE,
-    Mistake,
-    Tool,
-    check_holders,
-    rule,
-)
+from models.toolkit.reference import WRITE, Mistake, Tool, check_holders, rule
 from vsync import tools
 
 BACKOFF_SECONDS = 0.5
@@ -31,6 +25,10 @@ class Queues(Tool):
         if life is self.history.lives[0]:
             for attempts in 1, 2, None:
                 life.begin(self, "put", attempts=attempts)
+
+    def get_busy(self, lives):
+        lives[1].begin(self, "put")
+        lives[0].begin(self, "take", seconds=2.5)
 
     @rule(WRITE, weight=4, priority=[0, 0, 1], delay=[0, 0, 1.5], attempts=[None, 1, 2])
     async def put(self, call, queue, **options):

@@ -8,12 +8,7 @@ from collections import defaultdict
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import (
-    BOTH,
-    Tool,
-    check_one_order,
-    rule,
-)
+from models.toolkit.reference import BOTH, Tool, check_one_order, rule
 from vsync import tools
 
 #: What the members do, by rank: Reply, be Slow, Defer, send a Null reply, or answer with an Error.
@@ -67,8 +62,10 @@ class Rpc(Tool):
             return answer(request, call)
 
         def race_the_hand_over(view):
-            if len(service.group.view.members) > len(service.members) and service.rank == 1:
-                life.begin(self, "stream")
+            """The successor has its rank. Another node sends requests before it can have heard from it."""
+            if life.predecessor and life.began == NEVER and service.me in service.members:
+                for other in [each for each in self.history.running() if each.program.node != life.program.node][:1]:
+                    other.begin(self, "stream")
 
         if self.is_member(life):
             service.on_view(race_the_hand_over)
@@ -80,17 +77,17 @@ class Rpc(Tool):
             life.migration.resumes("vote")(defer)
         return service
 
+    def get_busy(self, lives):
+        """Whichever member fails, one call has its reply already, and two wait for it."""
+        for life, plan in zip(lives, ["RSS", "SRS", "SSR"], strict=True):
+            life.begin(self, "ask", plan=plan, wants=2)
+        lives[0].begin(self, "ask", plan="DDD")
+
     @rule(weight=6, plan=PLANS, wants=[tools.ALL, 1, 2, 2, tools.QUORUM], by=["cbcast", "abcast"], listed=BOTH)
     async def ask(self, call, client, plan, wants, by, listed):
         client = tools.Destinations(call.life.node, [self.service]) if listed else client
         entry = "vote" if wants == tools.QUORUM else "slow" if "S" in plan else "plain"
         return await client.ask(entry, (call.id, 0), wants=wants, by=by)
-
-    @rule(weight=3, wants=[2, tools.ALL])
-    async def ask_thrice(self, call, client, wants):
-        """Whichever member fails next, one call has its reply already, and two wait for it."""
-        for plan in "RSS", "SRS", "SSR":
-            call.life.begin(self, "ask", plan=plan, wants=wants)
 
     @rule(weight=3, by=["cbcast", "abcast"])
     async def stream(self, call, client, by):

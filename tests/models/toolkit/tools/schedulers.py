@@ -5,11 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
-from models.toolkit.reference import (
-    WRITE,
-    Tool,
-    rule,
-)
+from models.toolkit.reference import WRITE, Tool, rule
 from vsync import tools
 
 from .clocks import clock_of
@@ -31,6 +27,10 @@ class Schedulers(Tool):
 
         clock = clock_of(life, client)
         return clock, tools.Scheduler(clock, "scheduler", act if self.is_member(life) else None)
+
+    def get_busy(self, lives):
+        lives[0].begin(self, "set", action="slow")
+        lives[1].begin(self, "set", delay=0.5)
 
     @rule(weight=5, delay=[0, 0.5, 2.5], action=["quick", "slow", "slow", "raises", "repeats"], key=[None, None, "key"])
     async def set(self, call, handles, delay, action, key):

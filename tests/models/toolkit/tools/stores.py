@@ -7,12 +7,7 @@ import contextlib
 import itertools
 
 import vsync
-from models.toolkit.reference import (
-    PLAIN,
-    Linearizable,
-    Mistake,
-    rule,
-)
+from models.toolkit.reference import PLAIN, Linearizable, Mistake, rule
 from vsync import tools
 
 #: The key z is in the second store. What is in brackets is a nested transaction, and "!" raises.
@@ -38,6 +33,10 @@ class Stores(Linearizable):
 
     def attach(self, life, client):
         return tools.Store(client, "first", int), tools.Store(client, "second", int)
+
+    def get_busy(self, lives):
+        for life in lives:
+            life.begin(self, "transact", seconds=0.3)
 
     @rule(weight=8, script=SCRIPTS, seconds=[0, 0.3, 1.2])
     async def transact(self, call, stores, script, seconds):
