@@ -1,17 +1,25 @@
-"""The departure of a member whose block ends with ``LockLost``: it must not take the last copy of the state with it.
+"""A member whose block has ended stays while the others need its state or its log.
 
+*Its state.* If the block ends with ``LockLost``, the member must not take the last copy of the state with it.
 A short outage can interrupt a holder at every member at once, and nobody is excluded. So such a member keeps serving
 until another one will keep the state: one that stays, or an older one that is waiting in the same way. The oldest thus
 leaves last, when the others are back. A member that a younger one relies on asks again before it leaves.
+
+*Its log.* A logged update needs half of the nodes. If all members stop, and the idle ones left at once, a busy one
+could not finish. So a drained member stays until enough others say that they continue, or all have finished.
+
+Spec: LoggedStop.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import TYPE_CHECKING, Final
 
-from vsync.node import Excluded
+from vsync.node import Excluded, Refused
 from vsync.tools.rpc.enclosing import inside
+from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
@@ -22,7 +30,13 @@ if TYPE_CHECKING:
 
 STAYS: Final = OWN + "stays"
 """The entry that replies True for a member that stays, and False for one that waits to leave."""
+DRAINED: Final = "drained"
+"""With this body, False is the reply of a stopping member, until it has finished. One of 0.7.0 replies True."""
 RETRY_SECONDS: Final = 0.2
+TOGETHER_SECONDS: Final = 1
+"""How long a member that is needed waits for the others to be stopped, too. Signals never arrive at the same time."""
+ANSWER_SECONDS: Final = 10
+"""It stays no longer for a member that hangs."""
 
 
 class LockLost(Excluded):
@@ -50,6 +64,9 @@ class Departure:
 
     def asked(self, request: Request) -> bool | None:
         """The entry ``STAYS``."""
+        if request.body == DRAINED:
+            life = self._member.life
+            return None if life.has_finished else not life.is_stopping
         self._is_relied_on |= request.sender != self._member.group.me and not self._is_older(request.sender)
         return self._stays
 
@@ -72,6 +89,40 @@ class Departure:
                 event = "the last holder of a state stays until another member joins; catch LockLost inside the service"
                 member.log.warning(event, group=member.name)
             await asyncio.sleep(RETRY_SECONDS)
+
+    async def stay_while_log_is_needed(self) -> None:
+        """Return when this drained member may leave, or after ``SECONDS``."""
+        if not self._can_log_for_others():
+            return
+        asking = asyncio.create_task(self._ask_until_not_needed())
+        try:
+            while not asking.done() and self._can_log_for_others():  # without a majority, no answer comes
+                await asyncio.wait([asking], timeout=RETRY_SECONDS)
+        finally:
+            asking.cancel()
+
+    def _can_log_for_others(self) -> bool:
+        member = self._member
+        if not (member.is_logged and member.status.is_open) or member.status.is_excluded:
+            return False
+        members = member.group.view.members
+        return len(members) > 1 and member.hooks.are_enough(members) and member.process.has_majority
+
+    async def _ask_until_not_needed(self) -> None:
+        """Spec: LoggedStop (Ask, MayLeave)."""
+        member, clock = self._member, asyncio.get_running_loop().time
+        began = clock()
+        with contextlib.suppress(CallFailed, Excluded, Refused, TimeoutError):
+            while clock() < began + SECONDS:
+                async with asyncio.timeout(ANSWER_SECONDS):
+                    replies = await member.caller.ask(member.watch, STAYS, DRAINED, "cbcast", ALL)
+                serving = [sender for stays, sender in replies if stays]
+                may_yet_stop = bool(serving) and clock() < began + TOGETHER_SECONDS
+                if member.hooks.are_enough(serving) or not (False in replies.bodies or may_yet_stop):
+                    return
+                await asyncio.sleep(RETRY_SECONDS)
+            event = "leaving, although another stopping member has not finished"
+            member.log.warning(event, group=member.name, remedy="end the block of a member soon after its stop()")
 
     def _is_older(self, other: Address) -> bool:
         members = self._member.group.view.members

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager
 from typing import Any
 
@@ -50,6 +50,8 @@ class Hooks:
     # -- The log (``Recovery``) -----------------------------------------------------------------
 
     has_log: bool = False
+    # Whether these members could acknowledge updates without the others.
+    are_enough: Callable[[Iterable[Address]], bool] = lambda members: True
     # Answers a barrier when all earlier updates are on disk.
     reply_when_logged: Callable[[Request], None] = Request.skip
     # Gets a client's request for the entries, and returns True if it will send them later.

@@ -1,0 +1,127 @@
+"""The members of a logged service stop together, and each needs the others' logs to finish its work.
+
+Spec: LoggedStop.
+"""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from vsync import tools
+from vsync.testing import simulate
+
+
+@pytest.mark.parametrize(("how", "apart"), [("stop", 0), ("rejoin", 0.2), ("cancel", 0.2)])
+def test_logged_updates_work_while_all_members_stop(how: str, apart: float) -> None:
+    """Only the member that stops last has work: an action, and then the rest of its block."""
+    counts, left = [], []
+
+    async def member(node: vsync.Node) -> None:
+        service = tools.Service(node, "s", rejoin=how == "rejoin")
+        counter = tools.Counter(service, "c")
+        tools.Recovery(service)
+
+        @service.entry(quorum=2)
+        async def share(request: tools.Request) -> int:
+            return 1
+
+        @tools.coordinated(service)
+        async def pay(request: tools.Request) -> None:
+            await asyncio.sleep(3)
+            await service.ask("share")
+            counts.append(await counter.add())
+
+        async with service:
+            await service.until(lambda: len(service.members) == 3)
+            stop = asyncio.current_task().cancel if how == "cancel" else service.stop
+            asyncio.get_running_loop().call_later(1 + apart * node.number, stop)
+            if node.number == 3:
+                await service.send("pay")
+            try:
+                await service.serve()
+            finally:
+                service.stop()
+                await asyncio.wait_for(service.serve(), 20)
+                if node.number == 3:
+                    await asyncio.sleep(2)
+                    counts.append(await counter.add())
+
+    async def main(node: vsync.Node) -> None:
+        await asyncio.wait([asyncio.create_task(member(node))])
+        left.append(node.number)
+
+    simulate(main, directories=True, seconds=9)
+    assert (counts, sorted(left)) == ([1, 2], [1, 2, 3])
+
+
+@pytest.mark.parametrize(("nodes", "seconds"), [(5, 0), (3, 3)])
+def test_a_member_stays_only_if_it_is_needed_and_not_for_ever(
+    nodes: int, seconds: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Two members stop, and the block of one never ends."""
+    monkeypatch.setattr("vsync.tools.members.departure.SECONDS", 3)
+    stays = []
+
+    async def main(node: vsync.Node) -> None:
+        service, clock = tools.Service(node, "s"), asyncio.get_running_loop().time
+        tools.Recovery(service)
+        async with service:
+            await service.until(lambda: len(service.members) == nodes)
+            if node.number <= 2:
+                service.stop()
+            await service.serve()
+            await asyncio.sleep(1 if node.number == 1 else 1000)
+            began = clock()
+        stays.append(round(clock() - began))
+
+    simulate(main, nodes=nodes, directories=True, seconds=seconds + 5)
+    assert stays == [seconds]
+
+
+def test_one_task_can_end_its_members_one_after_the_other() -> None:
+    """The second one is needed, but the third is not stopped until that has left."""
+    members, left = [], []
+
+    async def end(service: tools.Service) -> None:
+        service.stop()
+        await service.serve()
+
+    async def main(node: vsync.Node) -> None:
+        members.append(tools.Service(node, "s"))
+        tools.Recovery(members[-1])
+        if len(members) == 3:
+            async with contextlib.AsyncExitStack() as blocks:
+                await asyncio.gather(*(each.__aenter__() for each in members))
+                for each in members:
+                    blocks.push_async_exit(each)
+                    blocks.push_async_callback(end, each)
+            left.append(True)
+        await asyncio.sleep(100)
+
+    simulate(main, directories=True, seconds=8)
+    assert left
+
+
+def test_a_wait_that_expires_does_not_cancel_a_draining_block_again() -> None:
+    """The entry begins during the drain, and never ends."""
+
+    async def main(node: vsync.Node) -> str:
+        service = tools.Service(node, "s")
+
+        @service.entry(seconds=None)
+        async def work(request: tools.Request[int]) -> None:
+            await asyncio.sleep(request.body)
+            await service.send("work", 1000)
+
+        async with service:
+            await service.send("work", 2)
+            asyncio.get_running_loop().call_later(1, asyncio.current_task().cancel)
+            with contextlib.suppress(asyncio.CancelledError):
+                await service.serve()
+            service.stop()
+            await service.serve()
+            return "drained"
+
+    assert "drained" in str(simulate(main, nodes=1, seconds=70).results)
