@@ -127,7 +127,7 @@ async def test_a_record_that_is_changed_missing_or_out_of_place_is_damage(file, 
 async def test_the_summary_and_the_tail_describe_the_log_until_it_is_dropped(file):
     """Each chunk and change counts 16 bytes besides its own."""
     assert file.mark() == OLD.mark
-    assert file.summary == Summary(OLD.mark, ("a", "b"), 3 * 16 + 4, 3 * 16 + 3)
+    assert file.summary == Summary(OLD.mark, ("a", "b"), 3 * 16 + 4, 3 * 16 + 3, ("a", "b"))
     assert file.tail(0, 0) == file.tail(2, 19) == Tail(OLD.mark, 0, OLD.changes)
     assert file.tail(2, 18) == file.tail(1, 0) == Tail(OLD.mark, 1, OLD.changes[1:])
     file.append(LATER, [(CHUNKS, "c", [bytes(50_000)]), (CHANGES, "c", [b"4"])])

@@ -8,6 +8,7 @@ import pytest
 
 from vsync import StorageError, tools
 from vsync.testing import simulate
+from vsync.tools.durability import checkpoints
 
 
 class Program:
@@ -234,3 +235,88 @@ def test_a_damaged_log_keeps_its_name_if_the_other_nodes_are_clients():
 
     simulate(main, nodes=1, faults=faults, directories=True, seconds=20)
     assert errors
+
+
+def test_a_tool_that_was_rolled_back_while_pending_still_begins_in_the_era():
+    program = Program(with_queue_at(upgraded := set()))
+
+    async def steps(cluster):
+        await cluster.back_up_cluster(1)
+        program.at.clear()
+        await cluster.restore_cluster()
+        await program.serving(3)
+        for numbers in ({1}, set(), {1, 2, 3}):
+            upgraded.clear()
+            upgraded.update(numbers)
+            await cluster.stop(2, 3)
+            await program.power_failure(cluster)
+        assert await program.at[1].put(0) > 1 << 20
+
+    program.run(steps, 3)
+
+
+@pytest.mark.parametrize("large_bytes", [0, checkpoints.LARGE_BYTES])
+def test_updates_are_not_replayed_on_the_initial_data_of_a_release_that_stayed_pending(large_bytes, monkeypatch):
+    monkeypatch.setattr(checkpoints, "LARGE_BYTES", large_bytes)
+    initial = {}
+
+    def build(service):
+        tools.Map(service, "m", int)
+        first = initial.get(service.node.number)
+        return first and tools.Replicated(service, "x", lambda: Stamps([first]))
+
+    async def steps(cluster):
+        for release in ({1: b"draft"}, dict.fromkeys((1, 2, 3), b"final")):
+            initial.update(release)
+            await cluster.stop(2, 3)
+            await program.power_failure(cluster)
+        await program.at[1].update(0)
+        await program.power_failure(cluster)
+        assert program.at[1].data == [b"final", b"old"]
+
+    (program := Program(build)).run(steps, 3)
+
+
+def test_a_clean_stop_replaces_the_updates_from_before_the_data_had_a_checkpoint(monkeypatch):
+    program = Program(lambda service: tools.Replicated(service, "x", Stamps))
+    monkeypatch.delattr(Stamps, "checkpoint")
+    monkeypatch.delattr(Stamps, "restore")
+
+    async def steps(cluster):
+        await program.at[1].update(0)
+        await program.power_failure(cluster)  # the log now has the update as a chunk
+        monkeypatch.undo()
+        monkeypatch.setattr(checkpoints, "LARGE_BYTES", 0)
+        await program.power_failure(cluster)
+        await cluster.stop(1)
+        monkeypatch.setattr(Stamps, "release", b"new")
+        await program.start(cluster)
+        assert program.at[1].data == [b"old"]
+
+    program.run(steps, 1)
+
+
+class Numbers(Stamps):
+    restore = list.extend
+
+    def update(self, number: int):
+        self.append(b"%d" % number)
+
+
+@pytest.mark.parametrize("is_one_object", [False, True])
+def test_a_clean_stop_does_not_replay_the_log_on_the_live_data(is_one_object):
+    def build(service):
+        numbers = Numbers()
+        return tools.Replicated(service, "x", (lambda: numbers) if is_one_object else Numbers)
+
+    async def steps(cluster):
+        await program.at[1].update(1)
+        cluster.slow_disk(1, 0.05)
+        for number in range(2, 6):
+            await program.at[1].send(number)
+            await asyncio.sleep(0.005)
+        await cluster.stop(1)
+        await program.start(cluster)
+        assert program.at[1].data.count(b"1") == 1
+
+    (program := Program(build)).run(steps, 1)

@@ -38,6 +38,7 @@ class Content(Struct, frozen=True, omit_defaults=True):
     tools: tuple[str, ...] = ()  # the states that are enabled or retained, and so none that is pending
     # Only for the checkpoint of a clean stop: whether the members that stayed are known to have all its updates.
     is_agreed: bool | None = None
+    unused: tuple[str, ...] = ()  # the items of pending tools that have only their initial data; a restart skips them
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):

@@ -19,11 +19,12 @@ from msgspec.structs import replace
 
 from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.durability.marks import Content, Mark
+from vsync.node.durability.marks import Mark
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.durability.retained import items_of, load_item
 from vsync.tools.logs.log import CHUNKS, Batch, LogFile, Staging, Summary, parts_of, records_of
 from vsync.tools.members.interface import MemberInterface
+from vsync.tools.members.replica import CHECKPOINT
 
 STOP_SECONDS: Final = 10
 """How long the checkpoint may delay a stop."""
@@ -80,7 +81,7 @@ async def _compact(writer: LogWriter, file: LogFile) -> str:
     else:
         await _stage_from_log(member, await file.run("read log", file.read, Batch()), staging)
     await staging.flush()
-    await staging.commit(replace(log.mark, content=Content(log.mark.content.tools, is_agreed)), [])
+    await staging.commit(replace(log.mark, content=replace(log.mark.content, is_agreed=is_agreed)), [])
     await file.reclaim()
     return ""
 
@@ -93,7 +94,7 @@ async def _stage_from_log(member: MemberInterface, stored: Batch, staging: Stagi
     """The replicas have later updates, which only a member may log. So make the data again, as a restart would."""
     for name, chunks, changes in items_of(stored, member.states.optional):
         replica = member.states.replicas.get(name)
-        if changes and replica and replica.has_checkpoint:
+        if (changes or chunks[0] != CHECKPOINT) and replica and replica.has_checkpoint:
             copy = replica.blank()
             await load_item(copy, chunks, changes)
             await staging.add_item(name, copy.save_chunks())

@@ -122,6 +122,8 @@ class LogReuse:
         # An item that the member no longer has was discarded, and would come back with the next restart.
         if not (source := source_for(log.mark, group)) or not member.states.replicas.keys() >= set(log.items):
             return None
+        if log.mark.content.unused:  # later updates would follow initial data that no member has begun with
+            return None
         if member.group.brought_state:
             return Continuation(0, [])
         if not self._are_ordered(log.items):

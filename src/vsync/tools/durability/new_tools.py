@@ -7,7 +7,10 @@ has restarted the service, being alone at first, waits for the others before it 
 
 A tool that is new to a restored service may have handed out ids before the restore. So it begins in the present era.
 
-Spec: Rollout (Propose), which this only delays.
+A log has the initial data of a pending tool, so that enabling it needs no checkpoint. Until then that data is *unused*:
+the next release may lack the tool or begin it differently, so a restart neither loads nor retains it.
+
+Spec: Rollout (Restart, Propose).
 """
 
 from __future__ import annotations
@@ -70,25 +73,21 @@ class NewTools:
                 if len(replies) >= len(nodes):
                     self._lacked -= self._lacked.intersection(*replies.bodies)
 
-    def restart(self, log: Mark, items: Collection[str]) -> set[str]:
-        """Set the pending tools, given a log with these items. Return the items that have never been in use."""
-        mark, new = self._driver.machine.replica, self._new_to(log)
-        unused = {
-            state: replica.name
-            for state, replica in self._replicas().items()
-            if state in new and replica.name in items and retained_name(replica.name) not in log.content.tools
-        }
-        if new:
-            self._member.rollout.restarted(self._lacked.union(unused))
+    def restart(self, items: Collection[str]) -> None:
+        """Set the pending tools, given the items that are loaded from the log.  Spec: Rollout!Restart."""
+        mark = self._driver.machine.replica
+        if self._new_to(self._driver.machine.log):
+            self._member.rollout.restarted(self._lacked)
         if 0 < mark.era < mark.starts:  # otherwise all tools hear of the era anyway
             for state, replica in self._replicas().items():
                 if replica.name not in items and state not in self._member.rollout.pending:
                     replica.begin_era(mark.era)
-        return set(unused.values())
 
     def _new_to(self, log: Mark) -> set[str]:
         """The log of an older release names no tools, so all count as enabled."""
-        return self._member.service.states.keys() - {RECOVERY, *log.content.tools} if log.content.tools else set()
+        if not log.content.tools and not log.content.unused:
+            return set()
+        return self._member.service.states.keys() - {RECOVERY, *log.content.tools}
 
     def _replicas(self) -> dict[str, Replica]:
         member = self._member
