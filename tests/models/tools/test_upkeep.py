@@ -296,24 +296,17 @@ def test_a_transaction_that_only_reads_is_no_update() -> None:
 
 
 @virtual
-async def test_filters_see_the_settings_and_readings_of_members(live: Live) -> None:
-    """They have the same names as those of clients. A refusal is logged, since release 0.7.0 let these pass."""
-    refused = []
+async def test_a_member_can_change_the_setting_by_which_its_filter_refuses_everything(live: Live) -> None:
+    """Otherwise nobody could open this service."""
 
-    def build(service: Service) -> tuple[tools.Configuration, tools.Sensors]:
-        service.filter(lambda request: request.entry not in refused)
-        return tools.Configuration(service, "mode", int, 0), tools.Sensors(tools.Clock(service), keep=60)
+    def build(service: Service) -> tools.Configuration:
+        mode = tools.Configuration(service, "mode", str, "closed")
+        service.filter(lambda request: mode.value == "open")
+        return mode
 
-    (a, b), _ = await services(live, build, 2)
-    mode, sensors = a.tool
-    await sensors.record("heat", 1)
-    await mode.set(1)
-    refused += "set configuration mode", "record a reading"
-    await sensors.record("heat", 2)
+    (a, _), client = await services(live, build, 2)
+    remote = tools.Configuration(client, "mode", str, "closed")
     with pytest.raises(EntryFailed, match="filter"):
-        await mode.set(2)
-    await asyncio.sleep(2)
-    for mode, sensors in (a.tool, b.tool):
-        assert (mode.value, [each.value for each in await sensors.between(0)]) == (1, [1])
-    assert len({each.fields["change"] for each in live.caplog.records if each.event == "behavior has changed"}) == 2
-    live.caplog.clear()
+        await remote.set("open")
+    await a.tool.set("open")
+    assert await remote.get() == "open"
