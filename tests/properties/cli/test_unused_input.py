@@ -164,6 +164,15 @@ def test_a_value_for_a_parameter_is_refused_also_if_it_is_inherited(spec: Path, 
         refuse_unknown_constants(select(load_models(spec), [name])[0], ())
 
 
+@pytest.mark.parametrize("setting", ["Nat = {0, 1}", "Allowed <- Same"])
+def test_a_setting_that_tlc_applies_is_accepted(spec: Path, setting: str) -> None:
+    module = spec / "Counter.tla"
+    definitions = "Allowed(old,\n        new) == new \\in Nat\nSame(a, b) == a = b\nSmall =="
+    module.write_text(module.read_text().replace("Small ==", definitions))
+    (spec / "CounterSmall.cfg").write_text(f"{GOOD}CONSTANT {setting}\n")
+    refuse_unknown_constants(select(load_models(spec), ["CounterSmall"])[0], ())
+
+
 def test_steps_of_an_unknown_model_are_refused(spec: Path) -> None:
     (spec / "steps.toml").write_text('[[steps]]\nmodels = { CounterSmal = "Counter" }\nactions = ["Next"]\n')
     with pytest.raises(InputError, match="CounterSmal, but there is no such model"):

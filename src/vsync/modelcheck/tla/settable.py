@@ -7,14 +7,18 @@ its own `Limit`, unless the configuration names that module: `Limit = [Counter] 
 import re
 from collections.abc import Mapping
 from functools import lru_cache
+from typing import Final
 
 from vsync.modelcheck.tla.tla_source import Module, resolve, up_to_end, without_lets
+
+_STANDARD: Final = ("Nat", "Int", "Real", "Seq", "IsFiniteSet", "Print", "PrintT", "Assert", "JavaTime", "TLCSet")
+"""What a model may set in the standard modules, as in `Nat = {0, 1, 2}`. Those are part of TLC, and are not read."""
 
 
 def settable_names(modules: Mapping[str, Module], root: str) -> set[str]:
     """Returns the names whose value in a configuration applies wherever the module `root` uses them."""
     extended = _extended(modules, root)
-    names: set[str] = set()
+    names = set[str](_STANDARD)
     for name, module in modules.items():
         declared = declared_in(module.plain)
         if name == root:
@@ -32,7 +36,8 @@ def declared_in(plain: str) -> frozenset[str]:
     text = without_lets(up_to_end(plain))
     constant = r"\w+(?:\s*\([\s_,]*\))?|_\s*\S+?\s*_"
     declared = re.findall(rf"\bCONSTANTS?\s+((?:(?:{constant})\s*,\s*)*\w+)", text)
-    defined = re.findall(r"\b(\w+)\s*(?:[(\[][^=\n]*[)\]]\s*)?==(?!=)", text)
+    parameters = r"\((?:[^()]|\([^()]*\))*\)|\[(?:[^\[\]]|\[[^\[\]]*\])*\]|\[[^=\n]*\]"
+    defined = re.findall(rf"\b(\w+)\s*(?:(?:{parameters})\s*)?==(?!=)", text)
     return frozenset([*re.findall(r"\w+", " ".join(declared)), *defined])
 
 
