@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import builtins
 import importlib.util
+import os
 import sys
 import traceback
 from collections.abc import Sequence
@@ -75,7 +76,10 @@ class StoreCopy:
         if name == self._main:
             return importlib.util.spec_from_file_location(name, self._path)
         package = name.rpartition(".")[0]
-        folders = getattr(self._module(package), "__path__", []) if package else [str(self._path.parent)]
+        if package:
+            folders = getattr(self._module(package), "__path__", [])
+        else:  # the program may have added subfolders to the path
+            folders = [each for each in sys.path if Path(os.path.abspath(each)).is_relative_to(self._path.parent)]
         return PathFinder.find_spec(name, folders)
 
     def _module(self, name: str) -> ModuleType:

@@ -21,6 +21,10 @@ SERVER, CLIENT = "service = tools", "self.node, self.name, self.number ="
 CHANGES = {
     "a folder without __init__.py": [IMPORT, (SERVER, COUNT + SERVER), (CLIENT, COUNT + CLIENT)],
     "an import in a function": [(SERVER, f"import lib.helper as helper; {COUNT}{SERVER}")],
+    "a folder on sys.path": [
+        ("import json", "import json, sys\nsys.path.append(__file__.replace('store.py', 'lib'))\nimport helper"),
+        (SERVER, COUNT + SERVER),
+    ],
     "importlib": [
         ("import json", "import json, importlib\nhelper = importlib.import_module('lib.helper')"),
         (SERVER, COUNT + SERVER),
