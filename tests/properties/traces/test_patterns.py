@@ -307,3 +307,21 @@ def test_lines_that_rsyslog_has_dropped_are_a_gap(prefix, notice):
     """That holds for each of its inputs, and for both of its file formats."""
     events = imported(HEAD + RULES, {"a.log": f"sent 1\n{prefix}: {notice} due to rate-limiting\nsent 5\n"})
     assert [event.get("label") for event in events] == [None, "gap", None]
+
+
+def test_no_gap_hides_a_multicast_if_no_rule_could_have_found_one(vsync):
+    """Here b has lost m, whatever is missing from the log of c."""
+    Path("p.toml").write_text(HEAD + VIEW + rule("deliver", "got (?P<message>.+)") + rule("gap", "dropped"))
+    logs = {"a.log": "got m\n", "b.log": "", "c.log": "dropped\n"}
+    for name, between in logs.items():
+        Path(name).write_text(f"view 1: a b c\n{between}view 2: a b c\n")
+    vsync("import", "p.toml", *logs, "-o", "run.jsonl")
+    assert vsync("check", "run.jsonl") == 1, vsync.out
+
+
+def test_a_rule_that_matches_nothing_does_not_meet_a_requirement(vsync):
+    Path("p.toml").write_text(HEAD + VIEW + GOT)
+    for name in "ab":
+        Path(f"{name}.log").write_text("view 1: a b\nview 2: a b\n")
+    assert vsync("import", "p.toml", "a.log", "b.log", "-o", "run.jsonl") == 0
+    assert vsync("check", "run.jsonl", "--require", "VirtualSynchrony") == 2, vsync.out

@@ -113,6 +113,10 @@ def parse_patterns(text: str, path: str) -> Patterns:
     process_name = _compiled(table["process_name"], f"{path}: process_name") if "process_name" in table else None
     if process_name and process_name.groups != 1:
         raise InputError(f"{path}: process_name must have one group, around the name, as in '(.+)-1'")
+    # A `records` without multicasts tells the checker that no gap hides one. It lists only the marks of gaps,
+    # because a mistyped rule for deliveries must not pass for a run in which nothing was delivered.
+    kinds = {rule.event for rule in rules}
+    omits_multicasts = "deliver" in kinds and "multicast" not in kinds
     return Patterns(
         path=path,
         header=Header(
@@ -120,6 +124,7 @@ def parse_patterns(text: str, path: str) -> Patterns:
             profile=table.get("profile"),
             without=tuple(table.get("without", ())) or None,
             promises=tuple(table.get("promises", ())) or None,
+            records=("mark",) if omits_multicasts else None,
         ),
         rules=rules,
         first_view=table.get("first_view", 1),
