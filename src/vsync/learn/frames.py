@@ -21,6 +21,14 @@ from vsync.learn.world import name_of
 from vsync.sim.environment.network import Channel
 
 _ADDRESS: Final = re.compile(r"(?<![\w.])\d\.\d+(?:\.\d+)?")
+_WORDS_OF_MOVES: Final = {
+    r"arrive (.+)>(\S+)": r"the next packet from \1 arrives at \2",
+    r"arrive (.+)>(\S+) (\d+)": r"packet \3 on the link from \1 to \2 overtakes",
+    r"lose (.+)>(.+)": r"the last packet from \1 to \2 is lost",
+    r"(hold|release) (.+)>(.+)": r"\1 the link from \2 to \3",
+    "settle": "let it run",
+    "step": "one packet arrives",
+}
 
 
 def frame_of(run: LessonRun, coming: Sequence[str] = ()) -> dict[str, Any]:
@@ -42,11 +50,20 @@ def frame_of(run: LessonRun, coming: Sequence[str] = ()) -> dict[str, Any]:
         "is_livelocked": run.is_livelocked,
         "offers": [*run.offers()],
         "moves": [*run.made],
+        "moves_in_words": [*map(_in_words, run.made)],
         "actions": [[name_of(line.get("site") or line["process"]), line["action"]] for line in run.actions],
         "violations": [attrs.asdict(each) for each in found],
         "violated": [plain_name(each.guarantee) for each in run.violations],
         "trace": trace_of(run).decode(),
     }
+
+
+def _in_words(move: str) -> str:
+    """Return a move for a student, who does not know the notation of the lessons' files."""
+    for pattern, words in _WORDS_OF_MOVES.items():
+        if found := re.fullmatch(pattern, move):
+            return found.expand(words)
+    return move
 
 
 def _in_flight(run: LessonRun) -> Iterator[dict[str, Any]]:

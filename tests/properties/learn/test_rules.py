@@ -132,15 +132,16 @@ def test_no_model_keeps_its_planted_bug():
 SLOW_CHECK_THEN_SUGGESTION = """
 const DATA = { course: { backend: {} } }, buttons = {}, editor = { read: () => text, write: new_ => (text = new_) };
 let text = "own", answer, shown;
-const element = () => ({ firstChild: { scrollIntoView() {} } }), row = element, codeEditor = () => editor;
-const button = (name, click) => (buttons[name] = click), box = (_, title) => title, fill = (_, each) => (shown = each);
+const element = () => ({}), row = element, codeEditor = () => editor;
+const button = (name, click) => (buttons[name] = click), box = (_, title) => title;
+const resultOfEditor = () => ({ show: result => (shown = result) });
 const ask = () => new Promise(done => (answer = done));
 const recorded = [{ text: "broken", result: { verdict: "violated" } }];
 experiment({ changes: [["", "", "broken"]], whys: [], recorded });
 const prose = String, slow = buttons["Check with TLC"]();
 buttons.Try();
 answer({ verdict: "holds" });
-slow.then(() => console.log(shown[0]));
+slow.then(() => console.log(shown.verdict));
 """
 
 

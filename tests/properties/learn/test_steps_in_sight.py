@@ -3,6 +3,7 @@
 import contextlib
 
 import pytest
+from playwright.sync_api import expect
 
 from support.lessons import ALL, solution_of
 from support.student import CUT_OFF, Student, serving, student_at
@@ -26,6 +27,12 @@ LABS = {
     for k, step in enumerate(lesson.steps, start=1)
     if "lab" in step.keys
 }
+WITH_EDITOR = [
+    f"{n}.{k}"
+    for n, lesson in enumerate(ALL, start=1)
+    for k, step in enumerate(lesson.steps, start=1)
+    if {"exercise", "model"} & {*step.keys}
+]
 NOT_DRAWN = {"13.2": {"disk"}}
 """What a text names although its run does not have it: the answer of 13.2 leads over to the next step."""
 _VISIT = """
@@ -152,3 +159,26 @@ def test_a_rule_with_its_suggested_changes_and_a_program_fit_a_projector(places)
         assert [
             each for place in places for each in page.evaluate(f"async place => {{ {_VISIT} {look} }}", place)
         ] == []
+
+
+@pytest.mark.parametrize(
+    "places", [["3.6", "5.8", "8.7"], pytest.param(WITH_EDITOR, marks=pytest.mark.long)], ids=["crowded", "all"]
+)
+def test_a_counterexample_and_its_verdict_are_in_sight_on_a_projector(places):
+    """That holds for each suggested change of a rule, and for the wrong code with which an exercise begins."""
+    look = 'miss("checked", all("[role=status] > .box:first-child, [role=status] > .row, .counterexample > ol > li"));'
+    missed = []
+    with window(*PROJECTOR) as page:
+        for place in places:
+            page.evaluate("place => { history.replaceState(null, '', `#${place}`); return showPlace(); }", place)
+            buttons = page.locator("button[name=Try], button[name=Grade]").all()
+            assert buttons
+            for number, button in enumerate(buttons):
+                button.click()
+                page.wait_for_selector("[role=status] > :is(.good, .bad)")
+                missed += page.evaluate(f"place => {{ {_VISIT} {look} return missed; }}", place)
+                Student(page, by_keys=False).looks(f"{place}-result-{number}")
+                for back in page.locator("button[name='Back to the editor']").all():
+                    back.click()
+                    expect(button).to_be_in_viewport()
+    assert missed == []

@@ -165,7 +165,7 @@ def _exercise(name: str | None, given: Path | None, terminal: Terminal) -> Outco
     exit = next(each for each in Exit if each.verdict == grade["verdict"])
     terminal.show(Text(f"{grade['printed']}{file}: {exit.label}. {grade['sentence']}"))
     if frame["moves"]:
-        terminal.show(Text(f"A short run that shows it: {', '.join(frame['moves'])}."))
+        terminal.show(Text(f"A short run that shows it: {'; '.join(frame['moves_in_words'])}."))
         terminal.show(*(Text(f"  line {line:2}  {event}") for line, event in enumerate(frame["events"], start=2)))
     for found in frame["violations"][:1]:
         terminal.show(

@@ -8,13 +8,6 @@ const packetText = packet => `${packet.text} from ${packet.from} to ${packet.to}
 const verdictText = frame =>
   frame.violations.length ? `violated: ${frame.violations.map(each => each.guarantee).join(", ")}` : "nothing is violated so far";
 
-const movesText = moves => moves.map(move => move
-  .replace(/^arrive (.+)>(\S+)$/, "the next packet from $1 arrives at $2")
-  .replace(/^arrive (.+)>(\S+) (\d+)/, "packet $3 on the link from $1 to $2 overtakes")
-  .replace(/^lose (.+)>(.+)/, "the last packet from $1 to $2 is lost")
-  .replace(/^(hold|release) (.+)>(.+)/, "$1 the link from $2 to $3")
-  .replace(/^settle$/, "let it run").replace(/^step$/, "one packet arrives")).join("; ");
-
 const continues = (frame, before) =>
   frame.moves.length > before.moves.length && before.moves.every((move, place) => frame.moves[place] === move);
 
@@ -91,6 +84,22 @@ function runTold(frame) {
       folded("Variables of the specification", frame.variables.map(variables)),
       frame.actions.length && actions(frame)),
   ];
+}
+
+// The result of checking the text of an editor. As in a lab, the words go beside the stage, and a run gets its whole height.
+// The caller puts `picture` below the editor's buttons.
+function resultOfEditor() {
+  const words = element("div", { role: "status" }), picture = element("div.counterexample");
+  const back = () => picture.previousSibling.scrollIntoView({ block: "end" });
+  const show = ({ verdict, run, details }) => {
+    fill(words, verdict, run && row(button("Back to the editor", back)), details);
+    fill(picture, run);
+    if (run) picture.scrollIntoView({ block: "nearest" });
+    words.children[run ? 1 : 0].scrollIntoView({ block: "nearest" });
+    verdict.scrollIntoView({ block: "nearest" });
+  };
+  fill(byId("controls"), words);
+  return { words, picture, show };
 }
 
 function showFrame(frame, title, options) {

@@ -12,22 +12,21 @@ function ruleShown(rule) {
 }
 
 function experiment(rule) {
-  const editor = codeEditor(rule.text, { label: "Your version of the rule" }), result = element("div", { role: "status" });
+  const editor = codeEditor(rule.text, { label: "Your version of the rule" }), result = resultOfEditor();
   let latest = 0;
   const check = async () => {
     const number = ++latest;
     const text = editor.read(), recorded = rule.recorded.find(each => withoutTrailingSpaces(each.text) === withoutTrailingSpaces(text));
-    fill(result, box("plain", "TLC tries all runs. That can take a minute…"));
+    result.show({ verdict: box("plain", "TLC tries all runs. That can take a minute…") });
     const live = !recorded && await checkedLive(rule, text);
     if (number !== latest) return;  // its verdict would be taken for that of the later text
     const found = recorded?.result ?? live, why = rule.whys[rule.changes.findIndex(change => change[2] === recorded?.text)];
-    fill(result, verdictOfTlc(found, !!recorded, why ?? (found.verdict === "holds" && recorded?.text !== rule.text && STILL_HOLDS)));
-    result.firstChild.scrollIntoView({ block: "nearest" });
+    result.show(verdictOfTlc(found, !!recorded, why ?? (found.verdict === "holds" && recorded?.text !== rule.text && STILL_HOLDS)));
   };
   const suggestion = ([old, replacement, text]) => row(button("Try", () => { editor.write(text); check(); }, { ariaLabel: `Try ${replacement} in place of ${old}` }),
     element("div.change", {}, "Replace", element("code", {}, old), "by", element("code", {}, replacement)));
   return [element("h2", {}, "Change it"), rule.changes.map(suggestion), editor.holder,
-    row(button("Check with TLC", check, { className: "main" }), button("Start over", () => editor.write(rule.text))), result];
+    row(button("Check with TLC", check, { className: "main" }), button("Start over", () => editor.write(rule.text))), result.picture];
 }
 
 async function checkedLive(rule, text) {
@@ -41,8 +40,11 @@ function verdictOfTlc(found, isRecorded, why) {
   const [mood, title] = { holds: ["good", "It holds. "], violated: ["bad", "Violated. "] }[found.verdict] ?? ["plain", "Not checked. "];
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
-  return [box(mood, title, found.sentence, isRecorded && " This result is recorded.", why && prose(why)),
-    found.playback && [paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1."),
-      element("div.pair", {}, viewerOf(found))], found.violations?.map(explanation),
-    found.steps && !found.playback && list("ol", found.steps.map(([action]) => element("code", {}, action))), steps];
+  const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
+  const names = found.playback && paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1.");
+  return {
+    verdict: box(mood, title, found.sentence, isRecorded && " This result is recorded.", why && prose(why)),
+    run: found.playback ? element("div.pair", {}, viewerOf(found)) : actions,
+    details: [names, found.violations?.map(explanation), steps],
+  };
 }

@@ -55,7 +55,7 @@ class Run {
       this.show(before);
       if (this.isWon && !before.violated.includes(this.step.lab)) byId("controls").querySelector(".good").scrollIntoView({ block: "nearest" });
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
-      const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
+      const news = [...frame.moves_in_words.slice(-1), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       if (!isQuiet) speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
     });
   }
@@ -154,7 +154,7 @@ class Run {
     const { place, protocol, frame } = this, [first, ...events] = frame.trace.split("\n"), header = JSON.parse(first);
     Object.assign(header.configuration, { place, protocol, setting: this.step.setting });
     const file = `data:application/jsonl,${encodeURIComponent([JSON.stringify(header), ...events].join("\n"))}`;
-    return folded("Your moves, as a link or a file", paragraph(movesText(frame.moves) || "None yet."), list("ul", [
+    return folded("Your moves, as a link or a file", paragraph(frame.moves_in_words.join("; ") || "None yet."), list("ul", [
       element("a", { href: addressOf(place, protocol, frame.moves) }, "Link to this run"),
       element("a", { href: file, download: "run.jsonl" }, "Save this run")]));
   }

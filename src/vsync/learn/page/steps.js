@@ -19,16 +19,16 @@ function question(step, reveal) {
 }
 
 function exercise(step, place) {
-  const key = `code ${step.exercise}`, result = element("div", { role: "status" });
+  const key = `code ${step.exercise}`, result = resultOfEditor();
   const stale = element("p", { hidden: true }, "You have changed the code since this verdict. Grade it again.");
-  const onchange = text => { remembered(key, text); stale.hidden = !result.querySelector(".good, .bad"); };
+  const onchange = text => { remembered(key, text); stale.hidden = !result.words.querySelector(".good, .bad"); };
   const editor = codeEditor(remembered(key) || step.task, { language: "python", label: "Your code", onchange });
   let wanted = 0, gradings = Promise.resolve();
   // Code that is submitted during a grading is graded next, and only the verdict on the latest is shown.
   const grade = () => {
     const number = ++wanted, code = editor.read();
     stale.hidden = true;
-    fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
+    result.show({ verdict: box("plain", "Your code is tried on many runs. That can take half a minute…") });
     gradings = gradings.then(async () => {
       if (number !== wanted) return;
       const grading = await ask({ do: "grade", exercise: step.exercise, code }).catch(error => ({ sentence: error.message }));
@@ -37,13 +37,16 @@ function exercise(step, place) {
   };
   const showGrading = ({ verdict, sentence, printed, frame }, isStale) => {
     const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[verdict] ?? ["bad", "Not graded. "];
-    fill(result, box(mood, title, sentence, frame && paragraph(`A short run that shows it: ${movesText(frame.moves)}.`)),
-      printed && element("pre", {}, printed), frame && [runShown(frame, "The run that your code gets wrong."), runTold(frame)]);
+    result.show({
+      verdict: box(mood, title, sentence, frame && paragraph(`A short run that shows it: ${frame.moves_in_words.join("; ")}.`), stale),
+      run: frame && runShown(frame, "The run that your code gets wrong."),
+      details: [printed && element("pre", {}, printed), frame && runTold(frame)],
+    });
     stale.hidden = !isStale;
     if (verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
   };
   const startOver = () => { if (confirm("Throw your code away?")) { editor.write(step.task); remembered(key, step.task); } };
-  return [editor.holder, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), stale, result];
+  return [editor.holder, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), result.picture];
 }
 
 function steer(step, place, recorded) {
