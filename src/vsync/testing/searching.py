@@ -116,7 +116,7 @@ def search(
         report_failure(failed, main)
         with OwnFrames():
             raise failed.error
-    unfinished = application.how_far()
+    unfinished = application.how_far(status.runs if schedule is None else 1)
     if unfinished and progress:
         status.say(unfinished)
     elif unfinished:
@@ -242,15 +242,16 @@ class _Application:
             for name in ("delay_seconds", "directories", "daemons")
         }
 
-    def how_far(self) -> str:
-        """Return a sentence about where the runs have cut ``main`` off; nothing if it has ever reached its end."""
+    def how_far(self, runs: int) -> str:
+        """Say that the runs have passed, and where they cut ``main`` off; nothing if it has ever reached its end."""
         if self._has_returned or not self._longest_seconds:
             return ""
         places = ", ".join(place for place, _ in self._waiting_places.most_common(3))
-        where = f"; most were waiting at {places}" if places else ""
+        where = f", mostly waiting at {places}" if places else ""
         return (
-            f"no main reached its end{where}. The longest run took {self._longest_seconds:.1f} s. "
-            f"If checks come later, raise seconds= (now {self._seconds:g})."
+            f"passed {runs:,} {'run' if runs == 1 else 'runs'} of up to {self._longest_seconds:.1f} s. "
+            f"At the end it was still running, as a server does{where}. "
+            f"To test what it does later, raise seconds= (now {self._seconds:g})."
         )
 
     def failed_run(self, seed: int, schedule: Sequence[Outage], *, with_journals: bool = True) -> FailedRun | None:

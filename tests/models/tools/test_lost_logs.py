@@ -273,3 +273,19 @@ def test_a_member_that_has_missed_restarts_joins():
 def test_which_logs_are_ahead(log, group, expected):
     """Logs of the previous release name no restarts."""
     assert is_ahead(log, group) == expected
+
+
+def test_a_wait_for_other_logs_is_a_warning_only_when_it_lasts(caplog):
+    tills = Tills()
+
+    async def faults(cluster):
+        await asyncio.sleep(2)
+        await tills.items[1].update(1)
+        await tills.restart(cluster, {1})
+        assert "waits for the logs of others" not in caplog.text
+        await asyncio.sleep(12)
+        assert caplog.text.count("waits for the logs of others") == 1
+        cluster.crash(*cluster.numbers)
+
+    caplog.set_level("WARNING", "vsync")
+    simulate(tills.main, faults=faults, directories=True, seconds=30)

@@ -73,9 +73,9 @@ def test_init_says_so_if_it_has_found_no_restored_data(tmp_path, capsys):
             await stop(await start_member(node))
         return messages
 
-    assert "No node with restored data was found" in asyncio.run(messages_of_init(tmp_path / "old"))
+    assert "a new, empty cluster" in asyncio.run(messages_of_init(tmp_path / "old"))
     assert main(["restore", str(tmp_path / "old"), str(tmp_path / "new")]) == 0
-    assert "restored data" not in asyncio.run(messages_of_init(tmp_path / "new"))
+    assert "empty" not in asyncio.run(messages_of_init(tmp_path / "new"))
 
 
 def test_status_shows_the_release_that_each_node_announces(tmp_path, capsys, monkeypatch):

@@ -46,7 +46,7 @@ EXAMPLES = (
 )
 _OPERANDS: Final = {"init": (), "list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
 _STATES: Final = {True: "running", False: "down", None: "unknown"}
-_EMPTY: Final = "No node with restored data was found, so the cluster starts empty."
+_EMPTY: Final = "Creating a new, empty cluster."
 
 
 class _Admin(Admin):

@@ -110,6 +110,7 @@ def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
 def unchecked_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
     """Yield which of the author's own models hold without the check for deadlocks, which plain TLC makes by default."""
     models = [result.model for result in results if _holds(result) and not result.model.deadlock]
+    models = [model for model in models if model.configuration.checks_deadlock is None]  # else the author has chosen
     written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
     own = [model.name for model in models if not model.listed_in or written & {model.module, model.configured_in}]
     if own:
