@@ -12,6 +12,8 @@ What happens to a block depends on its language:
 - A block with `title="NAME"` is written to that file, which a later block must use. A `diff` is applied to the file.
 - `ini` is checked as a systemd unit, and `yaml` as a Kubernetes StatefulSet or as Prometheus rules for vsync.
 
+In the README and the tutorials, a step that succeeds must not warn: its standard error may have only `REMARKS`.
+
 An HTML comment on the line before a block changes that. The first three of these can be combined, as in
 `exit codes: 1; numbers vary`.
 
@@ -27,6 +29,8 @@ from __future__ import annotations
 
 import configparser
 import contextlib
+import io
+import logging
 import os
 import re
 import select
@@ -35,6 +39,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 from typing import Any
 
@@ -51,6 +56,16 @@ from vsync.testing.local import free_addresses
 COMMAND_SECONDS_MAX = 120
 NUMBER = r"\d+(?:[.,]\d+)*"
 DURATION = rf"\b(?:\d+ min )?{NUMBER} ?(?:ms|s|seconds?)\b(?: \(\d+:\d\d:\d\d\))?"
+REMARKS = (
+    r"Creating a new, empty cluster\.",
+    r"Serving the lessons at this URL\..*",
+    r"\S+ also has journals\..*",
+    r"\w+: passed \d+ runs .*",
+    r"pinned in \w+: .*",
+    r"[\w ]+: (\d+ of \d+|finished after \d+ runs)\b.*",  # progress, on a slow host
+    r"bash: line \d+: +\d+ (Killed|Terminated) .*",  # the reader has killed a job
+)
+"""The lines of standard error that a newcomer will not take for trouble."""
 
 
 class Shell:
@@ -72,6 +87,7 @@ class Shell:
             start_new_session=True,
         )
         self._count = 0
+        self._errors_read = 0
 
     def run(self, line: str) -> tuple[int, str]:
         """Run a command line, and return its exit code and its standard output."""
@@ -86,6 +102,12 @@ class Shell:
     def errors(self) -> str:
         """Return the end of what all commands have written to standard error."""
         return self._transcript.read_text(encoding="utf-8")[-4000:]
+
+    def new_errors(self) -> str:
+        """Return what commands and background jobs have written to standard error since the last call."""
+        text = self._transcript.read_text(encoding="utf-8")[self._errors_read :]
+        self._errors_read += len(text)
+        return text
 
     def close(self) -> None:
         """Kill the shell and all that it has started."""
@@ -140,6 +162,7 @@ class PageRunner:
     def __init__(self, example: Example, shell: Shell) -> None:
         self.example, self.shell = example, shell
         self.names: dict[str, Any] = {"__name__": "page"}
+        self._is_for_newcomers = example.name.startswith(("README.md", "docs/start/"))
         self._ports = sorted(int(address.rpartition(":")[2]) for address in free_addresses(9))
 
     def run(self) -> None:
@@ -169,7 +192,7 @@ class PageRunner:
             assert used, f"no later block uses {block.title}"
             self._write(block)
         elif block.language == "python":
-            exec(compile(self._with_free_ports(block.text), self.example.name, "exec"), self.names)
+            self._run_python(block)
         elif block.language in ("sh", "console"):
             self._run_commands(block)
         elif block.language == "ini":
@@ -178,6 +201,23 @@ class PageRunner:
             (check_alerts if block.text.startswith("groups:") else check_manifest)(block.text)
         else:
             raise AssertionError(f"this block is not tested; see tests/support/page_runner.py:\n{block.text}")
+
+    def _run_python(self, block: Block) -> None:
+        # Under pytest, a log line would not reach standard error by itself.
+        log, handler = logging.getLogger(), logging.StreamHandler(errors := io.StringIO())
+        handler.setLevel(logging.WARNING)
+        with contextlib.ExitStack() as stack:
+            if self._is_for_newcomers:
+                log.addHandler(handler)
+                stack.callback(log.removeHandler, handler)
+                stack.enter_context(contextlib.redirect_stderr(errors))
+                stack.enter_context(warnings.catch_warnings(action="error", category=UserWarning))
+            exec(compile(self._with_free_ports(block.text), self.example.name, "exec"), self.names)
+        self._require_no_warning(block.text, errors.getvalue())
+
+    def _require_no_warning(self, step: str, errors: str) -> None:
+        lines = [line for line in errors.splitlines() if line and not re.fullmatch("|".join(REMARKS), line)]
+        assert not (self._is_for_newcomers and lines), f"{step!r} succeeds, but warns:\n{errors}"
 
     def _run_commands(self, block: Block) -> None:
         commands, directives = list(block.commands()), block.directives
@@ -190,6 +230,9 @@ class PageRunner:
         for (line, expected), stated in zip(commands, codes, strict=True):
             code, output = self.shell.run(self._with_free_ports(line))
             assert code == int(stated), f"{line!r} exits with {code}:\n{output}{self.shell.errors()}"
+            errors = self.shell.new_errors()
+            if code == 0:
+                self._require_no_warning(line, errors)
             if expected is not None:
                 assert matches(self._with_free_ports(expected), output, *varying), f"{line!r} prints:\n{output}"
 

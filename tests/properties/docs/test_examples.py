@@ -125,6 +125,13 @@ def test_a_wrong_page_fails(text: str, error: str, run: Callable[[Example], None
         run(*Page(path).examples)
 
 
+@pytest.mark.parametrize("block", ["sh\necho trouble >&2", "python\nimport logging\nlogging.warning('trouble')"])
+def test_a_tutorial_fails_if_a_success_warns(block: str, run: Callable[[Example], None], tmp_path: Path) -> None:
+    (path := tmp_path / "warns.md").write_text(f"```{block}\n```\n", encoding="utf-8")
+    with pytest.raises(AssertionError, match="succeeds, but warns"):
+        run(Example("docs/start/warns.md", Page(path).blocks))
+
+
 def test_output_is_compared_whole() -> None:
     """Only `...` leaves something out."""
     assert matches("a ... d", "a b\nc d")
