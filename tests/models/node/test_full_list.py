@@ -9,6 +9,7 @@ from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.net.requests import answer_of
+from vsync.node.operations.kept_directories import standing_reason_to_keep
 from vsync.node.supervision import absences, enrolment, node_changes
 
 
@@ -228,3 +229,56 @@ async def test_a_removed_client_stays_out_at_a_new_address(live: Live):
         assert "has been removed" in live.supervisor(host).failure
     await admin(live).add(live.addresses[4], voting=False)
     await (await client(live, 5, directory=live.folder / "3")).ready()
+
+
+@pytest.mark.parametrize("is_partitioned", [False, True])
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_client_returns_although_another_has_got_its_address(live: Live, is_partitioned):
+    """Both claim one entry. The one that loses it adds itself again."""
+    await live.start()
+    await client(live)
+    await stop(live, 2)
+    await client(live, 2, directory="")
+    if is_partitioned:
+        live.cut(2)
+        await asyncio.sleep(6)
+    await client(live, directory=live.folder / "2")
+    live.cuts.clear()
+    await until(lambda: all(node.status()["ready"] for node in live.nodes.values()))
+    assert hosts(live) == {1, 2, 3}
+
+
+@pytest.mark.parametrize("has_directory", [False, True])
+@cluster_test(1, worlds=VIRTUAL)
+async def test_clients_add_themselves_again_when_the_voters_have_forgotten_them(live: Live, has_directory):
+    """The voter has no data directory, and restarts with the first list."""
+    await live.start()
+    await client(live)
+    await client(live, directory=live.folder / "3" if has_directory else "")
+    live.crash(1)
+    await asyncio.sleep(2)
+    await live.start(1)
+    await until(lambda: all(node.status()["ready"] for node in live.nodes.values()))
+    assert hosts(live) == {1, 2, 3}
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_the_status_takes_neither_a_move_nor_a_displacement_for_a_removal(live: Live):
+    """A logged service is down, so after a removal it would have too few copies."""
+
+    async def warning() -> str:
+        return await standing_reason_to_keep(live.addresses[0], live.nodes[1].status(), live.plug("the operator"))
+
+    await fill(live)
+    await stop(live, 2)
+    await stop(live, 3)
+    tools.Recovery(service := tools.Service(live.nodes[1], "till"))
+    async with service:
+        pass
+    before = await warning()
+    await client(live)
+    displaced = await warning()
+    await client(live, directory=live.folder / "3")
+    assert (before, displaced, await warning()) == ("", "", "")
+    await admin(live).remove(3)
+    assert "'till'" in await warning()

@@ -35,7 +35,7 @@ from vsync.node.lifecycle.interface import (
     nodes_in,
 )
 from vsync.node.lifecycle.majority_restart import is_superseded
-from vsync.node.lifecycle.roster import UNKNOWN, restored_at
+from vsync.node.lifecycle.roster import UNKNOWN, numbers_of, restored_at
 from vsync.node.lifecycle.state import LOST_ENTRY, LifecycleState
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.events import REMOVED
@@ -191,10 +191,19 @@ class LifecycleMachine(LifecycleState):
         if self.is_stopping and listed.era > roster.listed.era:
             return []  # its next start finds out whether it was evicted
         effects = self._leave_era(listed.era) if listed.era > roster.listed.era else []
-        if self.may_return and self.discovery.system and not self.is_stopping and not roster.entry_in(listed):
+        entry = roster.entry_in(listed)
+        has_lost_entry = not entry or entry.address != roster.listed_at
+        if self.may_return and self.discovery.system and not self.is_stopping and has_lost_entry:
             effects += self._restart(LOST_ENTRY)
         effects += self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
         return effects + self.refused(WAS_REMOVED) if runs and self.is_dismissed else effects
+
+    def list_forgotten(self, listed: NodeList) -> list[Effect]:
+        """Take the list of voters that have forgotten this non-voter, whatever its version, as an empty node would."""
+        if self.is_stopping:
+            return []
+        effects = self._restart(LOST_ENTRY) if self.discovery.system else []
+        return effects + self._learn(self.roster.cluster, listed, False)
 
     def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
         """Take the addresses of a host name as the first list, unless the node knows a cluster."""
@@ -354,7 +363,8 @@ class LifecycleMachine(LifecycleState):
             )
         # A site with a view believes only a node that is ahead of it: in a later view, or in a later system.
         if view is None:
-            is_ahead = True
+            # Two non-voters would otherwise keep giving each other a list that the voters have forgotten.
+            is_ahead = not (self.may_forget_list and hello.number in numbers_of(listed, "non-voter"))
         elif hello.system == system:
             is_ahead = hello.view > view.id
         else:

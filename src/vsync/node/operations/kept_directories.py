@@ -52,7 +52,10 @@ class ServiceNodes:
 
 
 def has_only_grown(listed: NodeList) -> bool:
-    """Whether the additions and promotions of the listed nodes account for all changes of the list."""
+    """Whether the additions and promotions of the listed nodes account for all changes of the list.
+
+    If not, a node may have been removed, even if no watermark says so: 0.4.0 and earlier have raised none.
+    """
     added = [node for node in listed.nodes if node.added]
     changes = len(added) + sum(node.role == "voter" for node in added)
     return not listed.changes or listed.version == changes
@@ -90,7 +93,9 @@ async def reason_to_keep(running: Sequence[str], network: Network, seconds: floa
 
 async def standing_reason_to_keep(address: str, status: Mapping[str, Any], network: Network) -> str:
     """Return the ``reason_to_keep`` that still stands at the node with this status, or ""."""
-    if not (status.get("list_version") and logged_services(status["watermarks"])):
+    # Both signs of a removal are needed: a move changes the list too, and a refused removal may leave a watermark.
+    watermarks = status.get("watermarks", {})
+    if not (status.get("list_version") and removals_in(watermarks) and logged_services(watermarks)):
         return ""
     with contextlib.suppress(InputError, TimeoutError):
         async with asyncio.timeout(STATUS_SECONDS):

@@ -4,7 +4,8 @@ It asks its contacts for the list, and then to add it, or to change its address 
 From then on it is admitted like any node that has restarted (``vsync.node.lifecycle.discovery``).
 
 A non-voter that has lost its entry cannot tell whether it was removed, or has only made room in a full list. So it asks
-to be added, and stops if the cluster answers that it was removed.
+to be added, and stops if the cluster answers that it was removed. It does the same if another client has taken over its
+entry, or if voters without data directories have all restarted, and so have forgotten it.
 
 A node with restored data says so whenever it asks. That is how ``vsync member init`` finds it if no ``join`` names it.
 
@@ -25,7 +26,7 @@ from vsync.errors import InputError
 from vsync.node.host.log import Log
 from vsync.node.lifecycle.interface import Effect
 from vsync.node.lifecycle.machine import WAS_REMOVED, LifecycleMachine
-from vsync.node.lifecycle.roster import first_list, node_at
+from vsync.node.lifecycle.roster import first_list, node_at, numbers_of
 from vsync.node.net.network import Network, describe_error
 from vsync.node.net.requests import answer_of
 from vsync.node.storage.persistent_state import mark_as_copy
@@ -46,7 +47,6 @@ NOT_RESTORED: Final = (
 
 class Enrolment:
     """The enrolment of one node.
-
 
     ``handle`` gives the machine an input: a contact's list, a possible first list, or a refusal.
     """
@@ -90,12 +90,20 @@ class Enrolment:
         """Whether a cluster runs that does not take this node. Then nobody should be told to create one."""
         return bool(self._objection or self._foreign)
 
-    async def run(self, is_needed: Callable[[], bool]) -> None:
-        """Ask the contacts whenever that ``is_needed``, until this is cancelled."""
+    async def run(self) -> None:
+        """Ask the contacts whenever that is needed, until this is cancelled."""
         while True:
-            if is_needed():
+            if self._is_needed():
                 await self._try()
             await asyncio.sleep(RETRY_SECONDS)
+
+    def _is_needed(self) -> bool:
+        """Whether the node may be unlisted. A running node that has it in its list would connect to it."""
+        machine = self._machine
+        running = {number for number, hello in machine.seen.heard.items() if hello.system}
+        if machine.may_forget_list:  # its own site, and those of other non-voters, may be left from an ended system
+            return running <= numbers_of(self._roster.listed, "non-voter")
+        return not (machine.discovery.system or running)
 
     async def _try(self) -> None:
         """Ask all contacts at once, and continue with the first that is ready, since others may never answer."""
@@ -147,23 +155,31 @@ class Enrolment:
             self._objection, self._problems = "", {}
         elif was_listed and self._machine.seen.has_logs and answer.nodes.version < roster.listed.version:
             self._objection = "the nodes that run have an earlier list of nodes, and may be a second cluster"
+        elif was_listed and self._machine.may_forget_list and answer.nodes != roster.listed:
+            self._handle(lambda: self._machine.list_forgotten(answer.nodes))
         elif was_listed and not roster.is_removed:
             request = Nodes("move", number=roster.number, machine=settings.machine, voting=settings.voting)
             _, moved = await self._ask(address, request)
             if roster.is_removed:
                 return  # the answer has shown that it has lost its entry meanwhile, so there is nothing to move
-            if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
+            if moved and STILL_RUNNING in moved.refusal and self._machine.may_return and not self._machine.stored.logs:
+                # Another client has got its old address. With neither a vote nor a log, any entry is as good.
+                await self._add(address, voting=False)
+            elif moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
                 why = f"cannot become the address of node {roster.number}, because {moved.refusal}"
                 if STILL_RUNNING in moved.refusal and settings.directory:  # and systemd may start it again
                     why += f". {mark_as_copy(Path(settings.directory))}"
                 self._handle(lambda: self._machine.refused(why))
         else:
             voting = settings.voting and not was_listed  # only a non-voter returns
-            request = Nodes("add", machine=settings.machine, voting=voting, listed_at=roster.listed_at)
-            _, added = await self._ask(address, request)
-            self._objection = f"the cluster refuses, because {added.refusal}" if added and added.refusal else ""
+            await self._add(address, voting=voting, listed_at=roster.listed_at)
             if was_listed and BARRED in self._objection:
                 self._handle(lambda: self._machine.refused(WAS_REMOVED))
+
+    async def _add(self, address: str, *, voting: bool, listed_at: str = "") -> None:
+        request = Nodes("add", machine=self._settings.machine, voting=voting, listed_at=listed_at)
+        _, added = await self._ask(address, request)
+        self._objection = f"the cluster refuses, because {added.refusal}" if added and added.refusal else ""
 
     async def _ask(self, address: str, request: Nodes) -> tuple[str, NodesAnswer | None]:
         own, is_restored = normalized(self._settings.address), self._roster.is_restored
