@@ -28,6 +28,7 @@ from vsync.node.client.process import Process, RetryJoin, validated
 from vsync.node.client.state import Transferable, TransferFailed
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.host.log import Log
+from vsync.node.host.waiters import time_limit
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import TOO_FEW, Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
@@ -219,6 +220,6 @@ def _accept_loss(call: calls.Join, membership: Membership, state: Transferable |
 async def _leave(process: Process, membership: Membership | None) -> None:
     """Leave, and wait for the new view unless the majority is lost."""
     with contextlib.suppress(TimeoutError, Excluded):
-        async with asyncio.timeout(LEAVE_SECONDS):
+        async with time_limit(LEAVE_SECONDS):
             if membership and process.memberships.get(membership.name) is membership:
                 await process.answer(process.abandon_group(membership.name), wait_for_majority=False)

@@ -30,7 +30,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from vsync.errors import VsyncError
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
-from vsync.node.host.waiters import Waiters
+from vsync.node.host.waiters import Waiters, time_limit
 from vsync.node.site.transfers import PIECE_BYTES
 from vsync.node.values import calls
 from vsync.node.values.bodies import decoder_of, encoded
@@ -324,7 +324,7 @@ class Receiver:
         state.on_load = partial(self._recorder.loaded, self._group) if self._recorder else None
         async with contextlib.aclosing(self._chunks()) as chunks:
             try:
-                async with asyncio.timeout(None) as self._interruption:
+                async with time_limit(None) as self._interruption:
                     if self._pieces[0].whole:
                         data = await anext(chunks)
                         state.is_partial = True

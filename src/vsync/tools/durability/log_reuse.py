@@ -25,6 +25,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from vsync.node.durability.marks import Mark, position
+from vsync.node.host.waiters import time_limit
 from vsync.node.values.watermark_names import VIEW
 from vsync.tools.logs.log import LogFile, Summary
 from vsync.tools.logs.log_tail import Change, Tail
@@ -155,7 +156,7 @@ class LogReuse:
 
     async def _fetch_page(self, oldest: Address, first: int, end: int, starts: int) -> Page:
         member = self._member
-        async with asyncio.timeout(ANSWER_SECONDS):
+        async with time_limit(ANSWER_SECONDS):
             while True:
                 replies = await member.caller.ask(
                     member.watch, FETCH, (oldest, first), "cbcast", 1, Page, among=[oldest]

@@ -1,0 +1,83 @@
+"""The time limits of vsync also work in a task that has been cancelled before, and has continued."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from vsync import tools
+from vsync.node.client import joining
+from vsync.testing import simulate
+from vsync.tools.durability import log_writer
+from vsync.tools.locking import lowering, process_permits
+
+
+async def survive_a_cancellation():
+    """Like a task that cleans up after SIGTERM, or before Python 3.13 one whose ``TaskGroup`` has failed."""
+    asyncio.current_task().cancel()
+    with contextlib.suppress(asyncio.CancelledError):
+        await asyncio.sleep(0)
+
+
+@pytest.mark.parametrize("step", [joining, lowering, log_writer])
+def test_the_code_after_a_service_runs_although_a_step_of_leaving_times_out(step, monkeypatch):
+    async def main(node):
+        service = tools.Service(node, "shop")
+        locks, board = tools.Semaphores(service), tools.Board(service, "board")
+        tools.Recovery(service)
+        async with service:
+            async with tools.Session(node) as session, locks.hold("door", session=session):
+                pass
+            await survive_a_cancellation()
+            await board.post("news", 1)
+        return "continued"
+
+    monkeypatch.setattr(step, "LEAVE_SECONDS", 0)
+    if step is log_writer:  # waiting for the other step would give the log time to catch up
+        monkeypatch.setattr(lowering, "LEAVE_SECONDS", 0)
+    assert simulate(main, nodes=1, directories=True).results == {1: "continued"}
+
+
+def test_the_code_after_a_session_runs_although_its_release_times_out():
+    async def main(node):
+        async with tools.Session(node):
+            adding = asyncio.create_task(tools.Counter(tools.Client(node, "absent", wait=True), "visits").add())
+            await survive_a_cancellation()
+        return adding.cancel()
+
+    assert simulate(main, nodes=1, seconds=5).results == {1: True}
+
+
+def test_a_long_wait_for_a_lock_continues():
+    async def main(node):
+        service = tools.Service(node, "shop")
+        locks = tools.Semaphores(service)
+        async with service:
+            await locks.acquire("door", detached=True)
+            asyncio.get_running_loop().call_later(process_permits.WARN_AFTER_SECONDS + 1, locks.release, "door")
+            await survive_a_cancellation()
+            async with locks.hold("door"):
+                return "granted"
+
+    assert simulate(main, nodes=1, seconds=15).results == {1: "granted"}
+
+
+def test_a_call_learns_that_its_session_is_lost():
+    async def main(node):
+        async def read():
+            await survive_a_cancellation()
+            with pytest.raises(tools.LockLost):
+                await tools.Counter(tools.Client(node, "absent", wait=True), "visits").get()
+            return "told"
+
+        with contextlib.suppress(tools.LockLost):
+            async with tools.Session(node, timeout=0):
+                reading = asyncio.create_task(read())
+                await asyncio.Event().wait()
+        return await reading
+
+    async def partition(cluster):
+        await asyncio.sleep(1)
+        cluster.cut(3)
+
+    assert simulate(main, faults=partition, seconds=3).results == {3: "told"}
