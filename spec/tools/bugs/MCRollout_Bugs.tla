@@ -16,4 +16,10 @@ CountsInNextView(n) == n + 1 = number
 
 (* A member without the tool may join after it was enabled.                 *)
 AnybodyJoins(hasIt) == TRUE
+
+(* A restart enables every tool that the restarting member has.             *)
+RestartEnables(lobby, said) == TRUE
+
+(* A member that is alone enables its tools.                                *)
+OneIsEnough(S) == TRUE
 =============================================================================

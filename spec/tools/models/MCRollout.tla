@@ -4,11 +4,15 @@
 (****************************************************************************)
 EXTENDS Rollout
 
-CONSTANTS ViewsMax, UpdatesMax
+CONSTANTS
+    ViewsMax, UpdatesMax,
+    FailingViews   \* the views in which all members may fail
 
 Next ==
     \/ number < ViewsMax /\ \E p \in Member : Leave(p) \/ \E hasIt \in BOOLEAN : Join(p, hasIt)
     \/ (\A p \in Member : copy[p] < UpdatesMax) /\ Update
+    \/ number < ViewsMax /\ number \in FailingViews /\ \E p \in Member : Restart(p)
+    \/ Write
     \/ Propose
     \/ \E n \in 1..ViewsMax : Enable(n)
 
