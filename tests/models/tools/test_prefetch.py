@@ -11,6 +11,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.testing import simulate, virtual_network
+from vsync.tools.durability import last_checkpoint
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members import prefetch
 from vsync.tools.rpc.envelopes import Answer, raw
@@ -85,6 +86,7 @@ async def test_updates_do_not_wait_for_a_joiner_and_its_log_has_them_all(live: L
     assert await longest_update(a.tool, lambda: c.is_open) < 0.2
     await a.tool.update(7)
     assert (c.tool.data, Slow.restores, a.tool._replica.tails) == (a.tool.data, 1, {})
+    live.patch.setattr(last_checkpoint, "_stop", lambda *_: asyncio.sleep(0))  # keep the log as the join wrote it
     for member in (a, b, c):
         await asyncio.sleep(0.1)
         member.stop()
@@ -128,6 +130,7 @@ async def join_despite(live: Live, mishap: str) -> None:
     await until(lambda: c.is_open)
     await b.tool.update(501)
     assert (c.tool.data, Slow.restores) == ([*range(200), 500, 501], 2)
+    live.patch.setattr(last_checkpoint, "_stop", lambda *_: asyncio.sleep(0))
     for member in (b, c):
         member.stop()
         await member.task
