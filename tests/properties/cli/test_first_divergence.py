@@ -235,6 +235,15 @@ def test_the_program_may_be_a_file_of_a_package(vsync, module):
     assert "still differ" in vsync.out
 
 
+def test_a_script_may_have_the_name_of_its_package(vsync):
+    (*words, _), *_ = commands_in(report_of("plain"))
+    Path("market").mkdir()
+    Path("market/__init__.py").touch()
+    Path("market/market.py").write_text(f"{PROGRAM}\nvsync.run(plain)")
+    assert vsync(*words, "market/market.py:plain") == 1
+    assert "still differ" in vsync.out
+
+
 FAILING = """
 import asyncio, pytest, vsync
 

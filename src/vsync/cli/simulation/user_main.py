@@ -79,6 +79,8 @@ def _above_packages(file: Path) -> Path:
     """Return the folder from which a file is imported under its full name."""
     folder = file.parent
     while folder.name.isidentifier() and (folder / "__init__.py").is_file():
+        if file.with_name(f"{folder.name}.py").is_file() and not (folder.parent / "__init__.py").is_file():
+            return file.parent  # for a script in shop/, the name `shop` means shop/shop.py
         folder = folder.parent
     return folder
 
