@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any, Final
 
 from attrs import define
@@ -31,6 +31,8 @@ OVERDUE_MS: Final = 300
 POLL_SECONDS: Final = 0.1
 GRACE_SECONDS: Final = 1
 """How long a last holder stays spared after nobody waits for it, since its next heartbeat may be in flight."""
+NEEDED_SECONDS: Final = 2
+"""How long it stays needed then: time to learn from the stream, or from the next view, that the joiner has failed."""
 
 Start = Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]]
 
@@ -55,6 +57,7 @@ class Holders:
         self._start = start
         self._probes: dict[Address, Probe] = {}
         self._awaited: dict[str, tuple[float, set[Address]]] = {}  # by group: when who has last waited for its state
+        self._needed_until: dict[Address, float] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
 
@@ -67,17 +70,16 @@ class Holders:
         """Return whether a process must stay however slow it is: it is the youngest holder of an awaited state.
 
         If all holders hang, their sites exclude the older ones, and so agree on the survivor without communicating.
-        It stays needed for a moment after its joiner has gone, since it may report a stall before it hears of that.
+        It stays needed for a moment after the wait: a joiner that has crashed looks like a holder until the next view.
         """
-        since = self._loop.time() - GRACE_SECONDS
-        return any(
-            holders[-1] == process and self._awaited[group.name][0] >= since for group, holders, _ in self._transfers()
-        )
+        self._note_needed(self._transfers())
+        return process in self._needed_until
 
     def spared(self) -> set[Address]:
         """Return the suspected sites that this one must not propose for exclusion."""
         if not (transfers := list(self._transfers())) and not self._probes:
             return set()
+        self._note_needed(transfers)
         overdue, now = self._site.silent_sites(OVERDUE_MS), self._loop.time()
         gone = overdue.union(self._site.suspects())
         silent = overdue.union(self._site.suspected()) - self._site.blamed_sites()
@@ -110,6 +112,11 @@ class Holders:
         for probe in self._probes.values():
             probe.task.cancel()
 
+    def _note_needed(self, transfers: Iterable[tuple[Group, list[Address], set[Address]]]) -> None:
+        now = self._loop.time()
+        self._needed_until = {process: end for process, end in self._needed_until.items() if now < end}
+        self._needed_until |= {holders[-1]: now + NEEDED_SECONDS for _, holders, waiting in transfers if waiting}
+
     def _may_run(self, site: Address) -> bool:
         """Whether the site's node has announced nothing else. One that stops cleanly outlives its site."""
         hello = self._peers.hello_of(site, self._system)
@@ -131,12 +138,6 @@ class Holders:
         waiting: dict[str, set[Address]] = {}
         for name, process in (*self.awaiting(), *(each for hello in hellos if hello for each in hello.awaiting)):
             waiting.setdefault(name, set()).add(process)
-        # A joiner whose node has restarted announces nothing, but is still a member. It must not pass for a holder.
-        for name, (_, waited) in self._awaited.items():
-            group = self._site.group_named(name)
-            for process in waited.intersection(group.view.members if group else ()):
-                if process.at != self._site.who and not self._may_run(process.at):
-                    waiting.setdefault(name, set()).add(process)
         self._awaited |= {name: (now, processes) for name, processes in waiting.items()}
         for name, (awaited_at, waited) in list(self._awaited.items()):
             group, lacking = self._site.group_named(name), waiting.get(name, set())
