@@ -205,6 +205,10 @@ class SiteQueries:
         regrouped, self.groups.regrouped = self.groups.regrouped, {}
         return regrouped
 
+    def as_joined(self, process: Address, group: Group) -> Group:
+        """Return a group as of a local member's first view. The same input may have installed later ones."""
+        return self.groups.as_joined.get((process, group.address), group)
+
     def all_groups(self) -> list[Group]:
         """Return all groups, as the site knows them."""
         return [*self.groups.directory.values()]
