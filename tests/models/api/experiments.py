@@ -112,6 +112,46 @@ def check_last_multicasts(system):
     assert system.run_at(2, check(system.nodes[2])), "multicasts before sys.exit() are lost"
 
 
+async def check_mixed_reads(parent, reads):
+    """`Node.events` continues where reads of single groups have stopped. Each read has a group, and may be direct."""
+    async with parent.spawn() as node, contextlib.AsyncExitStack() as blocks:
+        groups = {name: await blocks.enter_async_context(node.join(f"{name} {await node.ready()}")) for name in "ab"}
+        events = node.events()
+        for _ in groups:
+            await anext(events)
+        for number, (name, _) in enumerate(reads):
+            await groups[name].abcast(number)
+        for number, (name, is_direct) in enumerate(reads):
+            try:
+                async with asyncio.timeout(1):
+                    found = (await anext(groups[name]) if is_direct else (await anext(events))[1]).body
+            except Exception as error:
+                found = error
+            assert found == number, f"read {number} of {reads} gives {found!r}"
+
+
+def check_error_in_an_outage(system, number, how):
+    """An error leaves the block of a `Node` although its last multicast cannot arrive."""
+
+    async def fail():
+        with contextlib.suppress(LookupError):
+            async with system.nodes[number].spawn() as node:
+                me = await node.ready()
+                await asyncio.sleep(2 * QUIET_SECONDS)
+                await node.gbcast(me, 0)
+                raise LookupError
+
+    async def start():
+        return [asyncio.create_task(fail())]
+
+    (task,) = system.run_at(number, start())
+    system.wait(QUIET_SECONDS)
+    system.isolate(number, how if system.options["daemons"] else "partition", 4)
+    system.wait(3.5)
+    assert task.done(), f"an error hangs at the end of the block of a Node during an outage ({how})"
+    task.result()
+
+
 def check_staying(system, number):
     """An embedded node that is done stays just if it would leave a single node without a majority."""
 

@@ -31,7 +31,7 @@ from vsync.node.site import driver, transfers
 from vsync.site import batching
 from vsync.wire.parts import PART_BYTES
 
-from . import experiments, oracle
+from . import experiments, idleness, oracle
 from .data import REPLICAS
 from .deployment import NODES, RAISED_SECONDS_MAX, UNREAD_SECONDS_MAX, Deployment
 from .history import INBOX, History
@@ -275,6 +275,41 @@ class PublicApi(RuleBasedStateMachine):
         self.rest()
         experiments.check_exclusion_between_calls(self.system, node, reaction)
 
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, reads=st.lists(st.tuples(names, st.booleans()), min_size=6, max_size=12))
+    def mix_reads(self, node, reads):
+        self.has_experimented = True
+        self.rest()
+        self.system.run_at(node, experiments.check_mixed_reads(self.system.nodes[node], reads))
+
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, how=st.sampled_from(["daemon", "partition"]))
+    def fail_in_an_outage(self, node, how):
+        self.has_experimented = True
+        self.rest()
+        experiments.check_error_in_an_outage(self.system, node, how)
+
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, how=st.sampled_from(idleness.JOINER_ENDS))
+    def lose_joiners(self, node, how):
+        self.has_experimented = True
+        self.rest()
+        idleness.check_lost_joiners(self.system, node, how)
+
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, has_copy=st.lists(st.booleans(), min_size=2, max_size=3))
+    def join_in_a_ring(self, node, has_copy):
+        self.has_experimented = True
+        self.rest()
+        self.system.run_at(node, idleness.check_ring_of_joins(self.system.nodes[node], has_copy))
+
+    @precondition(lambda self: not self.has_experimented)
+    @rule(node=nodes, leaves=st.booleans())
+    def ignore_a_backlog(self, node, leaves):
+        self.has_experimented = True
+        self.rest()
+        self.system.run_at(node, idleness.check_backlog(self.system.nodes[node], leaves=leaves))
+
     # -- Faults: one at a time, so that progress is promised afterwards --------------------------
 
     @precondition(lambda self: self.system.is_whole)
@@ -342,6 +377,27 @@ def test_no_call_hides_an_exclusion_or_reports_it_twice(daemons):
     state.start(daemons=daemons)
     for reaction in experiments.REACTIONS:
         state.exclude_between_calls(node=1, reaction=reaction)
+    state.teardown()
+
+
+def test_the_only_holder_survives_a_joiner_that_has_failed_but_is_still_in_the_view():
+    state = PublicApi()
+    state.start(daemons=True)
+    state.lose_joiners(node=1, how="crashes")
+    state.join_in_a_ring(node=1, has_copy=[True, False])
+    state.teardown()
+
+
+def test_a_joiner_begins_with_the_configuration_of_its_first_view():
+    """Its site installs that view and the next one in a single step."""
+    state = PublicApi()
+    p, _, _ = state.start(state_bytes=262144, jitter=2, pace=0.01, usual_kind="gbcast", habits=["sends before"])
+    state.all_configure(name="b", values=[""])
+    state.lose_donors(count=1, create=False, how="abort", joiner=p, lag=0)
+    state.all_configure(name="a", values=["", "on", ""])
+    state.configure(key="y", name="a", program=p, timeout=None, values=[""])
+    state.multicast(kind="gbcast", name="b", sender=p, sizes=[], timeout=None)
+    state.isolate(how="reset", node=1, seconds=2.5)
     state.teardown()
 
 

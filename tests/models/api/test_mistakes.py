@@ -18,6 +18,7 @@ from vsync.node.client.stream import Stream
 from vsync.node.node import Node
 from vsync.node.server.memberships import Memberships
 from vsync.node.server.process_proxy import ProcessProxy
+from vsync.node.site.holders import Holders
 from vsync.node.values import bodies
 
 from .searching import error_of, first_failure, printed_program, search, shrink
@@ -69,12 +70,18 @@ MISTAKES = {
     ),
     "an unknown group is skipped": (Node._multicast, "for each in listed", 'for each in listed if each != "c"'),
     "a node does not stay": (Node.stay_while_needed, "await self._access.stay_while_needed()", "pass"),
+    "a direct read keeps its position": (Stream.position.fget, "self.order or", "self._yield_at or self.order or"),
+    "an error waits for a frozen daemon": (Node._finish, "if error else", "if False else"),
+    "a group that was left counts as full": (Process._is_full, " and not stream.is_over", ""),
+    "a donor goes though nobody waits": (Process.tick, "if is_waited_for and ", "if "),
+    "a join excuses for ever": (Process._excused_streams, "if is_held_up else", "if False else"),
+    "a holder goes with its joiner": (Holders._note_needed, "if now < end", "if False"),
 }
 
 
 def plant(name, monkeypatch):
     function, old, new = MISTAKES[name]
-    source, changed = textwrap.dedent(inspect.getsource(function)), {}
+    source, changed = textwrap.dedent(inspect.getsource(function)).removeprefix("@property\n"), {}
     assert source.count(old) == 1, f"{function.__qualname__} has changed: adapt this mistake"
     exec(source.replace(old, new), function.__globals__, changed)
     monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
