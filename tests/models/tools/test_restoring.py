@@ -11,10 +11,11 @@ import time
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from support.node_clusters import until
 from vsync import Refused, StorageError, tools
-from vsync.node.durability.marks import Mark, position, restarted
+from vsync.node.durability.marks import Content, Mark, position, restarted
 from vsync.node.storage import persistent_state
 from vsync.node.storage.database import RESTORING, Database
 from vsync.node.values.watermark_names import ERA, REMOVED_NODE, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW
@@ -274,6 +275,22 @@ def test_a_log_that_does_not_continue_the_backup_does_not_replace_it(accept_loss
         with pytest.raises(Refused, match="different histories"):
             restore(source, directory(name, {"s": log}), accept_loss=accept_loss)
     assert restore(source, directory("continued", {"s": restarted(saved, 2, "c")})).services == {"s": 9}
+
+
+def test_updates_that_a_forced_quorum_gave_up_are_not_skipped_unasked():
+    forced = directory("forced", {"s": replace(restarted(mark(2, 5), 100, "a forced quorum", sufficed=True), era=100)})
+    evicted = directory("evicted", {"s": mark(3, 900)})
+    with pytest.raises(Refused, match="different histories"):
+        restore(forced, evicted)
+    assert restore(forced, evicted, accept_loss=True).services == {"s": 5}
+    assert without_syncs(tools.restore([forced, backup("earlier", {"s": mark(2, 4)})], "other")).services == {"s": 5}
+
+
+@pytest.mark.parametrize("last_view", [2, 3])
+def test_a_pending_tool_stays_pending_also_if_the_view_changed_during_the_backup(last_view):
+    content = Content(tools=("item old",), unused=("x",))
+    restore(backup("backup", {"s": replace(mark(2), content=content)}, {VIEW + "s": position(mark(last_view))}))
+    assert restored_logs()["s"].mark.content == content
 
 
 def test_a_log_that_was_set_aside_is_not_skipped_unless_another_replaces_it():

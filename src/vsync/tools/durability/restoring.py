@@ -17,8 +17,10 @@ from collections.abc import AsyncGenerator, Generator, Iterable
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from vsync.node import Refused
-from vsync.node.durability.joins import fate_of, may_be_same_start
+from vsync.node.durability.joins import Fate, fate_of, is_ahead, may_be_same_start
 from vsync.node.durability.marks import Known, Mark, position, reaches
 from vsync.node.durability.restarts import restored
 from vsync.node.storage import persistent_state
@@ -221,15 +223,15 @@ def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss
             if mark.starts == best.starts:
                 is_lost = mark.updates > 0 and not may_be_same_start(mark, best)
             else:
-                is_lost = fate_of(mark, best, Known()).is_refused
-            # Whoever accepts a loss does not mean the greater part, unless a forced recovery has given that up.
+                is_lost = is_ahead(mark, best) and fate_of(mark, best, Known()) is not Fate.UNACKNOWLEDGED
+            # Whoever accepts a loss does not mean the greater part, unless a new era has given that up.
             is_accepted = accept_loss and (best.updates >= mark.updates or best.era > mark.era)
             if is_lost and not is_accepted:
                 other = next(each.path for each in sources if each.marks.get(name) == best)
                 raise Refused(
                     f"nothing was restored, because {name!r} has different histories in {source.path} (updates: "
-                    f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty disk "
-                    "or a forced recovery: leave out the one that you do not want"
+                    f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty disk, "
+                    "a forced quorum or a forced recovery: leave out the one that you do not want"
                 )
 
 
@@ -267,7 +269,8 @@ def _tokens_after(source: _Source) -> int:
 def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int]) -> dict[str, int]:
     """Give a log the mark of a restored one, and return the new watermarks of its service."""
     known = Known(view=watermarks.get(VIEW + name, 0), starts=watermarks.get(STARTS + name, 0))
-    mark = restored(mark, known, "a restore")
+    # The data stays as it is, even if the mark gets a new start. So the tools that were pending still are.
+    mark = replace(restored(mark, known, "a restore"), content=mark.content)
     with contextlib.closing(LogFile(path)) as file:
         file.mark()
         file.append(mark, [])
