@@ -252,6 +252,22 @@ async def test_a_joiner_waits_for_its_turn_and_displaces_nobody(live: Live) -> N
     assert Slow.restores == 2
 
 
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_joiner_that_has_stopped_gives_up_its_turn(live: Live) -> None:
+    (a, b, c), _ = await services(live, build, 3)
+    await filled(live, a.tool)
+    live.patch.setattr(prefetch, "JOINERS_MAX", 1)
+    for member in (b, c):
+        member.stop()
+        await member.task
+    b = serving(b.node, build)
+    await until(lambda: Slow.restores)
+    b.task.cancel()
+    c = serving(c.node, build)
+    await asyncio.sleep(prefetch.IDLE_SECONDS / 2)
+    assert c.is_open
+
+
 def test_a_direct_reply_may_overtake_the_callers_own_copy_of_the_request():
     member, caller = Address(1, 1).process(1), Address(2, 1).process(1)
     call = PendingCall(SimpleNamespace(name="files", members=(member,)), "fetch", CallMachine(1, int), None)
