@@ -50,7 +50,8 @@ class Deployment(deployment.Deployment):
         for number, name, arguments in calls:
             tool, rule = name.split(".")
             life = self.programs[number % len(self.programs)].life
-            life.begin(self.tools[tool], rule, **arguments)
+            if life:  # else it has only just been added
+                life.begin(self.tools[tool], rule, **arguments)
 
     def tasks_of_tools(self):
         functions = [task.get_coro().cr_code for task in asyncio.all_tasks(self._loop)]
@@ -85,9 +86,15 @@ class Deployment(deployment.Deployment):
         self.start_all()
         if fault.isolated:
             self.wait(deployment.QUIET_SECONDS)  # a suspicion may be on its way
-            self.do(lambda cluster: cluster.ready())
+            assert self.wait_until(self._is_one_view), "the nodes do not come back"
         self.recover()
         fault.ended = self.history.now()
+
+    def _is_one_view(self):
+        """`Cluster.ready` would also wait for a joiner that is slow on purpose."""
+        statuses = [site.status() for site in self._cluster.sites.values()]
+        sites = {each["site"] for each in statuses}
+        return all(each["has_majority"] and each["sites"].keys() == sites for each in statuses)
 
     def start_all(self):
         for program in self.programs:

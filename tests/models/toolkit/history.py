@@ -78,6 +78,7 @@ class Fault(Span):
     is_freeze: bool = False
     is_long: bool = False  # longer than a session lasts
     is_outage: bool = False  # a service has no members
+    is_loss: bool = False  # and no log
 
 
 class History:

@@ -113,6 +113,8 @@ class Life:
         return any(fault.is_freeze for fault in self.isolations(span))
 
     def may_lose_session(self, span):
+        if any(fault.is_loss and fault.began < span.ended for fault in self.history.faults):
+            return True
         return self.killed < span.ended or any(fault.is_long for fault in self.isolations(span))
 
     # -- Its membership and its session ---------------------------------------------------------

@@ -74,6 +74,10 @@ class Tool:
     def check(self):
         """Assert the tool's promises of the whole run, which is at rest."""
 
+    def relies_on_the_state(self, call):
+        """Whether the caller has yet to be told, if the service has lost its state."""
+        return call.kind == WRITE and call.has_returned and call.life.session and call.life.is_running
+
     def allows(self, call, error):
         """Whether the manual lets a call end with this error. Each needs its cause."""
         life = call.life

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from vsync import tools
 
-from .test_toolkit import Toolkit
+from .test_toolkit import CHOSEN_TOOLS, Toolkit
 from .tools import TOOLS
 
 REASONS = {
@@ -53,7 +53,7 @@ def test_each_public_call_is_made(monkeypatch):
         missing.add(name)
 
     state = Toolkit()
-    state.start(tools=[*TOOLS], services="ab")
+    state.start(tools=CHOSEN_TOOLS, services="ab")
     rules = [f"{name}.{rule}" for name, tool in TOOLS.items() for rule, method in tool.rules().items() if method.weight]
     state.call(
         before=[(0, "queue.take", {"then": "raise"}), *((0, rule, {}) for rule in rules if rule != "access.close")]

@@ -35,6 +35,7 @@ from .tools import TOOLS
 
 BRIEF, EXCLUDING, LONG = 0.3, 1.6, SESSION_SECONDS + 2  # a node is suspected after 1 s
 TIMEOUTS = [None] * 16 + [0.001, 0.008, 0.02, 0.5]
+CHOSEN_TOOLS = [name for name in TOOLS if name != "session"]
 
 
 @functools.cache
@@ -66,6 +67,7 @@ nodes = st.sampled_from(NODES)
 ranks = st.sampled_from([0, 0, 1, 2])  # the oldest member has the most duties
 services = st.sampled_from("aab")
 sometimes = st.sampled_from([False, False, True])
+mostly = st.sampled_from([False, True, True])
 any_tool = st.sampled_from([name for name, tool in TOOLS.items() for _ in range(tool.weight)])
 few_tools = st.lists(any_tool, min_size=3, max_size=3)
 
@@ -79,13 +81,13 @@ class Toolkit(RuleBasedStateMachine):
         self.system = None
 
     @initialize(
-        tools=st.sampled_from([few_tools] * 39 + [st.permutations([*TOOLS])]).flatmap(lambda each: each),
+        tools=st.sampled_from([few_tools] * 39 + [st.permutations(CHOSEN_TOOLS)]).flatmap(lambda each: each),
         services=st.sampled_from(["a"] * 5 + ["ab"]),
         logs=sometimes,
         sessions=st.booleans(),
         filters=sometimes,
         daemons=sometimes,
-        looks=st.sampled_from([False, True, True]),
+        looks=mostly,
         variant=st.integers(0, 5),
         jitter=st.integers(0, 7),
     )
@@ -94,6 +96,7 @@ class Toolkit(RuleBasedStateMachine):
         options = dict.fromkeys(["logs", "sessions", "daemons", "looks"], False) | options
         self.design = Design(services=services, variant=variant, **options)
         self.any_call = st.sampled_from([*tools, *names]).flatmap(calls_of) if names else st.nothing()
+        names += ["session"] * self.design.sessions
         self.system = Deployment(self.history, self.design, [TOOLS[name] for name in names], jitter)
         self.system.recover()
 
@@ -127,7 +130,7 @@ class Toolkit(RuleBasedStateMachine):
     @fault_rule(
         service=services,
         rank=ranks,
-        mishap=st.sampled_from([None, None, "twice", "twice", "gives up", "successor dies", "predecessor dies"]),
+        mishap=st.sampled_from([None, *["twice"] * 3, "gives up", "successor dies", "predecessor dies"]),
         after=st.sampled_from([0.005, 0.02, 0.035, 0.05]),
     )
     def migrate(self, service="a", rank=0, mishap=None, after=0, before=(), **calls):
@@ -136,6 +139,8 @@ class Toolkit(RuleBasedStateMachine):
         old = self._members(service)[rank]
         other = [life for life in self._members(service) if life is not old][-1]
         program = other.program
+        if "locks" in self.system.tools:
+            old.begin(self.system.tools["locks"], "keep")
         with self.system.fault(f"{other} stops, and comes back to replace {old}"):
             program.may_start.clear()
             self.system.tell(other, Life.stop)
@@ -195,8 +200,12 @@ class Toolkit(RuleBasedStateMachine):
         how=st.sampled_from(["partition", "partition", "split", "freeze", "hang"]),
         seconds=st.sampled_from([EXCLUDING, EXCLUDING, LONG]),
     )
-    def isolate(self, node, how="partition", seconds=EXCLUDING, at_join=(), **calls):
+    def isolate(self, node, how="partition", seconds=EXCLUDING, before=(), busy=(), at_join=(), **calls):
         """A split leaves no majority. In a hang, a daemon keeps running. The last calls begin before the repair."""
+        self.call(before, busy=busy)
+        sessions_last = self.design.sessions and seconds == EXCLUDING
+        if sessions_last:
+            self.call(during=[(node - 1, f"session.{name}", {}) for name in ("write", "write", "give_up")], lag=0.12)
         self.call(**calls)
         isolated, is_freeze = NODES if how == "split" else (node,), how in ("freeze", "hang")
         only = "application" if how == "hang" and self.design.daemons else None
@@ -206,25 +215,27 @@ class Toolkit(RuleBasedStateMachine):
             else:
                 self.system.do(lambda cluster: [cluster.cut(each) for each in isolated])
             self.system.wait(seconds - BRIEF)
+            if sessions_last and how == "partition" and not self.design.logs:  # it has to recognize a repeated write
+                self.system.add_member(node % 3 + 1, self.system.tools["session"].service)
             self.call(during=at_join, lag=BRIEF)
             self._look()
             self.system.do(lambda cluster: cluster.resume(node))
         self._look()
 
     @precondition(lambda self: self.design.logs)
-    @fault_rule(service=services | st.none(), seconds=st.sampled_from([BRIEF, EXCLUDING]), away=st.booleans())
+    @fault_rule(service=st.sampled_from(["a", "b", None]), seconds=st.sampled_from([BRIEF, EXCLUDING]), away=mostly)
     def lose_all(self, service=None, seconds=BRIEF, away=False, **calls):
         """All members of a service die, and its clients live on. Or else all nodes lose power.
 
         If node 3 is ``away`` during the restart, its client cannot say yet which locks it holds.
         """
+        if service and away:
+            calls["busy"] = 4, 1, 3
         self.call(**calls)
         name, isolated = ("all members die", (3,) * away) if service else ("all nodes lose power", ())
         with self.system.fault(name, is_outage=True, isolated=isolated):
             if service:
-                for life in self._members(service):
-                    life.program.may_start.clear()
-                    self.system.tell(life, Life.abort)
+                self._abort_all(service)
                 self.system.wait(BRIEF if away else seconds)
                 if away:
                     self.system.do(lambda cluster: cluster.cut(3))
@@ -238,6 +249,11 @@ class Toolkit(RuleBasedStateMachine):
 
     def _members(self, service):
         return self.history.members(service) or self.history.members("a")
+
+    def _abort_all(self, service):
+        for life in self._members(service):
+            life.program.may_start.clear()
+            self.system.tell(life, Life.abort)
 
     def _restart(self, life):
         with self.system.fault(f"{life} stops"):
@@ -258,6 +274,8 @@ class Toolkit(RuleBasedStateMachine):
                     if sys.exception() is None:  # else the run has failed, or Hypothesis has abandoned it
                         self._rest()
                         self._check()
+                        if not self.design.logs and self.design.variant == 4:
+                            self._lose_the_state()
                         self._shut_down()
                 finally:
                     if error := sys.exception():
@@ -288,6 +306,21 @@ class Toolkit(RuleBasedStateMachine):
                 raise call.error
         for tool in self.system.tools.values():
             tool.check()
+
+    def _lose_the_state(self):
+        """A service without a log begins again empty. The reference models end here, but who relies on it is told."""
+        calls = [(tool, call) for tool in self.system.tools.values() if tool.service == "a" for call in tool.calls()]
+
+        def unaware():
+            return [call for tool, call in calls if tool.relies_on_the_state(call)]
+
+        if unaware():
+            with self.system.fault("all members die, and have no log", is_outage=True, is_loss=True):
+                self._abort_all("a")
+                self.system.wait(BRIEF)
+            assert self.system.wait_until(lambda: not unaware()), f"the callers of {unaware()} are not told of the loss"
+            self.system.wait(SESSION_SECONDS)  # sessions that have only held something may end, too
+            self.system.recover()
 
     def _shut_down(self):
         """All can stop, the clients first, and nothing runs on."""

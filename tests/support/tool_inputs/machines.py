@@ -140,7 +140,7 @@ def locks(random: Random) -> None:
         new = Lock(random.choice(PROCESSES[:2]), random.choice(PATHS), key, writes, number, store, "s")
         new = replace(new, age=random.choice([0, 0, 1, 2]))
         if random.random() < 0.2:
-            new = replace(new, key=random.choice(["", "a"]), writes=False, is_prefix=True)
+            new = replace(new, key=random.choice(["", "a", "b"]), writes=False, is_prefix=True)
         old = random.choice([*present, new])
         match random.choices(["ask", "end", "withdraw", "fail", "join"], [45, 12, 3, 1, 1])[0]:
             case "ask" if len(present) < REQUESTS_MAX and not any(x.descends_from(new) for x in machine.waiting):

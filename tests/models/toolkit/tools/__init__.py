@@ -18,6 +18,7 @@ from . import (
     queues,
     rpc,
     schedulers,
+    sessions,
     stores,
 )
 
@@ -42,5 +43,6 @@ TOOLS = {
         monitors.Monitors,
         launchers.Launchers,
         access.Access,
+        sessions.Sessions,
     )
 }

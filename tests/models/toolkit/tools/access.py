@@ -32,8 +32,9 @@ class Access(Tool):
         if self.is_member(life):
             service.entry(lambda request: True, name="knock")
             service.filter(lambda request: gate.value != "all" or is_exempt(request))
-            tools.check_senders(service, lambda request: gate.value != "clients" or is_exempt(request))
-            tools.check_joins(service, lambda process, credentials: credentials == SECRET)
+            no = [None, False, 0][self.design.variant % 3]  # any answer that is not true
+            tools.check_senders(service, lambda request: gate.value != "clients" or is_exempt(request) or no)
+            tools.check_joins(service, lambda process, credentials: credentials == SECRET or no)
         return gate
 
     @rule(weight=3, to=["all", "clients"], seconds=[0.7, 0.7, SESSION_SECONDS + 3])

@@ -16,9 +16,9 @@ class Boards(Linearizable):
     def attach(self, life, client):
         return tools.Board(client, "board", int)
 
-    @rule(SEND, weight=3, topic=TOPICS, deletes=[False, False, True])
-    async def post(self, call, board, topic, deletes):
-        await board.post(topic, None if deletes else call.id)
+    @rule(SEND, weight=3, topic=TOPICS, value=["id", "id", 0, None])
+    async def post(self, call, board, topic, value):
+        await board.post(topic, _value_of(call))
 
     @rule(SEND, weight=3)
     async def add(self, call, board):
@@ -47,8 +47,9 @@ class Boards(Linearizable):
         values, postings = state
         match call.name:
             case "post":
+                value = _value_of(call)
                 others = [each for each in values if each[0] != call["topic"]]
-                return (tuple(sorted(others + [(call["topic"], call.id)] * (not call["deletes"]))), postings), None
+                return (tuple(sorted(others + [(call["topic"], value)] * (value is not None))), postings), None
             case "add":
                 return (values, (*postings, call.id)), None
             case "remove":
@@ -62,4 +63,9 @@ class Boards(Linearizable):
         for call in self.calls("wait_for"):
             assert call.ended < NEVER or call["topic"] not in self.calls("look")[-1].result, f"{call} is not woken"
             if call.has_returned:
-                assert self.history.calls[call.result]["topic"] == call["topic"], f"{call} returns {call.result}"
+                posted = {_value_of(each) for each in self.calls("post") if each["topic"] == call["topic"]}
+                assert call.result in posted - {None}, f"{call} returns {call.result}"
+
+
+def _value_of(post):
+    return post.id if post["value"] == "id" else post["value"]

@@ -31,11 +31,11 @@ class Configurations(Linearizable):
     def get_busy(self, lives):
         lives[0].begin(self, "set", with_requests=True)
 
-    @rule(WRITE, weight=3, with_requests=BOTH)
-    async def set(self, call, setting, with_requests):
+    @rule(WRITE, weight=3, with_requests=BOTH, zero=[False, False, True])
+    async def set(self, call, setting, with_requests, zero):
         if with_requests:
             self.history.running()[0].begin(self, "request")
-        await setting.set(call.id)
+        await setting.set(0 if zero else call.id)
 
     @rule(PLAIN)
     async def look(self, call, setting):
@@ -49,7 +49,7 @@ class Configurations(Linearizable):
                 await asyncio.sleep(0.003)
 
     def step(self, value, call):
-        return (call.id, None) if call.name == "set" else (value, value)
+        return (0 if call["zero"] else call.id, None) if call.name == "set" else (value, value)
 
     def check(self):
         super().check()

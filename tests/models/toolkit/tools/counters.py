@@ -42,6 +42,13 @@ class Counters(Linearizable):
     async def look(self, call, counter):
         return await counter.get(linearizable=False)
 
+    @rule(READ, weight=0)
+    async def probe(self, call, counter):
+        """A guess is seldom right. And 0 is easily taken for no value."""
+        value = await counter.get()
+        call.life.begin(self, "compare_and_set", expected=value, new=0)
+        return value
+
     def step(self, value, call):
         match call.name:
             case "add":

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import STANDING, Tool, check_holders, rule
+from models.toolkit.reference import STANDING, Mistake, Tool, check_holders, rule
 from vsync import tools
 
 from .locks import SECONDS, check_first_come_first_served, may_lose_lease
@@ -27,9 +28,12 @@ class Elections(Tool):
 
     @rule(weight=4, seconds=SECONDS)
     async def lead(self, call, election, seconds):
-        async with election.lead(call.id, session=call.life.session if self.has_service else None) as token:
-            with self.working(call.life, call, token=token):
-                await asyncio.sleep(seconds)
+        with contextlib.suppress(Mistake):
+            async with election.lead(call.id, session=call.life.session if self.has_service else None) as token:
+                with self.working(call.life, call, token=token):
+                    await asyncio.sleep(seconds)
+                if call.id % 2:
+                    raise Mistake
 
     @rule(weight=2)
     async def leader(self, call, election):

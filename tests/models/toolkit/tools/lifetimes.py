@@ -8,23 +8,24 @@ import itertools
 from typing import NamedTuple
 
 from models.toolkit.history import NEVER, SESSION_SECONDS, Call, Span
-from models.toolkit.reference import PLAIN, READ, WRITE, Linearizable, rule
+from models.toolkit.reference import BOTH, PLAIN, READ, WRITE, Linearizable, rule
 from vsync import tools
 
 KEYS = ["x", "y", "z"]
+RECEIPT = "receipt"  # a key without a lifetime, which is written together with one that has one
 TTL_SECONDS = 2.5
 SLACK_SECONDS = 1.5
 
 
 class Entry(NamedTuple):
     writer: Call
-    origin: Call  # the put that has chosen its lifetime
+    origin: Call | None  # the put that has chosen its lifetime
 
 
 class Lifetimes(Linearizable):
     name = "lifetime"
     weight = 2
-    initial = (None,) * len(KEYS)
+    initial = (None,) * (len(KEYS) + 1)
 
     def attach(self, life, client):
         return tools.Map(client, "lifetimes", int, resume_ttl=self.design.variant > 2)
@@ -32,6 +33,13 @@ class Lifetimes(Linearizable):
     def get_busy(self, lives):
         for life, key in zip(lives, KEYS, strict=True):
             life.begin(self, "put", key=key, lifetime="ttl" if life is lives[1] else "session")
+
+    def follow(self, call):
+        """A key that is chosen at random is mostly absent."""
+        if call is self.calls()[0] and call.name == "put":
+            call.life.begin(self, "renew", key=call["key"], with_receipt=True)
+        else:
+            super().follow(call)
 
     @rule(WRITE, weight=5, key=KEYS, lifetime=["ttl", "session", "session", None])
     async def put(self, call, map, key, lifetime):
@@ -42,10 +50,12 @@ class Lifetimes(Linearizable):
             else:
                 await map.put(key, call.id, ttl=lifetime and TTL_SECONDS)
 
-    @rule(weight=2, key=KEYS)
-    async def renew(self, call, map, key):
+    @rule(weight=2, key=KEYS, with_receipt=BOTH)
+    async def renew(self, call, map, key, with_receipt):
         record = await map.record(key, linearizable=False)
         call.seen.append(record and record.value)
+        if record and with_receipt:
+            return await map.transact({key: record}, {key: call.id, RECEIPT: call.id}, keep_lifetime=True)
         return bool(record) and await map.compare_and_set(key, record, call.id, keep_lifetime=True)
 
     @rule(PLAIN, after=[0, 1, 2])
@@ -55,7 +65,12 @@ class Lifetimes(Linearizable):
 
     @rule(READ, weight=0)
     async def probe(self, call, map):
-        """Watch the keys go, until each that is left may stay for ever."""
+        """Watch the keys go, until each that is left may stay for ever. A client closes its session meanwhile."""
+        client = call.life.system.programs[3].life
+        if client.session:
+            client.begin(self, "put", lifetime="session")
+            await asyncio.sleep(0.2)
+            client.stop()
         while True:
             call.life.begin(self, "look")
             writers = [self.history.calls[value] for value in (await map.scan(linearizable=False)).values()]
@@ -65,13 +80,15 @@ class Lifetimes(Linearizable):
             await asyncio.sleep(0.5)
 
     def step(self, state, call):
-        entries = dict(zip(KEYS, state, strict=True))
+        entries = dict(zip([*KEYS, RECEIPT], state, strict=True))
         values = {key: entry.writer.id for key, entry in entries.items() if entry}
         if call.kind in (READ, PLAIN):
             return state, values
         if call.name == "renew" and call.seen != [values.get(call["key"], "absent")]:
             return state, False
         entries[call["key"]] = Entry(call, self._origin_of(call))
+        if call.arguments.get("with_receipt"):
+            entries[RECEIPT] = Entry(call, None)
         return tuple(entries.values()), call.name == "renew" or None
 
     def meanwhile(self, state, call):
@@ -89,9 +106,9 @@ class Lifetimes(Linearizable):
 
     def _end_of(self, entry):
         """The span of time in which a key has to vanish."""
-        writer, owner, deadline = entry.writer, entry.origin.life, self.history.deadline
-        if not entry.origin["lifetime"]:
+        if not (entry.origin and entry.origin["lifetime"]):
             return Span(began=NEVER)
+        writer, owner, deadline = entry.writer, entry.origin.life, self.history.deadline
         if not self._is_ephemeral(entry.origin):
             earliest = writer.began + TTL_SECONDS
             for fault in self.history.faults:  # time without a majority does not count

@@ -8,7 +8,7 @@ import itertools
 
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Span
-from models.toolkit.reference import Tool, check_holders, rule
+from models.toolkit.reference import Mistake, Tool, check_holders, rule
 from vsync import tools
 
 PERMITS = {"x": 1, "y": 1, "pair": 2, "fragile": 1}
@@ -54,12 +54,24 @@ class Locks(Tool):
     @contextlib.asynccontextmanager
     async def _holding(self, call, locks, name):
         session = None if call.arguments.get("by_lease") else call.life.session
-        async with locks.hold(name, permits=PERMITS[name], free_on_failure=name != "fragile", session=session) as token:
-            with self.working(call.life, call, name, token):
-                yield
+        hold = locks.hold(name, permits=PERMITS[name], free_on_failure=name != "fragile", session=session)
+        with contextlib.suppress(Mistake):
+            async with hold as token:
+                with self.working(call.life, call, name, token):
+                    yield
+                if call.id % 2:  # an error in the block is no failure of its holder
+                    raise Mistake
+
+    def greet(self, life):
+        """After an outage, ask for the lock before its holder may have reclaimed it."""
+        if self.is_member(life) and self.history.has_outage(Span(began=life.began)):
+            life.begin(self, "hold", name=self._busy_lock())
+
+    def _busy_lock(self):
+        return "fragile" if self.design.variant % 3 == 2 else "x"
 
     def get_busy(self, lives):
-        lives[0].begin(self, "contend", name="fragile" if self.design.variant % 3 == 2 else "x")
+        lives[0].begin(self, "contend", name=self._busy_lock())
         lives[1].begin(self, "keep")
 
     @rule(weight=6, name=["x", "x", "pair", "fragile"], seconds=SECONDS, by_lease=[False, False, True])
@@ -146,7 +158,7 @@ class Locks(Tool):
 
     def allows(self, call, error):
         if isinstance(error, tools.Abandoned):
-            return call["name"] == "fragile" and self._may_be_abandoned(call)
+            return call.arguments.get("name") == "fragile" and self._may_be_abandoned(call)
         if isinstance(error, tools.Deadlock):
             rivals = [each for each in self.calls("hold_both") if each["names"][::-1] == call.arguments.get("names")]
             return any(self.until_settled(each).overlaps(call) or each.life.is_hit(each) for each in rivals)

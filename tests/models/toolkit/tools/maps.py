@@ -100,6 +100,9 @@ class Maps(Linearizable):
                 return changes, changes
         return changes, False
 
+    def relies_on_the_state(self, call):
+        return (call.name == "watch" and call.seen and call.ended == NEVER) or super().relies_on_the_state(call)
+
     def check(self):
         """A watch reports each change once and in order. If it is still open, it has reported all."""
         super().check()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import defaultdict
 
 from models.toolkit.history import NEVER
@@ -35,9 +36,21 @@ class Monitors(Tool):
         async with tools.watching(call.life.node, self.service, present=True, **functions):
             await asyncio.Event().wait()
 
+    @rule(weight=0)
+    async def probe(self, call, _):
+        """A group ends, and another gets its name. Without ``present``, just the very first member is not reported."""
+        node, present = call.life.node, bool(self.design.variant % 2)
+        functions = {what: lambda address, what=what: call.seen.append(what) for what in ("joined", "left", "failed")}
+        async with node.spawn() as other, contextlib.AsyncExitStack() as watch:
+            async with other.join("brief"):
+                await watch.enter_async_context(tools.watching(node, "brief", present=present, **functions))
+            async with other.join("brief"):
+                await asyncio.sleep(0.3)
+                assert call.seen == ["joined"] * present + ["left", "joined"], f"{call} reports {call.seen}"
+
     def check(self):
         members = {life.service.me for life in self.history.members(self.service)}
-        for call in self.calls():
+        for call in self.calls("watch"):
             present = set()
             for what, address in call.seen:
                 assert (address in present) != (what == "joined"), f"{call} reports {address} as {what} out of turn"

@@ -29,6 +29,7 @@ class Queues(Tool):
     def get_busy(self, lives):
         lives[1].begin(self, "put")
         lives[0].begin(self, "take", seconds=2.5)
+        lives[2].begin(self, "take", then="give back")  # which a joiner has to know, too
 
     @rule(WRITE, weight=4, priority=[0, 0, 1], delay=[0, 0, 1.5], attempts=[None, 1, 2])
     async def put(self, call, queue, **options):

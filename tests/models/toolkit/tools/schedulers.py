@@ -11,6 +11,7 @@ from vsync import tools
 from .clocks import clock_of
 
 PERIOD_SECONDS = 2
+ACTIONS = ["quick", "slow", "is set again", "raises", "repeats"]
 
 
 class Schedulers(Tool):
@@ -21,7 +22,10 @@ class Schedulers(Tool):
         async def act(id: int):
             call = self.history.calls[id]
             with self.working(life, call, await clock.now()):
-                await asyncio.sleep(0.6 * (call["action"] == "slow"))
+                if call["action"] == "is set again" and len(self.work(call)) == 1:
+                    await asyncio.sleep(0.1)
+                    life.begin(self, "set", key=_key_of(call), when=call.seen[0])
+                await asyncio.sleep(0.6 * (call["action"] in ("slow", "is set again")))
             if call["action"] == "raises":
                 raise tools.LockLost("on purpose")
 
@@ -30,13 +34,13 @@ class Schedulers(Tool):
 
     def get_busy(self, lives):
         lives[0].begin(self, "set", action="slow")
-        lives[1].begin(self, "set", delay=0.5)
+        lives[1].begin(self, "set", delay=0.5, action=["is set again", "raises"][self.design.variant % 2])
 
-    @rule(weight=5, delay=[0, 0.5, 2.5], action=["quick", "slow", "slow", "raises", "repeats"], key=[None, None, "key"])
-    async def set(self, call, handles, delay, action, key):
+    @rule(weight=5, delay=[0, 0.5, 2.5], action=ACTIONS, key=[None, None, "key"])
+    async def set(self, call, handles, delay, action, key, when=None):
         clock, scheduler = handles
-        call.seen.append(await clock.now() + delay)
-        await scheduler.set(key or str(call.id), call.seen[0], call.id, every=PERIOD_SECONDS * (action == "repeats"))
+        call.seen.append(when or await clock.now() + delay)
+        await scheduler.set(_key_of(call), call.seen[0], call.id, every=PERIOD_SECONDS * (action == "repeats"))
 
     @rule(WRITE, key=["key"])
     async def cancel(self, call, handles, key):
@@ -47,7 +51,7 @@ class Schedulers(Tool):
         """Wait until the schedule is empty. An action that repeats is cancelled when it has done so."""
         while pending := await handles[1].pending():
             for each in self.calls("set"):
-                key = each["key"] or str(each.id)
+                key = _key_of(each)
                 is_current = each.seen and key in pending and round(_periods(pending[key], each), 7).is_integer()
                 if each["action"] == "repeats" and len(self.work(each)) > 1 and is_current:
                     assert await handles[1].cancel(key)
@@ -68,7 +72,8 @@ class Schedulers(Tool):
                 assert not is_first_time or first.call.seen <= second.call.seen, f"{first} overtakes {second}"
         for call in self.calls("set"):
             runs, repeats = self.work(call), call["action"] == "repeats"
-            rivals = [each for each in self.calls("set", "cancel") if call["key"] and each["key"] and each is not call]
+            rivals = [each for each in self.calls("set", "cancel") if _key_of(each) == _key_of(call)]
+            rivals.remove(call)
             if call.has_returned and all(each.has_returned and each.ended < call.began for each in rivals):
                 assert any(not run.error for run in runs), f"{call} does not run"
                 assert len(runs) > repeats, f"{call} does not repeat"
@@ -79,6 +84,10 @@ class Schedulers(Tool):
                 for each in rivals:
                     is_replaced = call.has_returned and each.has_returned and call.ended < each.began
                     assert not is_replaced or run.began < each.ended, f"{run} begins after {each}"
+
+
+def _key_of(call):
+    return call["key"] or str(call.id)
 
 
 def _periods(time, call):

@@ -20,6 +20,8 @@ SCRIPTS = [
     "update:z put:z wait delete:x get:x",
     "scan wait scan put:z",
     "scan wait put:y",
+    "scan:x wait wait scan:x",
+    "scan:y wait put:x",
     "put:y wait !",
     "put:x ( put:y delete:x ! ) wait scan",
     "( ( get:y put:y ) get:z ) wait get:y put:x",
@@ -35,8 +37,11 @@ class Stores(Linearizable):
         return tools.Store(client, "first", int), tools.Store(client, "second", int)
 
     def get_busy(self, lives):
-        for life in lives:
-            life.begin(self, "transact", seconds=0.3)
+        """Three writers stand in line. Or a reader keeps a writer out, although another reader comes and goes."""
+        read = ["update", "scan", "get"][self.design.variant % 3]
+        scripts = [f"{read}:x wait wait {read}:x", f"{read}:y", "wait put:x"]
+        for life, script in zip(lives, scripts, strict=True):
+            life.begin(self, "transact", script=SCRIPTS[0] if read == "update" else script, seconds=0.3)
 
     @rule(weight=8, script=SCRIPTS, seconds=[0, 0.3, 1.2])
     async def transact(self, call, stores, script, seconds):
@@ -50,7 +55,7 @@ class Stores(Linearizable):
                     case "put" | "delete":
                         await part.put(key, call.id if verb == "put" else None)
                     case "scan":
-                        reads.append(await part.scan())
+                        reads.append(await part.scan(key))
                     case "wait":
                         await asyncio.sleep(seconds)
                     case "(":
@@ -88,8 +93,8 @@ class Stores(Linearizable):
         return await self.transact(call, stores, script, 0)
 
     def step(self, state, call):
-        def first_store(values):
-            return {key: value for key, value in values.items() if key != "z" and value is not None}
+        def first_store(values, prefix=""):
+            return {key: values[key] for key in "xy" if key.startswith(prefix) and values.get(key) is not None}
 
         if call.name == "look":
             return state, first_store(dict(state))
@@ -102,7 +107,7 @@ class Stores(Linearizable):
                 case "put" | "delete":
                     levels[-1][key] = call.id if verb == "put" else None
                 case "scan":
-                    reads.append(first_store(levels[-1]))
+                    reads.append(first_store(levels[-1], key))
                 case "(":
                     levels.append(levels[-1].copy())
                 case "!":
