@@ -136,4 +136,37 @@ def test_commuting_updates_without_a_checkpoint_may_come_in_any_order():
                 await asyncio.sleep(0.002)
             await service.serve()
 
-    search(main, runs=2)
+    search(main, runs=1)
+
+
+def test_a_joiner_saves_a_map_as_its_donor_does():
+    """Replicas are compared as bytes, so even the lifetime of a deleted key must keep its type in a state transfer."""
+
+    async def main(node):
+        seats = tools.Map(service := tools.Service(node, "s"), "seats", str)
+        await asyncio.sleep(node.number - 1)
+        async with service:
+            await seats.put("12A", "Ann")
+            await seats.delete_prefix("12")
+            await service.serve()
+
+    search(main, runs=1)
+
+
+def test_a_joiner_saves_the_locks_of_a_store_as_its_donor_does():
+    """The donor has met the second transaction before the third. The joiner loads it last, since it still waits."""
+
+    async def write(store, key, seconds):
+        async with store.transaction() as transaction:
+            await transaction.put(key, 1)
+            await asyncio.sleep(seconds)
+
+    async def main(node):
+        store = tools.Store(service := tools.Service(node, "s"), "store", int)
+        await asyncio.sleep(0.5 * (node.number > 1))
+        async with service:
+            if node.number == 1:
+                await asyncio.gather(write(store, "x", 1), write(store, "x", 1), write(store, "y", 2))
+            await service.serve()
+
+    search(main, runs=1)

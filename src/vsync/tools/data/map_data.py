@@ -44,7 +44,7 @@ class Row(Struct, frozen=True, array_like=True, gc=False):
     value: bytes | None
     revision: int
     owner: str = ""
-    ttl: float = 0
+    ttl: float = 0.0  # never an int, which a joiner would load as a float, and then save as other bytes
     following: int | None = None  # how many further changes its transaction has made; an older release does not say
     passed_ms: int | None = None  # only in a checkpoint: how much of a long ``ttl`` has passed
 
@@ -287,7 +287,7 @@ class MapData:
         for number, key in enumerate(keys, 1):
             self._change(key, None, following=len(keys) - number)
 
-    def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0, *, following: int = 0) -> None:
+    def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0.0, *, following: int = 0) -> None:
         if (old := self.rows.get(key)) and old.owner:
             self.owners[old.owner].remove(key)
             if not self.owners[old.owner]:
