@@ -81,6 +81,14 @@ class Fault(Span):
     is_loss: bool = False  # and no log
 
 
+@record
+class Closure(Span):
+    """A time in which a service may have refused requests."""
+
+    service: str
+    to: str  # "all", or "clients"
+
+
 class History:
     def __init__(self):
         self.clock = lambda: 0.0
@@ -88,7 +96,8 @@ class History:
         self.calls: list[Call] = []
         self.work: list[Work] = []
         self.faults: list[Fault] = []
-        self.closures: list[Span] = []  # when a filter may have refused requests
+        self.closures: list[Closure] = []
+        self.clock_errors: dict[object, float] = {}  # the greatest that each `Clock` has stated
         self._latest = 0.0
 
     def now(self):
@@ -108,9 +117,6 @@ class History:
 
     def has_outage(self, span):
         return any(fault.is_outage for fault in self.faults_in(span))
-
-    def was_closed(self, span):
-        return any(closure.overlaps(span) for closure in self.closures)
 
     def deadline(self, since, seconds):
         """When so many seconds in a row have passed without a fault. Progress is promised only for such times."""

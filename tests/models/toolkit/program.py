@@ -135,7 +135,9 @@ class Life:
     def _may_fail(self):
         end = Span(began=min(self.ended, self.left), ended=self.left)
         if self.began == NEVER and self.predecessor and self.predecessor.is_hit(end):
-            return True
+            return isinstance(self.error, tools.CallFailed)
+        if self.killed == NEVER and not isinstance(self.error, vsync.Excluded):
+            return False
         return self.may_lose_session(end) if self.session and self.began < NEVER else self.is_hit(end)
 
     def _membership(self):

@@ -82,16 +82,26 @@ class Tool:
         """Whether the manual lets a call end with this error. Each needs its cause."""
         life = call.life
         if isinstance(error, tools.EntryFailed):
-            return self.history.was_closed(call)
+            return is_refusal(error) and self.was_closed(life, call)
         if life.killed < call.ended or (life.ended < call.ended and isinstance(error, vsync.Excluded)):
             return True
-        if "earlier multicasts may be lost" in str(error) and not (life.session and call.kind == WRITE):
-            return life.is_hit(Span(began=life.created, ended=call.ended))
         if life.session and self.is_repeated:
             return isinstance(error, vsync.Excluded) and life.may_lose_session(call)
+        if self.tells_of_an_exclusion(call, error):
+            return True
         if isinstance(error, tools.Unanswered):
             return self.history.has_outage(call)
         return isinstance(error, vsync.Excluded) and life.is_hit(call)
+
+    def tells_of_an_exclusion(self, call, error):
+        """Outside a session, the first request after an exclusion may raise, however much later it is made."""
+        so_far = Span(began=call.life.created, ended=call.ended)
+        return "earlier multicasts may be lost" in str(error) and call.life.is_hit(so_far)
+
+    def was_closed(self, life, span):
+        """Whether the service may have refused a program. Until a member has rejoined, it is a client."""
+        closures = [each for each in self.history.closures if each.service == self.service and each.overlaps(span)]
+        return any(each.to == "all" or not self.is_member(life) or life.is_hit(span) for each in closures)
 
     def calls(self, *names):
         return [call for call in self.history.calls if call.tool == self.name and (call.name in names or not names)]
@@ -114,7 +124,7 @@ class Tool:
     def is_sure(self, call):
         """Whether a call that does not wait has to take effect."""
         span = self.until_settled(call)
-        may_be_lost = call.life.is_hit(span) or self.history.has_outage(span) or self.history.was_closed(span)
+        may_be_lost = call.life.is_hit(span) or self.history.has_outage(span) or self.was_closed(call.life, span)
         return call.has_returned and not may_be_lost
 
     @contextlib.contextmanager
@@ -183,7 +193,8 @@ class Linearizable(Tool):
 
     def _has_waited(self, call):
         """A session waits for a write of the kind SEND, but only logs its refusal."""
-        return call.has_returned and (call.kind != SEND or (call.life.session and not self.history.was_closed(call)))
+        life = call.life
+        return call.has_returned and (call.kind != SEND or (life.session and not self.was_closed(life, call)))
 
     def _precedes(self, a, b):
         """Whether a call has to take effect before a later one, if at all."""
@@ -195,6 +206,10 @@ class Linearizable(Tool):
         if self._has_waited(a) or (is_same and self.is_sure(a)):
             return a.ended < b.began
         return a.ended < NEVER and self.history.deadline(a.ended, 1) < b.began
+
+
+def is_refusal(error):
+    return "a filter refused" in str(error) or "is not trusted with" in str(error)
 
 
 def check_one_order(sequences):

@@ -18,13 +18,14 @@ import asyncio
 import functools
 import itertools
 import sys
+import traceback
 
 import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 import vsync
-from models.api.searching import search
+from models.api.searching import RUNS_PER_SEARCH, search
 from support import effort
 
 from .deployment import NODES, Deployment
@@ -33,6 +34,8 @@ from .program import Design, Life
 from .reference import BUSY_SECONDS
 from .tools import TOOLS
 
+RUNS = effort.runs(9, 100)
+RUNS_PER_TEST = 2 * RUNS_PER_SEARCH  # this leaves most of a test's time limit for shrinking a failure
 BRIEF, EXCLUDING, LONG = 0.3, 1.6, SESSION_SECONDS + 2  # a node is suspected after 1 s
 TIMEOUTS = [None] * 16 + [0.001, 0.008, 0.02, 0.5]
 CHOSEN_TOOLS = [name for name in TOOLS if name != "session"]
@@ -302,7 +305,7 @@ class Toolkit(RuleBasedStateMachine):
                 assert self.system.tools[call.tool].allows(call, call.error), f"{call} raises {call.error!r}"
             elif isinstance(call.error, asyncio.CancelledError):
                 assert min(call.life.ended, call.life.killed) < call.ended, f"{call} is cancelled by nobody"
-            elif call.error and not isinstance(call.error, TimeoutError):
+            elif call.error and not _is_own_timeout(call.error):
                 raise call.error
         for tool in self.system.tools.values():
             tool.check()
@@ -339,7 +342,14 @@ class Toolkit(RuleBasedStateMachine):
         assert is_tidy, f"these tasks are left over: {self.system.tasks_of_tools()}"
 
 
+def _is_own_timeout(error):
+    """Only the program gives up. No tool raises a `TimeoutError` of its own."""
+    modules = [frame.f_globals["__name__"] for frame, _ in traceback.walk_tb(error.__traceback__)]
+    return isinstance(error, TimeoutError) and not modules[-2].startswith("vsync")
+
+
 @pytest.mark.main
-def test_the_toolkit():
+@pytest.mark.parametrize("start", range(0, RUNS, RUNS_PER_TEST))
+def test_the_toolkit(start):
     """Every promise of every tool holds in every run."""
-    search(Toolkit, effort.seed(), effort.runs(9, 100))
+    search(Toolkit, effort.seed() + start, min(RUNS_PER_TEST, RUNS - start))

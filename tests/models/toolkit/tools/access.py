@@ -7,7 +7,7 @@ import contextlib
 import itertools
 
 import vsync
-from models.toolkit.history import NEVER, SESSION_SECONDS, Span
+from models.toolkit.history import NEVER, SESSION_SECONDS, Closure
 from models.toolkit.program import SECRET
 from models.toolkit.reference import BOTH, WRITE, Tool, rule
 from vsync import tools
@@ -40,7 +40,7 @@ class Access(Tool):
     @rule(weight=3, to=["all", "clients"], seconds=[0.7, 0.7, SESSION_SECONDS + 3])
     async def close(self, call, gate, to, seconds):
         if not self._is_closed():
-            self.history.closures.append(Span(began=self.history.now()))
+            self.history.closures.append(Closure(began=self.history.now(), service=self.service, to=to))
             await gate.set(to)
             with self.working(call.life, call, to):
                 await asyncio.sleep(seconds)

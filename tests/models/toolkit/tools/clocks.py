@@ -13,7 +13,15 @@ from vsync import tools
 def clock_of(life, client):
     """The hosts' clocks are far apart, except where all members may fail, and the service's time with them."""
     skew, loop = 0 if life.system.design.logs else 1000 * life.program.node, asyncio.get_running_loop()
-    return life.shared(tools.Clock, client, every=2, local=lambda: loop.time() + skew)
+    errors = life.history.clock_errors
+
+    def local():
+        if clock.error < NEVER:
+            errors[clock] = max(errors.get(clock, 0), clock.error)
+        return loop.time() + skew
+
+    clock = life.shared(tools.Clock, client, every=2, local=local)
+    return clock
 
 
 class Clocks(Tool):
@@ -55,8 +63,9 @@ class Clocks(Tool):
         return [each.value for each in readings]
 
     def _tolerance(self):
-        """A correction errs by half its round trip at most, which a fault can stretch."""
-        return 0.05 + sum(fault.ended - fault.began for fault in self.history.faults) / 2
+        """A clock is as accurate as it says: to half a round trip, which a fault can stretch. The errors add up."""
+        stretched = 0.05 + sum(fault.ended - fault.began for fault in self.history.faults) / 2
+        return min(stretched, sum(self.history.clock_errors.values()))
 
     def check(self):
         assert max(self.offsets) - min(self.offsets) < 2 * self._tolerance(), f"the clocks differ: {self.offsets}"

@@ -51,13 +51,16 @@ class Elections(Tool):
         assert await election.leader() is None, "a leader is left over"
 
     def allows(self, call, error):
+        if isinstance(error, tools.CallFailed) and not self.has_service:
+            return False
         by_lease = not (self.has_service and call.life.session)
         return (by_lease and may_lose_lease(self, call, error)) or super().allows(call, error)
 
     def check(self):
         terms = self.work()
         check_holders(terms)
-        check_first_come_first_served(self.history, [each for each in terms if self._stands_at_once(each.call)])
+        in_line = [each for each in terms if self._stands_at_once(each.call)]
+        check_first_come_first_served(self.history, in_line, lambda call: self.has_service and call.life.session)
         tokens = {term.call.id: term.token for term in terms}
         for call in self.calls("leader", "observe"):
             leaders = [each for each in call.seen if each]

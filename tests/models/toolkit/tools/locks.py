@@ -16,18 +16,21 @@ SECONDS = [0.02, 0.7, 2.5]
 ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
 
 
-def check_first_come_first_served(history, holds):
+def check_first_come_first_served(history, holds, has_session):
+    """A waiter's place in line lasts as long as its session. Without one, it ends with an exclusion."""
     for first, second in itertools.combinations(holds, 2):
         waiting = Span(began=second.call.began - SESSION_SECONDS, ended=second.began)
-        if not (second.life.is_hit(second.call) or history.has_outage(waiting) or history.was_closed(waiting)):
+        may_lose_place = second.life.is_hit(second.call) and not has_session(second.call)
+        if not (may_lose_place or history.has_outage(waiting)):
             arrived = history.deadline(second.call.began, ARRIVAL_SECONDS)
             assert first.call.began < arrived, f"{first.call} overtakes {second.call}"
 
 
 def may_lose_lease(tool, call, error):
     """Whether a lock without a session may end, or be refused, with this error."""
-    is_lost = isinstance(error, vsync.Excluded | tools.Unanswered)
-    return is_lost and (call.life.is_hit(call) or tool.history.has_outage(call))
+    if tool.history.has_outage(call) and isinstance(error, tools.LockLost | tools.Unanswered):
+        return True
+    return (isinstance(error, vsync.Excluded) and call.life.is_hit(call)) or tool.tells_of_an_exclusion(call, error)
 
 
 class Locks(Tool):
@@ -154,14 +157,22 @@ class Locks(Tool):
 
     def _may_be_abandoned(self, call):
         users = [each for each in self.calls() if each.arguments.get("name") == "fragile" and each.began < call.ended]
+        if any(self.work(each) and isinstance(each.error, tools.LockLost) for each in users):
+            return True  # its block is half done, even if its session was closed on purpose
         return any(each.life.is_hit(self.until_settled(each)) or self.history.has_outage(each) for each in users)
+
+    def _until_released(self, call):
+        """The claims of a failed process stay until its session expires."""
+        if call.life.session and call.life.is_hit(self.until_settled(call)):
+            return Span(began=call.began, ended=self.history.deadline(call.ended, SESSION_SECONDS + 1))
+        return self.until_settled(call)
 
     def allows(self, call, error):
         if isinstance(error, tools.Abandoned):
             return call.arguments.get("name") == "fragile" and self._may_be_abandoned(call)
         if isinstance(error, tools.Deadlock):
             rivals = [each for each in self.calls("hold_both") if each["names"][::-1] == call.arguments.get("names")]
-            return any(self.until_settled(each).overlaps(call) or each.life.is_hit(each) for each in rivals)
+            return any(self._until_released(each).overlaps(call) for each in rivals)
         if call.name == "hold_as_a_client" and isinstance(error, tools.Unanswered) and call.life.ended < call.ended:
             return self.is_member(call.life)  # its place in line ends with its membership, too
         by_lease = call.arguments.get("by_lease") or not call.life.session
@@ -171,7 +182,8 @@ class Locks(Tool):
         holds = {name: [each for each in self.work() if each.subject == name] for name in PERMITS}
         for name, permits in PERMITS.items():
             check_holders(holds[name], permits)
-        check_first_come_first_served(self.history, [each for each in holds["x"] if each.call.name == "hold"])
+        in_line = [each for each in holds["x"] if each.call.name == "hold"]
+        check_first_come_first_served(self.history, in_line, lambda call: call.life.session and not call["by_lease"])
         for first, second in itertools.pairwise(holds["fragile"]):
             has_failed = first.error and (
                 first.life.killed < first.ended or isinstance(first.call.error, tools.LockLost)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import itertools
 from collections import defaultdict
 
@@ -28,7 +27,7 @@ class Membership(Tool):
             self.sizes[life] = len(service.group.view.members)
             restarts = sum(fault.is_outage and fault.began < life.created for fault in self.history.faults)
             key = restarts, service.group.view.number, service.group.view.members  # the last two repeat after a restart
-            self.states[key].setdefault(life, _decoded(service.save()))
+            self.states[key].setdefault(life, msgspec.msgpack.decode(service.save()))
 
         if self.is_member(life):
             service.on_view(note)
@@ -44,9 +43,9 @@ class Membership(Tool):
         assert len({life.service.members for life in members}) == 1, f"{members} disagree on their ranks"
         for states in self.states.values():
             for (one, first), (other, second) in itertools.pairwise(states.items()):
-                for name in sorted(first.keys() & second.keys()):
-                    assert first[name] == second[name], (
-                        f"in one view, {one} and {other} differ in {name!r}: {first[name]} against {second[name]}"
+                for name in sorted(first | second):
+                    assert first.get(name) == second.get(name), (
+                        f"{one} and {other} differ in {name!r}: {first.get(name)} against {second.get(name)}"
                     )
         for life, rankings in self.rankings.items():
             if life.predecessor and life.began < NEVER:
@@ -61,16 +60,3 @@ class Membership(Tool):
                 assert changed == [old], f"the migration to {life} turns the ranks {before} into {after}"
             if old not in after:
                 break
-
-
-def _decoded(value):
-    """A saved state has MessagePack within MessagePack, and equal values may have different encodings."""
-    match value:
-        case bytes():
-            with contextlib.suppress(msgspec.DecodeError):
-                return _decoded(msgspec.msgpack.decode(value))
-        case list():
-            return [*map(_decoded, value)]
-        case dict():
-            return {key: _decoded(each) for key, each in value.items()}
-    return value

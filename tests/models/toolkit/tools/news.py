@@ -29,6 +29,9 @@ class News(Tool):
                 async for posting in postings:
                     call.seen.append(posting.body)
 
+    def was_closed(self, life, span):
+        return False  # news needs no service
+
     def check(self):
         calls = self.history.calls
         check_one_order({each: [id for id in each.seen if calls[id]["ordered"]] for each in self.calls("subscribe")})

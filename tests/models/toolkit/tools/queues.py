@@ -86,6 +86,8 @@ class Queues(Tool):
     def _is_doubtful(self, take):
         """Whether a worker may have had a job without knowing it, or has ended one without the members knowing."""
         span = self.until_settled(take)
+        if take.life.session:
+            return take.error and take.life.may_lose_session(span)
         return take.error and (take.life.is_hit(span) or self.history.has_outage(span))
 
     def _failures(self, id, before):

@@ -8,7 +8,7 @@ from collections import defaultdict
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import BOTH, Tool, check_one_order, rule
+from models.toolkit.reference import BOTH, Tool, check_one_order, is_refusal, rule
 from vsync import tools
 
 #: What the members do, by rank: Reply, be Slow, Defer, send a Null reply, or answer with an Error.
@@ -101,9 +101,9 @@ class Rpc(Tool):
         """It may still be getting its state."""
         node = call.life.node
         for member in (await node.lookup(self.service))[-1:]:
-            with contextlib.suppress(tools.Unanswered):  # it has left
-                replies = await tools.Destinations(node, [(self.service, member)]).ask("plain", (call.id, 0))
-                assert {reply.sender for reply in replies} <= {member}
+            call.seen.append(member)
+            replies = await tools.Destinations(node, [(self.service, member)]).ask("plain", (call.id, 0))
+            assert {reply.sender for reply in replies} <= {member}
 
     @rule()
     async def signal(self, call, client):
@@ -119,6 +119,8 @@ class Rpc(Tool):
     def allows(self, call, error):
         if call.name == "ask" and isinstance(error, tools.CallFailed) and error.replies.members:
             return True  # `_check_replies` decides
+        if call.name == "ask_the_youngest" and isinstance(error, tools.Unanswered):
+            return self.history.faults_in(call) and all([each.service.me] != call.seen for each in self.witnesses(call))
         return super().allows(call, error)
 
     def check(self):
@@ -139,7 +141,8 @@ class Rpc(Tool):
             for life in self.witnesses(call) if call.has_returned else ():
                 assert any(call.began < time < call.ended for time in self.signals[life]), f"{life} misses {call}"
         for call in self.calls("ask"):
-            if (call.has_returned or isinstance(call.error, tools.CallFailed)) and not self.history.was_closed(call):
+            is_refused = is_refusal(call.error) and self.was_closed(call.life, call)
+            if (call.has_returned or isinstance(call.error, tools.CallFailed)) and not is_refused:
                 self._check_replies(call, call.error.replies if call.error else call.result)
 
     def _check_replies(self, call, replies):

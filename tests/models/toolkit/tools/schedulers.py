@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 
+import vsync
 from models.toolkit.reference import WRITE, Tool, rule
 from vsync import tools
 
@@ -16,7 +17,6 @@ ACTIONS = ["quick", "slow", "is set again", "raises", "repeats"]
 
 class Schedulers(Tool):
     name = "scheduler"
-    is_repeated = False  # since the clock of a member is not
 
     def attach(self, life, client):
         async def act(id: int):
@@ -58,6 +58,13 @@ class Schedulers(Tool):
                     break
             else:
                 await asyncio.sleep(1)
+
+    def allows(self, call, error):
+        """The clock of a member raises until that has rejoined, even in a session."""
+        reads_the_clock = call.name == "set" and not call.seen and self.is_member(call.life)
+        if reads_the_clock and isinstance(error, vsync.Excluded) and call.life.is_hit(call):
+            return True
+        return super().allows(call, error)
 
     def check(self):
         healthy = [run for run in self.work() if not run.life.is_hit(self.until_settled(run))]

@@ -77,10 +77,11 @@ class Stores(Linearizable):
     @rule(script=["put:z !"])
     async def wait_for_itself(self, call, stores, script):
         """A client's snapshot is a second transaction. It has to be refused, or it would hang."""
-        with contextlib.suppress(Mistake, vsync.Refused):
+        with contextlib.suppress(Mistake):
             async with stores[0].transaction() as transaction:
                 await transaction.on(stores[1]).put("z", call.id)
-                await stores[1].snapshot()
+                with contextlib.suppress(vsync.Refused):
+                    await stores[1].snapshot()
                 raise Mistake
         return []
 

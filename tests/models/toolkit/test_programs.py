@@ -1,0 +1,16 @@
+"""Short forms of the programs with which searches have failed."""
+
+from __future__ import annotations
+
+from vsync import tools
+
+from .test_toolkit import Toolkit
+
+
+def test_closing_a_session_under_a_block_abandons_its_lock():
+    """The block is interrupted, so with `free_on_failure=False` the waiters must be told."""
+    state = Toolkit()
+    state.start(tools=["locks"], sessions=True)
+    state.stop(3, before=[(3, "locks.contend", {"name": "fragile"})])
+    state.teardown()
+    assert any(isinstance(call.error, tools.Abandoned) for call in state.history.calls)
