@@ -346,3 +346,17 @@ def test_a_backup_is_read_in_pieces_and_its_names_as_far_as_it_goes(monkeypatch)
     for other in (data.replace(b'"version": 1', b'"version": 2'), data.replace(b"vsync", b"other")):
         path.write_bytes(other)
         assert BackupReader(path).names() == []
+
+
+def test_a_disk_that_was_put_back_and_started_does_not_replace_a_later_backup():
+    put_back = directory("put back", {"s": restarted(mark(1, 2), 2, "b", sufficed=True)})
+    with pytest.raises(Refused, match="different histories"):
+        restore(put_back, backup("backup", {"s": mark(1, 9)}))
+    assert restore(put_back, directory("unacknowledged", {"s": mark(1, 3)})).services == {"s": 2}
+
+
+def test_the_other_side_of_a_forced_quorum_is_not_skipped_for_having_fewer_updates():
+    forced = directory("forced", {"s": replace(restarted(mark(4, 20), 100, "a forced quorum", sufficed=True), era=100)})
+    with pytest.raises(Refused, match="different histories"):
+        restore(forced, directory("continued", {"s": Mark(1, 4, 9, nodes=("b", "c"))}))
+    assert restore(forced, directory("failed", {"s": Mark(1, 3, 1, nodes=("a", "b", "c"))})).services == {"s": 20}

@@ -14,6 +14,7 @@ import functools
 import os
 import time
 from collections.abc import AsyncGenerator, Generator, Iterable
+from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
@@ -42,6 +43,7 @@ from vsync.node.values.watermark_names import (
     logged_services,
 )
 from vsync.tools.durability.backups import Contents
+from vsync.tools.durability.log_writer import FORCED_QUORUM
 from vsync.tools.logs.backup_format import BackupReader
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import Batch, LogFile
@@ -222,17 +224,28 @@ def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss
             best = marks[name]
             if mark.starts == best.starts:
                 is_lost = mark.updates > 0 and not may_be_same_start(mark, best)
+            elif is_ahead(mark, best):
+                # A backup does not record which views were covered, so all its updates count as acknowledged.
+                is_lost = not source.is_directory or fate_of(mark, best, Known()) is not Fate.UNACKNOWLEDGED
             else:
-                is_lost = is_ahead(mark, best) and fate_of(mark, best, Known()) is not Fate.UNACKNOWLEDGED
+                is_lost = _is_of_evicted_side(mark, best)
             # Whoever accepts a loss does not mean the greater part, unless a new era has given that up.
             is_accepted = accept_loss and (best.updates >= mark.updates or best.era > mark.era)
             if is_lost and not is_accepted:
                 other = next(each.path for each in sources if each.marks.get(name) == best)
                 raise Refused(
                     f"nothing was restored, because {name!r} has different histories in {source.path} (updates: "
-                    f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty disk, "
-                    "a forced quorum or a forced recovery: leave out the one that you do not want"
+                    f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty or "
+                    "outdated disk, a forced quorum or a forced recovery: leave out the one that you do not want"
                 )
+
+
+def _is_of_evicted_side(mark: Mark, best: Mark) -> bool:
+    """Both sides of a forced quorum install a view with the next number, and count their own updates in it."""
+    return mark.nodes != best.nodes and any(
+        after.starter == FORCED_QUORUM and may_be_same_start(mark, before) and mark.view == before.view
+        for before, after in pairwise((*best.restarts, best))
+    )
 
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
