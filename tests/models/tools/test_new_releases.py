@@ -6,8 +6,9 @@ from datetime import datetime
 
 import pytest
 
-from vsync import StorageError, tools
+from vsync import Node, StorageError, tools
 from vsync.testing import simulate
+from vsync.testing.local import free_addresses
 from vsync.tools.durability import checkpoints
 
 
@@ -320,3 +321,30 @@ def test_a_clean_stop_does_not_replay_the_log_on_the_live_data(is_one_object):
         assert program.at[1].data.count(b"1") == 1
 
     (program := Program(build)).run(steps, 1)
+
+
+class Pairs(Stamps):
+    def update(self, exits: bool):
+        self.append(b"debit")
+        if exits:
+            raise SystemExit  # as a signal handler may
+        self.append(b"credit")
+
+
+@pytest.mark.parametrize("has_filter", [False, True])
+def test_a_stop_does_not_store_an_update_that_an_exit_has_interrupted(has_filter, tmp_path):
+    async def main(exits):
+        async with Node(address=address, cluster=[address], directory=str(tmp_path)) as node:
+            pairs = tools.Replicated(service := tools.Service(node, "s"), "x", Pairs)
+            if has_filter:  # updates are then not applied in batches
+                service.filter(lambda request: None)
+            tools.Recovery(service)
+            async with service:
+                await pairs.update(False)
+                await pairs.update(exits)
+                return pairs.data
+
+    (address,) = free_addresses(1)
+    with pytest.raises(SystemExit):
+        asyncio.run(main(exits=True))
+    assert asyncio.run(main(exits=False)) == [b"debit", b"credit"] * 3

@@ -74,7 +74,8 @@ async def _compact(writer: LogWriter, file: LogFile) -> str:
     if not writer.written:  # this may already be the next release
         return "the member has not joined"
     staging = Staging(file)
-    if _content(log.mark) == _content(writer.with_tools(writer.mark)):
+    are_intact = not any(replica.was_interrupted for replica in replicas.values())
+    if are_intact and _content(log.mark) == _content(writer.with_tools(writer.mark)):
         for name, replica in member.states.replicas_in_use.items():
             chunks, _ = await replica.checkpoint()
             await staging.add_item(name, chunks)
