@@ -173,3 +173,28 @@ def test_an_exclusion_that_any_read_has_raised_is_not_raised_again(source):
                 return await node.lookup("outer")
 
     assert simulate(main, nodes=1).results == {1: ()}
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("program", ["new", "client", "told", "member"])
+def test_has_majority_returns_without_a_call_unless_that_would_hide_a_lost_group(program, daemons):
+    """A program that waits for it makes no call that would start its next process."""
+
+    async def main(node):
+        async with node.spawn() as other, contextlib.AsyncExitStack() as blocks:
+            if program == "client":
+                await other.ready()
+                other._process.line.fail("it is too slow")
+            elif program != "new":
+                group = await blocks.enter_async_context(other.join("g"))
+                await node.kill("g")
+            if program == "told":
+                with pytest.raises(vsync.Excluded):
+                    await group.flush()
+                await blocks.aclose()
+            for _ in range(3):
+                await asyncio.sleep(1)
+                has_majority = other.has_majority
+            return has_majority
+
+    assert simulate(main, nodes=1, daemons=daemons, seconds=9).results == {1: program != "member"}

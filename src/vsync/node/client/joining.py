@@ -172,7 +172,8 @@ async def _join_until_loaded(
             if failures[membership.donor] >= FAILED_TRANSFERS_MAX:
                 raise Refused(
                     f"cannot join {call.group!r}: the transfer of its state from {membership.donor} has failed "
-                    f"{FAILED_TRANSFERS_MAX} times. Check its save(), its log, and the connection to its node"
+                    f"{FAILED_TRANSFERS_MAX} times. Check its save(), its log, and the connection to its node. "
+                    "If load() is slow, raise unread_seconds_max at all nodes"
                 )
         await asyncio.sleep(random.uniform(RETRY_SECONDS, min(attempt * RETRY_SECONDS, RETRY_SECONDS_MAX)))
     raise AssertionError("there is no last attempt")
