@@ -14,3 +14,14 @@ def test_closing_a_session_under_a_block_abandons_its_lock():
     state.stop(3, before=[(3, "locks.contend", {"name": "fragile"})])
     state.teardown()
     assert any(isinstance(call.error, tools.Abandoned) for call in state.history.calls)
+
+
+def test_an_action_is_unanswered_once_all_that_got_its_request_have_failed():
+    """The service has members throughout, but the later ones are no cohorts of this request."""
+    state = Toolkit()
+    state.start(tools=["cohorts"])
+    state.call(before=[(3, "cohorts.act", {"seconds": 1})])
+    for _ in range(3):
+        state.abort()
+    state.teardown()
+    assert isinstance(state.history.calls[0].error, tools.Unanswered)

@@ -63,6 +63,11 @@ class Cohorts(Tool):
         if isinstance(error, tools.EntryFailed) and call["entry"] == "at most once" and "unknown" in str(error):
             members = [life for life in self.history.lives if self.is_member(life) and call.began < life.left + 2]
             return any(life.is_hit(call) or life.began == NEVER for life in members)
+        if isinstance(error, tools.Unanswered) and not self.witnesses(
+            call
+        ):  # later members are no cohorts of a request
+            has_lost_its_coordinator = any(run.life.is_hit(call) for run in self.work(call))
+            return has_lost_its_coordinator or super().allows(call, error)
         return super().allows(call, error)
 
     def check(self):
