@@ -242,8 +242,8 @@ def test_calls_that_were_held_back_are_sent_in_order_when_the_stall_ends() -> No
         await asyncio.sleep(3)
         for number in (2, 3):
             members[number][0].stop()
-        await asyncio.sleep(1)
-        counter = members[1][1]
+        service, counter = members[1]
+        await service.until(lambda: len(service.members) == 1)
         for call in [counter.add, counter.get] * 2 * ABANDONED_MAX:
             with pytest.raises(TimeoutError):
                 await asyncio.wait_for(call(), 0.05)
