@@ -7,6 +7,7 @@ lets the event happen, and releases the call. The member is at node "a"; the clu
 import asyncio
 import contextlib
 import inspect
+import logging
 from collections import defaultdict
 from types import SimpleNamespace
 
@@ -342,7 +343,9 @@ class ScriptedMember(MemberInterface):
         self.states = _ScriptedStates(self, world)
         self.dispatcher = SimpleNamespace(applied=0)
         self.log = SimpleNamespace(
-            warning=lambda event, **fields: world.note("warning", event, fields), info=noting("info")
+            warning=lambda event, **fields: world.note("warning", event, fields),
+            info=noting("info"),
+            write=lambda level, event, **fields: world.note(logging.getLevelName(level).lower(), event, fields),
         )
         self.waiters = SimpleNamespace(wake=world._wake)
         self.entries = SimpleNamespace(required={}, filters=[])

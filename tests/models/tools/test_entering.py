@@ -128,6 +128,8 @@ async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(wor
     await world.start()
     world.waiting = {B: BEHIND}
     await world.settle(1)
+    assert ([fields["nodes"] for _, fields in world.calls["info"]], world.warnings()) == ([["c"]], [])
+    await world.settle(10)
     world.waiting[C] = BEHIND
     await world.settle(1)
     world.waiting[C] = LATEST
