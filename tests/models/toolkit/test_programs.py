@@ -25,3 +25,12 @@ def test_an_action_is_unanswered_once_all_that_got_its_request_have_failed():
         state.abort()
     state.teardown()
     assert isinstance(state.history.calls[0].error, tools.Unanswered)
+
+
+def test_a_gate_that_closes_during_a_transaction_refuses_its_next_lock():
+    """That refusal has words of its own."""
+    state = Toolkit()
+    state.start(tools=["store"], filters=True)
+    state.call(before=[(3, "store.transact", {"script": "wait put:x", "seconds": 0.3}), (0, "access.close", {})])
+    state.teardown()
+    assert "cannot lock" in str(state.history.calls[0].error)
