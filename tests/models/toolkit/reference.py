@@ -209,7 +209,7 @@ class Linearizable(Tool):
 
 
 def is_refusal(error):
-    return any(words in str(error) for words in ("a filter refused", "is not trusted with", "refuses 'use locks'"))
+    return "a filter " in str(error) or "is not trusted with" in str(error)
 
 
 def check_one_order(sequences):
