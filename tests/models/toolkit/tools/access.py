@@ -12,9 +12,13 @@ from models.toolkit.program import SECRET
 from models.toolkit.reference import BOTH, WRITE, Tool, rule
 from vsync import tools
 
+from .locks import member_or_client, raising
+
 #: Rules that ask for something new, besides all of the kind WRITE.
 CHECKED = {"store.transact", "locks.hold", "locks.keep", "cohorts.act", "rpc.ask", "access.knock"}
 UNFILTERED_AT_MEMBERS = {"locks", "store", "configuration"}
+#: What a filter may return. A method that nobody has called is no answer, and an unknown name makes the filter raise.
+VERDICTS = {"none": None, "one": 1, "zero": 0, "method": "".isdigit}
 
 
 class Access(Tool):
@@ -28,13 +32,28 @@ class Access(Tool):
         def is_exempt(request):
             return "gate" in request.entry or request.entry == "migrate"
 
+        def judge(request):
+            if request.entry != "plead":
+                return None
+            return request.reply("filter") if request.body == "answer" else VERDICTS[request.body]
+
+        def serve(request):
+            self.calls("plead")[0].seen.append(request.body)
+            return "entry"
+
+        def admits(process, credentials):
+            answer = credentials == SECRET or no
+            return asyncio.sleep(0, answer) if self.design.variant % 2 else answer
+
         gate = tools.Configuration(service, "gate", str, "nobody")
         if self.is_member(life):
             service.entry(lambda request: True, name="knock")
             service.filter(lambda request: gate.value != "all" or is_exempt(request))
             no = [None, False, 0][self.design.variant % 3]  # any answer that is not true
             tools.check_senders(service, lambda request: gate.value != "clients" or is_exempt(request) or no)
-            tools.check_joins(service, lambda process, credentials: credentials == SECRET or no)
+            tools.check_joins(service, admits)
+            service.entry(serve, name="plead")
+            service.filter(judge)
         return gate
 
     @rule(weight=3, to=["all", "clients"], seconds=[0.7, 0.7, SESSION_SECONDS + 3])
@@ -43,6 +62,8 @@ class Access(Tool):
             self.history.closures.append(Closure(began=self.history.now(), service=self.service, to=to))
             await gate.set(to)
             with self.working(call.life, call, to):
+                for life in self.history.running()[-2:]:
+                    life.begin(self, "knock")
                 await asyncio.sleep(seconds)
             await self.open(call, gate)
 
@@ -57,15 +78,32 @@ class Access(Tool):
     async def knock(self, call, gate):
         await call.life.clients[self.service].call("knock")
 
+    @rule(weight=0)
+    async def probe(self, call, gate):
+        if call.id % 3:
+            member_or_client(call).begin(self, "plead")
+        else:
+            call.life.begin(self, "intrude", by_hand=bool(call.id % 2), credentials=["", "wrong"][call.id // 2 % 2])
+
+    @rule(weight=0)
+    async def plead(self, call, gate):
+        """The last of three filters decides. What it refuses or answers does not reach the entry."""
+        client = call.life.clients[self.service]
+        for verdict in "zero", "method", "unknown":
+            with raising(tools.EntryFailed):
+                await client.call("plead", verdict)
+        assert [await client.call("plead", each) for each in ("answer", "none", "one")] == ["filter", "entry", "entry"]
+        assert set(call.seen) == {"none", "one"}, f"the entry gets {call.seen}"
+
     @rule(by_hand=BOTH)
-    async def intrude(self, call, gate, by_hand):
+    async def intrude(self, call, gate, by_hand, credentials="wrong"):
         """Nobody checks the first member, so the intruder does not create the service."""
         async with call.life.node.spawn() as node:
             with contextlib.suppress(vsync.WrongCredentials, vsync.NoGroup):
                 if by_hand or self.design.logs:
-                    joining = node.join(self.service, create=False, credentials="wrong")
+                    joining = node.join(self.service, create=False, credentials=credentials)
                 else:
-                    joining = tools.Service(node, self.service, credentials="wrong")
+                    joining = tools.Service(node, self.service, credentials=credentials)
                     tools.check_joins(joining, lambda process, credentials: True)
                 async with joining:
                     raise AssertionError("a process joins with wrong credentials")

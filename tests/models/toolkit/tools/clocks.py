@@ -9,6 +9,8 @@ from models.toolkit.history import NEVER
 from models.toolkit.reference import SEND, Tool, rule
 from vsync import tools
 
+from .locks import member_or_client
+
 
 def clock_of(life, client):
     """The hosts' clocks are far apart, except where all members may fail, and the service's time with them."""
@@ -33,13 +35,18 @@ class Clocks(Tool):
         self.reports = defaultdict(dict)  # by the end of the interval, and by member
         self.times = defaultdict(list)  # by program
         self.offsets = []  # from the true time
+        self.keep = 3 if self.design.variant % 3 == 1 else 1000
 
     def attach(self, life, client):
         def report(end, readings):
-            self.reports[end].setdefault(life, []).append([each.value for each in readings])
+            self.reports[end].setdefault(life, []).append(readings)
 
         clock = clock_of(life, client)
-        return clock, tools.Sensors(clock, 2, report, keep=1000)
+        return clock, tools.Sensors(clock, 2, report, keep=self.keep)
+
+    def get_busy(self, lives):
+        for life in lives:
+            life.begin(self, "record")
 
     @rule(weight=2, seconds=[0, 2.5])
     async def look(self, call, handles, seconds):
@@ -57,10 +64,25 @@ class Clocks(Tool):
 
     @rule(weight=0)
     async def probe(self, call, handles):
-        await asyncio.sleep(2.5 + self._tolerance())
-        readings = await handles[1].between(-NEVER)
-        assert readings == sorted(readings, key=lambda each: each.time)
-        return [each.value for each in readings]
+        """Record on both sides of an interval's end. Return the readings that are kept, and since when."""
+        clock, sensors = handles
+        end = (await clock.now() + 0.01) // 2 * 2 + 2
+        for when in end - 0.001, end + 0.001:
+            await clock.sleep_until(when)
+            call.life.begin(self, "record")
+        await asyncio.sleep(2.3 + self._tolerance())
+        readings = await sensors.between(-NEVER)
+        if self.keep == 1000:
+            member_or_client(call).begin(self, "look_up", readings=readings)
+        if max(self.history.clock_errors.values()) < 0.02:  # so the grace is enough
+            late = [each for each in self.reports[end + 2][call.life][0] if each.time < end]
+            assert not late, f"{late} miss their interval"
+        return readings, max(each for each in self.reports if call.life in self.reports[each]) - self.keep
+
+    @rule(weight=0)
+    async def look_up(self, call, handles, readings):
+        since, until = readings[-2].time, readings[-1].time
+        assert await handles[1].between(since, until) == [each for each in readings if since <= each.time < until]
 
     def _tolerance(self):
         """A clock is as accurate as it says: to half a round trip, which a fault can stretch. The errors add up."""
@@ -75,7 +97,15 @@ class Clocks(Tool):
             reports = [each for life, each in by_member.items() if life.ended > since]
             assert all(each == reports[0][:1] for each in reports), f"the reports until {end} differ: {by_member}"
             reported += reports[0][0] if reports else []
-        kept = self.calls("probe")[0].result
-        assert sorted(reported) == sorted(set(kept)) == sorted(kept), f"{reported} are reported, and {kept} kept"
+            times = [each.time for each in reports[0][0]] if reports else []
+            assert end % 2 == 0, f"an interval ends at {end}"
+            assert [*times, end] == sorted([*times, end]), f"the report until {end} has the times {times}"
+        kept, oldest = self.calls("probe")[0].result
+        values = [each.value for each in reported if each.sensor == "sensor"]
+        assert len(set(values)) == len(reported), f"a reading is repeated or changed: {reported}"
+        assert kept == sorted(kept, key=lambda each: each.time)
+        assert sorted(kept) == sorted(each for each in reported if each.time >= oldest), (
+            f"{kept} of {reported} are kept"
+        )
         for call in filter(self.is_sure, self.calls("record")):
-            assert call.id in kept or call.began < since, f"{call} is lost"
+            assert call.id in values or call.began < since, f"{call} is lost"

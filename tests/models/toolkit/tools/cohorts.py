@@ -6,9 +6,12 @@ import asyncio
 import itertools
 from collections import Counter
 
+import vsync
 from models.toolkit.history import NEVER, Span
 from models.toolkit.reference import Tool, rule
 from vsync import tools
+
+from .locks import begin_one_of, raising
 
 ENTRIES = ["coordinated", "lasting", "external", "at most once"]
 
@@ -27,14 +30,22 @@ class Cohorts(Tool):
         async def act(request):
             call = self.history.calls[request.body]
             with self.working(life, call):
-                self.paid[request.id] = repr(life)
+                self.paid[request.id] = ""  # an outcome need not be true
                 await asyncio.sleep(call["seconds"])
             return repr(life)
 
         def tell(request, result):
             self.told[life, request.body] += 1
 
+        async def echo(request):
+            self.calls("choose")[0].seen.append(request.rank)
+            await asyncio.sleep(request.body == "too slow")
+            return request.body
+
         if self.is_member(life):
+            options = {"participants": lambda request: request.members[1:2], "seconds": 0.2}
+            tools.coordinated(service, name="second acts", requires="abcast", **options)(echo)
+            tools.external(service, name="second pays", **options)(echo)
             tools.coordinated(service, name="coordinated", got_reply=tell)(act)
             tools.coordinated(service, name="lasting", got_reply=tell, seconds=None)(act)
             tools.external(service, name="external", got_reply=tell, outcome=lambda r: self.paid.get(r.id))(act)
@@ -59,8 +70,61 @@ class Cohorts(Tool):
             call.life.begin(self, "act", entry=entry, seconds=0.3)
             await asyncio.sleep(0.2)
 
+    @rule(weight=0)
+    async def probe(self, call, client):
+        begin_one_of(self, call, "choose", "outlive_the_coordinator")
+        call.life.begin(self, "act")
+
+    @rule(weight=0)
+    async def choose(self, call, client):
+        """Only a participant acts. Any result is a reply, and so is a timeout."""
+        for entry, result in ("second acts", None), ("second pays", 0):
+            assert (await client.ask(entry, result)).bodies == [result]
+            with raising(tools.EntryFailed):
+                await client.call(entry, "too slow")
+            with raising(vsync.Refused):
+                await client.call(entry, by="cbcast")
+        assert call.seen == [1] * 4, f"the ranks {call.seen} act"
+
+    @rule(weight=0)
+    async def outlive_the_coordinator(self, call, _):
+        """Two join during an action without a timeout. One takes over, and the other hears its result."""
+
+        def member(node):
+            service = tools.Service(node, "relay")
+            options = {"take_over": take_over, "got_reply": lambda request, result: call.seen.append(result)}
+            tools.coordinated(service, seconds=None, **options)(act)
+            return service
+
+        async def act(request):
+            has_begun.set()
+            await asyncio.Event().wait()
+
+        def take_over(request):
+            call.seen.append(request.body)
+            return 0
+
+        async def coordinate():
+            async with spawn() as node, member(node) as service:
+                await service.send("act", "body")
+                await service.serve()
+
+        spawn, has_begun = call.life.node.spawn, asyncio.Event()
+        coordinator = asyncio.create_task(coordinate())
+        await has_begun.wait()
+        async with spawn() as second, spawn() as third, member(second), member(third):
+            assert not call.seen, "a joiner takes over from a healthy coordinator"
+            coordinator.cancel()
+            await asyncio.wait([coordinator])
+            await asyncio.sleep(0.2)
+        assert call.seen == ["body", 0], f"the joiners see {call.seen}"
+
     def allows(self, call, error):
-        if isinstance(error, tools.EntryFailed) and call["entry"] == "at most once" and "unknown" in str(error):
+        if (
+            isinstance(error, tools.EntryFailed)
+            and call.arguments.get("entry") == "at most once"
+            and "unknown" in str(error)
+        ):
             members = [life for life in self.history.lives if self.is_member(life) and call.began < life.left + 2]
             return any(life.is_hit(call) or life.began == NEVER for life in members)
         if isinstance(error, tools.Unanswered) and not self.witnesses(
@@ -83,11 +147,14 @@ class Cohorts(Tool):
                 assert call["entry"] != "external" or is_late, f"{call} runs again, though its outcome is known"
                 assert first.life.is_hit(both) or first.error or is_late, f"{call} runs again, after {first}"
             if call.has_returned:
-                assert call.result in [repr(run.life) for run in runs], f"{call} returns, but has not run"
+                outcomes = [""] if runs and call["entry"] == "external" and self.history.faults_in(call) else []
+                assert call.result in [repr(run.life) for run in runs] + outcomes, f"{call} returns, but has not run"
                 self._check_cohorts(call, runs)
 
     def _check_cohorts(self, call, runs):
         span = self.until_settled(call)
+        if not self.history.faults_in(span):
+            assert runs[0].life.program.node == call.life.program.node, f"{call} does not run at its own node"
         untold = [life for life in self.witnesses(span) if not self.told[life, call.id]]
         if not any(life.is_hit(span) for life in (call.life, *(run.life for run in runs))):
             assert set(untold) <= {run.life for run in runs}, f"{untold} do not hear the reply to {call}"

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 
+import vsync
 from models.toolkit.history import NEVER
 from models.toolkit.reference import STANDING, Mistake, Tool, check_holders, rule
 from vsync import tools
 
-from .locks import SECONDS, check_first_come_first_served, may_lose_lease
+from .locks import SECONDS, check_first_come_first_served, may_lose_lease, member_or_client, raising
 
 
 class Elections(Tool):
@@ -19,12 +21,19 @@ class Elections(Tool):
     def has_service(self):
         return self.design.variant % 2
 
-    def attach(self, life, client):
-        return tools.Election(life.shared(tools.Semaphores, client) if self.has_service else life.node, "boss", int)
+    def attach(self, life, client, name="boss"):
+        return tools.Election(life.shared(tools.Semaphores, client) if self.has_service else life.node, name, int)
+
+    def greet(self, life):
+        """The leader may be older than this program."""
+        if self.history.faults:
+            life.begin(self, "leader")
 
     def get_busy(self, lives):
         for life in lives:
             life.begin(self, "lead", seconds=2.5 if life is lives[0] else 0.3)
+        if not self.calls("observe"):
+            lives[2].begin(self, "observe")
 
     @rule(weight=4, seconds=SECONDS)
     async def lead(self, call, election, seconds):
@@ -46,9 +55,28 @@ class Elections(Tool):
 
     @rule(weight=0)
     async def probe(self, call, election):
+        member_or_client(call).begin(self, "lead_another")
         await self.lead(call, election, 1)
         await asyncio.sleep(1)
         assert await election.leader() is None, "a leader is left over"
+
+    @rule(weight=0)
+    async def lead_another(self, call, _):
+        """An observer hears of each change once, also if one process leads twice and publishes nothing true."""
+        node, election = call.life.node, self.attach(call.life, call.life.clients[self.service], "boss 2")
+        leaders = election.observe()
+        assert await anext(leaders) is None
+        for value in 0, None:
+            async with election.lead(value) as token:
+                leader = await anext(leaders)
+                assert leader[:2] == (value, token), f"{call} sees {leader}"
+                assert node.address_of(leader.process) == node.address
+                with raising(TimeoutError):
+                    await asyncio.wait_for(anext(leaders), 0.1)
+                if not self.has_service:
+                    with raising(vsync.Refused):
+                        await self.lead(call, election, 0)
+        assert await anext(leaders) is None
 
     def allows(self, call, error):
         if isinstance(error, tools.CallFailed) and not self.has_service:
@@ -70,6 +98,7 @@ class Elections(Tool):
                     f"{call} sees {each}"
                 )
             assert leaders == sorted(leaders, key=lambda each: each.token), f"{call} goes back: {leaders}"
+            assert all(a != b for a, b in itertools.pairwise(call.seen)), f"{call} repeats itself: {call.seen}"
             values = [each and each.value for each in call.seen]
             if call.ended == NEVER:
                 assert values[-2:] == [terms[-1].call.id, None], f"{call} misses the last leader: {values}"

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 
 import vsync
 from models.toolkit.history import NEVER
 from models.toolkit.reference import STANDING, Mistake, Tool, rule
 from vsync import tools
+
+from .locks import raising
 
 STATUS = {"returns": 0, "raises": 1, "is stopped": -15}
 
@@ -19,6 +22,9 @@ class Launchers(Tool):
     def greet(self, life):
         if life.program in life.system.programs[:3]:
             life.begin(self, "host")
+
+    def get_busy(self, lives):
+        lives[0].begin(self, "start", end=[*STATUS][self.design.variant % 3])
 
     def follow(self, call):
         if call.name == "host" and isinstance(call.error, vsync.Excluded):
@@ -57,8 +63,42 @@ class Launchers(Tool):
         await asyncio.sleep(1.5)
         while any(run.ended == NEVER for run in self.work()):
             await asyncio.sleep(0.5)
-        places = await asyncio.gather(*(tools.launch(call.life.node, "idle") for _ in range(3)))
+        launches = (tools.launch(call.life.node, "idle") for _ in range(3))
+        places = await asyncio.gather(*launches) if call.id % 3 else [await each for each in launches]
         assert len(set(places)) == 3, f"three programs for three idle launchers go to {places}"
+        async with call.life.node.spawn() as node:
+            await (self._fill_a_launcher(node) if call.id % 2 else self._pass_a_full_launcher(node))
+
+    async def _fill_a_launcher(self, node):
+        """Each way to end makes room again, and the status stays."""
+
+        async def exits(node, seconds, status):
+            await asyncio.sleep(float(seconds))
+            sys.exit(int(status))
+
+        async with tools.Launcher(node, {"exits": exits}, limit=1) as launcher:
+            with raising(tools.EntryFailed):
+                await tools.start_program(node, "exits")
+            first = await tools.start_program(node, "exits", "100", "0")
+            with raising(TimeoutError):
+                await asyncio.wait_for(first.wait(), 0.05)
+            with raising(tools.EntryFailed):
+                await tools.start_program(node, "exits", "0", "0")
+            assert await first.stop() == -15
+            for status in 0, 3:
+                program = await tools.start_program(node, "exits", "0", str(status))
+                assert [await program.wait(), await program.stop()] == [status, status]
+            assert await first.wait() == -15
+            assert not launcher.processes
+
+    async def _pass_a_full_launcher(self, node):
+        """It has the least load, so it is tried first."""
+        elsewhere = next(each for each in node.cluster if each != node.address)
+        async with tools.Launcher(node, dict.fromkeys(["idle", "rare"], asyncio.sleep), limit=0):
+            await tools.launch(node, "idle")
+            assert await tools.launch(node, "idle", at=elsewhere) == elsewhere
+            with raising(vsync.Refused):
+                await tools.launch(node, "rare", at=elsewhere)
 
     def _is_disturbed(self, call):
         """Whether a launcher has come or gone."""

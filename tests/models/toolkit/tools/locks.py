@@ -16,6 +16,24 @@ SECONDS = [0.02, 0.7, 2.5]
 ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
 
 
+@contextlib.contextmanager
+def raising(kind):
+    """Unlike `pytest.raises`, this fails with an `AssertionError`, as all checks of the model do."""
+    with contextlib.suppress(kind):
+        yield
+        raise AssertionError(f"{kind.__name__} is not raised")
+
+
+def member_or_client(call):
+    """Return the member that makes a probe in half the runs, and else a client."""
+    return call.life if call.id % 2 else call.life.system.programs[4].life
+
+
+def begin_one_of(tool, probe, *rules):
+    """At rest, each result is known exactly. The runs take turns with the rules that need this."""
+    member_or_client(probe).begin(tool, rules[probe.id // 2 % len(rules)])
+
+
 def check_first_come_first_served(history, holds, has_session):
     """A waiter's place in line lasts as long as its session. Without one, it ends with an exclusion."""
     for first, second in itertools.combinations(holds, 2):
@@ -122,6 +140,7 @@ class Locks(Tool):
 
     @rule(weight=0)
     async def probe(self, call, locks):
+        begin_one_of(self, call, "count_permits", "take_away", "fail_beside_a_holder")
         for kept in self.calls("keep"):
             if kept.has_returned:
                 await self._check_kept(kept, locks)
@@ -134,6 +153,58 @@ class Locks(Tool):
         async with contextlib.AsyncExitStack() as all_permits:
             for name in "x", "y", "pair", "pair", "fragile":
                 await all_permits.enter_async_context(self._holding(call, locks, name))
+
+    @rule(weight=0)
+    async def count_permits(self, call, locks):
+        async def as_another_task():
+            with raising(vsync.Refused):
+                locks.release("own")
+            with raising(tools.Deadlock):  # the holder awaits this task
+                await locks.acquire("own", permits=2)
+
+        async with locks.hold("own", permits=2) as first:
+            second = await locks.acquire("own", permits=2)
+            assert locks.held()["own"] == [first, second]
+            for permits, error in (1, vsync.Refused), (2, tools.Deadlock), (3, vsync.Refused):
+                with raising(error):
+                    await locks.acquire("own", permits=permits)
+            await asyncio.create_task(as_another_task())
+            locks.release("own")
+            assert locks.held()["own"] == [first], "release() takes the permit of a block"
+        await asyncio.create_task(locks.acquire("own"))
+        locks.release("own")  # its task has ended
+        assert "own" not in locks.held()
+
+    @rule(weight=0)
+    async def take_away(self, call, locks):
+        old = await locks.acquire("own", detached=True)
+        with raising(TimeoutError):  # this is no deadlock, and leaves nothing in line
+            async with asyncio.timeout(0.1):
+                await locks.acquire("own")
+        locks.release("own")
+        with raising(tools.LockLost):
+            async with locks.hold("own", free_on_failure=False, session=call.life.session) as token:
+                assert not await locks.revoke("own", old), "an old token revokes a new permit"
+                assert locks.held()["own"] == [token]
+                call.seen.append(token)
+                await locks.revoke("own", token)
+                await asyncio.Event().wait()
+        assert call.seen, "a permit is lost before it is revoked"
+        assert "own" not in locks.held()
+
+    @rule(weight=0)
+    async def fail_beside_a_holder(self, call, locks):
+        """`free` releases only the permit of the one that has failed."""
+        token = await locks.acquire("own", permits=2, free_on_failure=False, detached=True)
+        async with call.life.node.spawn() as node:
+            theirs = tools.Semaphores(tools.Client(node, self.service))
+            await theirs.acquire("own", permits=2, free_on_failure=False)
+            node.abort()
+        with raising(tools.Abandoned):
+            await locks.acquire("own", permits=2)
+        locks.free("own")
+        async with locks.hold("own", permits=2, session=call.life.session):
+            assert await locks.revoke("own", token), "free() releases the permit of a healthy holder"
 
     async def _free(self, call):
         """An operator's script frees the lock, and exits at once."""

@@ -6,9 +6,12 @@ import asyncio
 import contextlib
 from collections import defaultdict
 
+import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import STANDING, Tool, rule
+from models.toolkit.reference import STANDING, Mistake, Tool, rule
 from vsync import tools
+
+from .locks import raising
 
 
 class Monitors(Tool):
@@ -22,6 +25,15 @@ class Monitors(Tool):
     def attach(self, life, service):
         if self.is_member(life):
             service.on_view(lambda view: self.nodes[service.me].add(life.node))
+
+    def get_busy(self, lives):
+        lives[1].begin(self, "watch", seconds=0.03)
+        lives[2].begin(self, "watch_sites")
+
+    @rule(STANDING, weight=0)
+    async def watch_sites(self, call, _):
+        async with tools.watching(call.life.node, joined=call.seen.append, failed=call.seen.remove, present=True):
+            await asyncio.Event().wait()
 
     @rule(STANDING, seconds=[0, 0.03])
     async def watch(self, call, _, seconds):
@@ -47,8 +59,40 @@ class Monitors(Tool):
             async with other.join("brief"):
                 await asyncio.sleep(0.3)
                 assert call.seen == ["joined"] * present + ["left", "joined"], f"{call} reports {call.seen}"
+        await self._watch_ahead(node)
+        first = []
+        async with tools.watching(node, self.service, joined=first.append, present=True):
+            await asyncio.sleep(0.05)
+        assert first == [*await node.lookup(self.service)], f"{first} are not the members, oldest first"
+
+    async def _watch_ahead(self, node):
+        """The group does not exist yet, there is no function for a leave, and that for a failure raises."""
+
+        async def come_and_go():
+            async with node.spawn() as first, node.spawn() as second, first.join("later"):
+                while not joined:
+                    await asyncio.sleep(0.05)
+                async with second.join("later"):
+                    pass
+                first.abort()
+
+        def fail(address):
+            assert joined[:-1] == [address], f"{joined} have joined, and {address} has failed"
+            raise Mistake
+
+        joined = []
+        with raising(vsync.Refused):
+            async with tools.watching(node, "later"):
+                pass
+        with raising(Mistake):
+            async with tools.watching(node, "later", joined=joined.append, failed=fail, present=True):
+                with contextlib.suppress(vsync.Excluded):
+                    await come_and_go()
+                await asyncio.sleep(1)
 
     def check(self):
+        for call in self.calls("watch_sites"):
+            assert call.ended < NEVER or len(call.seen) == len(call.life.node.cluster), f"{call} has {call.seen}"
         members = {life.service.me for life in self.history.members(self.service)}
         for call in self.calls("watch"):
             present = set()

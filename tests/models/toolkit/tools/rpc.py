@@ -11,6 +11,8 @@ from models.toolkit.history import NEVER
 from models.toolkit.reference import BOTH, Tool, check_one_order, is_refusal, rule
 from vsync import tools
 
+from .locks import begin_one_of, raising
+
 #: What the members do, by rank: Reply, be Slow, Defer, send a Null reply, or answer with an Error.
 PLANS = ["RRR", "RSS", "SRS", "SSR", "DDD", "NRD", "NNS", "RER"]
 SLOW_SECONDS = 1.5
@@ -67,7 +69,14 @@ class Rpc(Tool):
                 for other in [each for each in self.history.running() if each.program.node != life.program.node][:1]:
                     other.begin(self, "stream")
 
+        async def echo(request: tools.Request[list]):
+            """The body has the result of each rank. The oldest answers last."""
+            result = dict(enumerate(request.body)).get(request.rank)
+            await asyncio.sleep(1 if result == "too slow" else 0.03 * (request.rank == 0))
+            return result
+
         if self.is_member(life):
+            service.entry(echo, requires="abcast", seconds=0.1)
             service.on_view(race_the_hand_over)
             service.entry(lambda request: answer(request, note(request)), name="plain")
             service.entry(slow)
@@ -116,6 +125,56 @@ class Rpc(Tool):
                 reply = await tools.Client(node, self.service).call("plain", (call.id, 0))
                 raise AssertionError(f"the reply {reply} passes a filter that drops all")
 
+    @rule(weight=0)
+    async def probe(self, call, client):
+        begin_one_of(self, call, "count_replies", "ask_a_list", "chain_filters")
+
+    @rule(weight=0)
+    async def count_replies(self, call, client):
+        members = self.history.members(self.service)[0].service.members
+        replies = await client.ask("echo", [0, None, ""])
+        assert set(replies) == {(0, members[0]), ("", members[2])}, f"{call} gets {replies}"
+        assert sorted(replies.skipped) == sorted([members[1], *members[3:]])
+        assert await client.ask("echo", []) == []
+        assert await client.call("echo", [0, "no int"], returns=int) == 0
+        assert len(await client.ask("echo", [1, 1, 1], wants=tools.QUORUM)) == 3  # the entry declares none
+        with raising(tools.Unanswered):
+            await client.ask("echo", [1], wants=2)
+        for body in [1, "too slow"], "no list":
+            with raising(tools.EntryFailed):
+                await client.ask("echo", body)
+        with raising(vsync.Refused):
+            await client.send("echo", [], by="cbcast")
+        with raising(tools.Unanswered):
+            await tools.Client(call.life.node, "nobody").send("echo")
+
+    @rule(weight=0)
+    async def ask_a_list(self, call, _):
+        """A number of replies counts over all services, and a quorum for each."""
+        node, single = call.life.node, (self.service, self.history.members(self.service)[0].service.members[1])
+        other = tools.Service(node, "other")
+        other.entry(lambda request: request.reply(None), name="echo", quorum=1)
+        async with other:
+            both = tools.Destinations(node, [self.service, "other", single])
+            for wants in tools.ALL, tools.QUORUM:
+                assert (await both.ask("echo", [7, 7], wants=wants)).bodies == [7, 7, None]
+            assert (await both.ask("echo", [7, "too slow"], wants=2)).bodies == [7, None]
+            with raising(tools.EntryFailed):
+                await both.ask("echo", "no list")
+            assert (await tools.Destinations(node, ["other", single]).ask("echo", [7] * 3)).bodies == [None, 7]
+
+    @rule(weight=0)
+    async def chain_filters(self, call, _):
+        """The second filter sees what the first lets pass. One that raises drops the reply."""
+        async with call.life.node.spawn() as node:
+            client, verdicts = tools.Client(node, self.service), {"pass": None, "drop": 0}
+            first = tools.filtering(node, lambda arrival: verdicts[arrival.body])
+            async with first, tools.filtering(node, call.seen.append):
+                for each in client, tools.Destinations(node, [self.service]):
+                    (reply,) = await each.ask("echo", ["pass", "drop", "raise"], wants=1)
+            assert await client.call("echo", ["drop"]) == "drop", "a filter outlasts its block"
+            assert call.seen == [("reply", reply.sender, "pass", "echo")] * 2, f"a filter sees {call.seen}"
+
     def allows(self, call, error):
         if call.name == "ask" and isinstance(error, tools.CallFailed) and error.replies.members:
             return True  # `_check_replies` decides
@@ -151,9 +210,14 @@ class Rpc(Tool):
         assert all(id == call.id and _part(call, rank) in "RSD" for id, rank in replies.bodies), f"{call}: {replies}"
         assert len(set(ranks)) == len(ranks), f"{call} has two replies for one rank: {replies}"
         assert set(replies.errors.values()) <= {"on purpose"}, f"{call} has the errors {replies.errors}"
+        senders = [reply.sender for reply in replies]
+        assert senders == [each for each in replies.members if each in senders], f"{call} is not sorted: {replies}"
         if call.has_returned and wants != tools.ALL:
             assert len(ranks) == wants, f"{call} returns {replies}"
             return
+        accounted = [*senders, *replies.skipped, *replies.failed, *replies.errors]
+        assert sorted(accounted) == sorted(replies.members), f"{call} accounts for {accounted} of {replies.members}"
+        assert not replies.failed or self.history.faults_in(call), f"{call} takes {replies.failed} for failed"
         assert not call.error or replies.errors or len(ranks) < (1 if wants == tools.ALL else wants), f"{call} fails"
         for life, request in self.served[call, 0]:  # it has waited for all, so only those that are gone may be missing
             part = _part(call, request.rank)

@@ -10,6 +10,7 @@ from models.toolkit.reference import WRITE, Tool, rule
 from vsync import tools
 
 from .clocks import clock_of
+from .locks import member_or_client
 
 PERIOD_SECONDS = 2
 ACTIONS = ["quick", "slow", "is set again", "raises", "repeats"]
@@ -29,16 +30,22 @@ class Schedulers(Tool):
             if call["action"] == "raises":
                 raise tools.LockLost("on purpose")
 
+        def note(argument: tuple[int, ...] | None):
+            self.calls("plan")[0].seen.append(argument)
+
         clock = clock_of(life, client)
-        return clock, tools.Scheduler(clock, "scheduler", act if self.is_member(life) else None)
+        first = tools.Scheduler(clock, "scheduler", act if self.is_member(life) else None)
+        return clock, first, tools.Scheduler(clock, "second", note if self.is_member(life) else None)
 
     def get_busy(self, lives):
         lives[0].begin(self, "set", action="slow")
         lives[1].begin(self, "set", delay=0.5, action=["is set again", "raises"][self.design.variant % 2])
+        if not any(each["action"] == "repeats" for each in self.calls("set")):
+            lives[2].begin(self, "set", action="repeats")
 
     @rule(weight=5, delay=[0, 0.5, 2.5], action=ACTIONS, key=[None, None, "key"])
     async def set(self, call, handles, delay, action, key, when=None):
-        clock, scheduler = handles
+        clock, scheduler, _ = handles
         call.seen.append(when or await clock.now() + delay)
         await scheduler.set(_key_of(call), call.seen[0], call.id, every=PERIOD_SECONDS * (action == "repeats"))
 
@@ -49,15 +56,32 @@ class Schedulers(Tool):
     @rule(weight=0)
     async def probe(self, call, handles):
         """Wait until the schedule is empty. An action that repeats is cancelled when it has done so."""
+        member_or_client(call).begin(self, "plan")
         while pending := await handles[1].pending():
             for each in self.calls("set"):
                 key = _key_of(each)
                 is_current = each.seen and key in pending and round(_periods(pending[key], each), 7).is_integer()
                 if each["action"] == "repeats" and len(self.work(each)) > 1 and is_current:
                     assert await handles[1].cancel(key)
+                    call.seen.append(key)
                     break
             else:
                 await asyncio.sleep(1)
+
+    @rule(weight=0)
+    async def plan(self, call, handles):
+        """Early actions pass late ones, a key has one action, and missed repetitions are not made up for."""
+        clock, _, scheduler = handles
+        now = round(await clock.now())
+        await scheduler.set("a", now + 100)
+        await scheduler.set("a", now + 900)
+        await scheduler.set("b", now - 2700, (), every=1000)
+        await scheduler.set("", 0)
+        while len(pending := await scheduler.pending()) > 2 or len(call.seen) < 2 or pending["b"] < now:
+            await asyncio.sleep(0.2)
+        assert [*pending.items()] == [("b", now + 300), ("a", now + 900)], f"at {now}, {pending} are pending"
+        assert [await scheduler.cancel(key) for key in "bb"] == [True, False]
+        assert call.seen in ([(), None], [None, ()]), f"the actions get {call.seen}"
 
     def allows(self, call, error):
         """The clock of a member raises until that has rejoined, even in a session."""
@@ -84,6 +108,8 @@ class Schedulers(Tool):
             if call.has_returned and all(each.has_returned and each.ended < call.began for each in rivals):
                 assert any(not run.error for run in runs), f"{call} does not run"
                 assert len(runs) > repeats, f"{call} does not repeat"
+                (probe,) = self.calls("probe")
+                assert not repeats or probe.error or _key_of(call) in probe.seen, f"{call} stops repeating"
             for count, run in enumerate(run for run in runs if run in healthy):
                 assert not run.error, f"{run} is cut off"
                 assert _periods(run.subject, call) >= count, f"{run} is early, or a repetition"

@@ -7,10 +7,13 @@ import contextlib
 import itertools
 
 import vsync
+from models.toolkit.history import NEVER
 from models.toolkit.reference import PLAIN, Linearizable, Mistake, rule
 from vsync import tools
 
-#: The key z is in the second store. What is in brackets is a nested transaction, and "!" raises.
+from .locks import member_or_client, raising
+
+#: z stands for the key x of the second store. What is in brackets is a nested transaction, and "!" raises.
 SCRIPTS = [
     "update:x wait put:x",
     "get:x wait put:x",
@@ -27,6 +30,22 @@ SCRIPTS = [
     "( ( get:y put:y ) get:z ) wait get:y put:x",
     "( ( put:z ) wait ! ) get:z",
 ]
+PROBE = "scan get:z put:y put:x put:z ( delete:x zero:y scan ! ) scan:y ( delete:y zero:x ) scan get:x get:y get:z"
+
+#: Whom a transaction keeps from the key x after these steps.
+KEPT_OUT = {
+    "get:x put:z": ["writers"],
+    "( scan ) ( put:x ! )": ["writers"],
+    "( ( get:x ) )": ["writers"],
+    "get:x update:x": ["readers", "writers"],
+    "scan:x ( delete:x ) get:x": ["readers", "writers"],
+    "update:x ( put:x ! )": ["readers", "writers"],
+    "scan:y ( ( put:x ) ! )": [],
+}
+
+
+def value_of(verb, call):
+    return {"put": call.id, "zero": 0, "delete": None}[verb]
 
 
 class Stores(Linearizable):
@@ -48,21 +67,28 @@ class Stores(Linearizable):
         async def run(transaction, words):
             for word in itertools.takewhile(")".__ne__, words):
                 verb, _, key = word.partition(":")
-                part = transaction.on(stores[1]) if key == "z" else transaction
+                part, key = (transaction.on(stores[1]), "x") if key == "z" else (transaction, key)
                 match verb:
                     case "get" | "update":
                         reads.append(await part.get(key, for_update=verb == "update"))
-                    case "put" | "delete":
-                        await part.put(key, call.id if verb == "put" else None)
+                    case "put" | "zero" | "delete":
+                        await part.put(key, value_of(verb, call))
                     case "scan":
                         reads.append(await part.scan(key))
+                        assert [*reads[-1]] == sorted(reads[-1])
+                    case "rivals":
+                        await self._meet_rivals(call, KEPT_OUT[script.removesuffix(" rivals")])
                     case "wait":
                         await asyncio.sleep(seconds)
                     case "(":
                         with contextlib.suppress(Mistake):
                             async with transaction.nested() as child:
+                                with raising(vsync.Refused):
+                                    await transaction.get("x")
                                 await run(child, words)
                         assert not child.is_active
+                        with raising(vsync.Refused):
+                            await child.put("x", -1)
                     case "!":
                         next(words, ")")
                         raise Mistake
@@ -79,7 +105,7 @@ class Stores(Linearizable):
         """A client's snapshot is a second transaction. It has to be refused, or it would hang."""
         with contextlib.suppress(Mistake):
             async with stores[0].transaction() as transaction:
-                await transaction.on(stores[1]).put("z", call.id)
+                await transaction.on(stores[1]).put("x", call.id)
                 with contextlib.suppress(vsync.Refused):
                     await stores[1].snapshot()
                 raise Mistake
@@ -89,9 +115,58 @@ class Stores(Linearizable):
     async def look(self, call, stores):
         return await stores[0].snapshot()
 
-    @rule(weight=0, script=["scan get:z put:x put:y put:z"])
+    @rule(weight=0, script=[PROBE])
     async def probe(self, call, stores, script):
-        return await self.transact(call, stores, script, 0)
+        reads = await self.transact(call, stores, script, 0)
+        member_or_client(call).begin(self, "transact", script=[*KEPT_OUT][call.id % len(KEPT_OUT)] + " rivals")
+        if call.id % 3 == 0:
+            await self._count_together(stores[1])
+        elif call.id % 3 == 1:
+            await self._give_up_a_wait(stores[1])
+        return reads
+
+    async def _count_together(self, store):
+        """Those that read and then write deadlock only once. Concurrent children exclude each other, too."""
+
+        async def add_one(parent=None):
+            async with store.transaction(parent) as transaction:
+                count = await transaction.get("count", for_update=bool(parent))
+                await asyncio.sleep(0.05)
+                await transaction.put("count", (count or 0) + 1)
+
+        async def with_one_retry():
+            for _ in range(2):
+                with contextlib.suppress(tools.Deadlock):
+                    return await add_one()
+
+        await asyncio.gather(*(with_one_retry() for _ in range(3)))
+        async with store.transaction() as parent:
+            await asyncio.gather(add_one(parent), add_one(parent))
+            assert await parent.scan("c") == {"count": 5}, "an increment is lost"
+
+    async def _give_up_a_wait(self, store):
+        """A write that has timed out neither happens nor stays in line."""
+        async with store.transaction() as parent, parent.nested() as reader, parent.nested() as writer:
+            await reader.get("count")
+            with raising(TimeoutError):
+                await asyncio.wait_for(writer.put("count", 1), 0.1)
+            await asyncio.sleep(0.1)
+
+            async def read():
+                async with store.transaction() as other:
+                    return await other.get("count")
+
+            assert [await asyncio.create_task(read()), await writer.get("count")] == [None, None]
+
+    async def _meet_rivals(self, call, kept_out):
+        """A rival that waits without a reason makes this call hang."""
+        for kind, script in ("readers", "scan:x" if call.id % 2 else "get:x"), ("writers", "put:x !"):
+            self.history.members(self.service)[0].begin(self, "transact", script=script)
+            await asyncio.sleep(0.15)
+            rival = self.calls("transact")[-1]
+            assert not (kind in kept_out and rival.has_returned), f"{rival} passes the locks of {call}"
+            while kind not in kept_out and rival.ended == NEVER:
+                await asyncio.sleep(0.05)
 
     def step(self, state, call):
         def first_store(values, prefix=""):
@@ -105,8 +180,8 @@ class Stores(Linearizable):
             match verb:
                 case "get" | "update":
                     reads.append(levels[-1].get(key))
-                case "put" | "delete":
-                    levels[-1][key] = call.id if verb == "put" else None
+                case "put" | "zero" | "delete":
+                    levels[-1][key] = value_of(verb, call)
                 case "scan":
                     reads.append(first_store(levels[-1], key))
                 case "(":
