@@ -6,15 +6,23 @@ from models.toolkit.history import NEVER
 from models.toolkit.reference import PLAIN, SEND, STANDING, Linearizable, rule
 from vsync import tools
 
+from .exercises import small_tools
+from .exercises.running import Exercised
+
 TOPICS = ["x", "y"]
 
 
-class Boards(Linearizable):
+class Boards(Exercised, Linearizable):
     name = "board"
     initial = ((), ())  # the topics with their values, and the postings
+    exercises = ((small_tools.fill_a_board, small_tools.edit_a_board),)
 
     def attach(self, life, client):
+        self.spares[life] = tools.Board(client, "board 2", int)
         return tools.Board(client, "board", int)
+
+    def get_busy(self, lives):
+        lives[1].begin(self, "wait_for", topic="y")
 
     @rule(SEND, weight=3, topic=TOPICS, value=["id", "id", 0, None])
     async def post(self, call, board, topic, value):
@@ -27,8 +35,9 @@ class Boards(Linearizable):
     @rule(SEND)
     async def remove(self, call, board):
         for id, value in [*(await board.postings("list")).items()][:1]:
-            call.seen.append(value)
-            await board.remove("list", id)
+            if call.life.is_running:  # else its session has closed, and no longer waits for the write
+                call.seen.append(value)
+                await board.remove("list", id)
 
     @rule(PLAIN)
     async def postings(self, call, board):
@@ -42,6 +51,13 @@ class Boards(Linearizable):
     @rule(STANDING, topic=TOPICS)
     async def wait_for(self, call, board, topic):
         return await board.wait_for(topic)
+
+    @rule(PLAIN, weight=0)
+    async def probe(self, call, board):
+        """Those who have waited through the faults are woken."""
+        self.begin_exercise(call)
+        call.life.begin(self, "post", topic="y", value=0)
+        return await board.read()
 
     def step(self, state, call):
         values, postings = state

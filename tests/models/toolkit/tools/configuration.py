@@ -10,10 +10,14 @@ import vsync
 from models.toolkit.reference import BOTH, PLAIN, STANDING, WRITE, Linearizable, rule
 from vsync import tools
 
+from .exercises import small_tools
+from .exercises.running import Exercised
 
-class Configurations(Linearizable):
+
+class Configurations(Exercised, Linearizable):
     name = "configuration"
     initial = -1
+    exercises = ((small_tools.clear_a_setting, small_tools.change_a_setting),)
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
@@ -23,6 +27,7 @@ class Configurations(Linearizable):
         def note(request):
             self.at_request[request.id][life] = setting.value
 
+        self.spares[life] = tools.Configuration(client, "setting 2", tuple[int] | None, (1,))
         setting = tools.Configuration(client, "setting", int, self.initial)
         if self.is_member(life):
             client.entry(note, name="note the setting")
@@ -40,6 +45,12 @@ class Configurations(Linearizable):
     @rule(PLAIN)
     async def look(self, call, setting):
         return await setting.get()
+
+    @rule(PLAIN, weight=0)
+    async def probe(self, call, setting):
+        """At rest, the value that costs nothing is not stale."""
+        self.begin_exercise(call)
+        return setting.value
 
     @rule(STANDING, weight=0)
     async def request(self, call, setting):

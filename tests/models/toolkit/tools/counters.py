@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from models.toolkit.reference import BUSY_SECONDS, PLAIN, READ, WRITE, Linearizable, rule
 from vsync import tools
 
+from .exercises import small_tools
+from .exercises.running import Exercised
 
-class Counters(Linearizable):
+
+class Counters(Exercised, Linearizable):
     name = "counter"
     initial = 0
     busy_until = 0
+    exercises = ((small_tools.count_far_down, small_tools.count_to_the_limits),)
 
     def attach(self, life, client):
+        self.spares[life] = tools.Counter(client, "counter 2")
         return tools.Counter(client, "counter")
 
     def get_busy(self, lives):
@@ -45,8 +52,14 @@ class Counters(Linearizable):
     @rule(READ, weight=0)
     async def probe(self, call, counter):
         """A guess is seldom right. And 0 is easily taken for no value."""
+        self.begin_exercise(call)
         value = await counter.get()
         call.life.begin(self, "compare_and_set", expected=value, new=0)
+        for _ in range(12):  # read that write as early as possible. Then no member may lack it.
+            value = await counter.get()
+            if value == 0:
+                break
+            await asyncio.sleep(0.001)
         return value
 
     def step(self, value, call):

@@ -53,13 +53,30 @@ class Items(Linearizable):
         data = (Replayed, Checkpointed, Snapshotted)[self.design.variant % 3]
         return tools.Replicated(client, "item", lambda: data(on_update))
 
+    def get_busy(self, lives):
+        """A joiner gets updates that have raised, too. They must not keep it from applying the later ones."""
+        if self.calls("send"):
+            return
+        lives[1].begin(self, "update", chased_by="read" if self.design.variant % 2 else "read_and_raise")
+        lives[2].begin(self, "send", with_a_mistake=True)
+
+    def follow(self, call):
+        """A program reads its own writes, even those for which it has not waited."""
+        super().follow(call)
+        if call.name == "send":
+            call.life.begin(self, "look", whole=True)
+
     @rule(WRITE, weight=5, chased_by=[None, "read", "read_and_raise", "look"])
     async def update(self, call, item, chased_by):
-        return await item.update(call.id)
+        length = await item.update(call.id, returns=float)
+        assert isinstance(length, float), "the result is not decoded as it was asked for"
+        return length
 
-    @rule(SEND, weight=2)
-    async def send(self, call, item):
+    @rule(SEND, weight=2, with_a_mistake=BOTH)
+    async def send(self, call, item, with_a_mistake):
         await item.send(call.id)
+        if with_a_mistake:
+            await item.send(-1)  # its error is only logged
 
     @rule(WRITE)
     async def update_and_raise(self, call, item):
@@ -67,7 +84,7 @@ class Items(Linearizable):
 
     @rule(READ)
     async def read(self, call, item):
-        return tuple(await item.read(False, linearizable=True))
+        return await item.read(False, linearizable=True, returns=tuple[int, ...])
 
     @rule(READ)
     async def read_and_raise(self, call, item):

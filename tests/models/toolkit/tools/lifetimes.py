@@ -11,6 +11,9 @@ from models.toolkit.history import NEVER, SESSION_SECONDS, Call, Span
 from models.toolkit.reference import BOTH, PLAIN, READ, WRITE, Linearizable, rule
 from vsync import tools
 
+from .exercises.lifetimes import EXERCISES
+from .exercises.running import Exercised
+
 KEYS = ["x", "y", "z"]
 RECEIPT = "receipt"  # a key without a lifetime, which is written together with one that has one
 TTL_SECONDS = 2.5
@@ -22,12 +25,14 @@ class Entry(NamedTuple):
     origin: Call | None  # the put that has chosen its lifetime
 
 
-class Lifetimes(Linearizable):
+class Lifetimes(Exercised, Linearizable):
     name = "lifetime"
     weight = 2
     initial = (None,) * (len(KEYS) + 1)
+    exercises = EXERCISES
 
     def attach(self, life, client):
+        self.spares[life] = tools.Map(client, "lifetimes 2", int)
         return tools.Map(client, "lifetimes", int, resume_ttl=self.design.variant > 2)
 
     def get_busy(self, lives):
@@ -54,6 +59,8 @@ class Lifetimes(Linearizable):
     async def renew(self, call, map, key, with_receipt):
         record = await map.record(key, linearizable=False)
         call.seen.append(record and record.value)
+        if record:
+            self._check_record(record)
         if record and with_receipt:
             return await map.transact({key: record}, {key: call.id, RECEIPT: call.id}, keep_lifetime=True)
         return bool(record) and await map.compare_and_set(key, record, call.id, keep_lifetime=True)
@@ -66,6 +73,7 @@ class Lifetimes(Linearizable):
     @rule(READ, weight=0)
     async def probe(self, call, map):
         """Watch the keys go, until each that is left may stay for ever. A client closes its session meanwhile."""
+        self.begin_exercise(call)
         client = call.life.system.programs[3].life
         if client.session:
             client.begin(self, "put", lifetime="session")
@@ -97,6 +105,11 @@ class Lifetimes(Linearizable):
             return [entry] * (call.began < end.ended) + [None] * (end.began < call.ended)
 
         return [*itertools.product(*(fates(entry) if entry else [None] for entry in state))]
+
+    def _check_record(self, record):
+        put = self._origin_of(self.history.calls[record.value])
+        due = (True, None) if self._is_ephemeral(put) else (False, put["lifetime"] and TTL_SECONDS)
+        assert (bool(record.owner), record.ttl) == due, f"{record} lacks the lifetime that {put} has given it"
 
     def _origin_of(self, call):
         return call if call.name == "put" else self._origin_of(self.history.calls[call.seen[0]])

@@ -8,8 +8,12 @@ from models.toolkit.history import NEVER
 from models.toolkit.reference import BOTH, PLAIN, READ, STANDING, WRITE, Linearizable, rule
 from vsync import tools
 
+from .exercises.maps import EXERCISES, HISTORY
+from .exercises.running import Exercised
+
 KEYS = ["a/1", "a/2", "b"]
-PREFIXES = ["", "a/"]
+PREFIXES = ["", "a/", "a/2"]
+LAST_WRITE = {"a/2": 0, "a/1": 0, "b": 0}
 
 
 def records_of(changes, prefix=""):
@@ -17,15 +21,32 @@ def records_of(changes, prefix=""):
     return {key: latest[key] for key in sorted(latest) if key.startswith(prefix) and latest[key][1] is not None}
 
 
-class Maps(Linearizable):
+def reports_of(changes, prefix):
+    """For a watch, a transaction ends with its last change under the prefix."""
+    matching = []
+    for revision, (key, value, is_last) in enumerate(changes, 1):
+        if key.startswith(prefix):
+            matching.append((key, value, revision))
+        if is_last:
+            yield from [(*each, each is matching[-1]) for each in matching]
+            matching = []
+
+
+class Maps(Exercised, Linearizable):
     name = "map"
     initial = ()  # for each change: the key, the value, and whether it is the last of its call
+    exercises = EXERCISES
 
     def attach(self, life, client):
+        self.spares[life] = tools.Map(client, "map 2", history=HISTORY)
         return tools.Map(client, "map", int)
 
     def get_busy(self, lives):
-        lives[0].begin(self, "watch")
+        if not self.calls("chase"):
+            lives[0].begin(self, "watch")
+            lives[2].begin(self, "watch", prefix="a/", resumes=True)
+            lives[2].begin(self, "transact")
+            lives[1].begin(self, "chase")
 
     @rule(WRITE, weight=4, key=KEYS, same=BOTH)
     async def put(self, call, map, key, same):
@@ -55,20 +76,37 @@ class Maps(Linearizable):
     async def get(self, call, map, key):
         return await map.get(key)
 
+    @rule(READ, weight=0)
+    async def chase(self, call, map):
+        """Read a write as early as possible. Then no member may lack it."""
+        call.life.begin(self, "put", key="b")
+        for _ in range(12):
+            value = await map.get("b") if self.design.variant % 2 else (await map.scan()).get("b")
+            if value and value > call.id:
+                break
+            await asyncio.sleep(0.001)
+        return value
+
     @rule(PLAIN, prefix=PREFIXES)
     async def look(self, call, map, prefix):
         found = await map.scan(prefix, linearizable=False)
         return dict(found), found.revision
 
-    @rule(STANDING, weight=2, prefix=PREFIXES)
-    async def watch(self, call, map, prefix):
+    @rule(STANDING, weight=2, prefix=PREFIXES, resumes=BOTH)
+    async def watch(self, call, map, prefix, resumes):
         watch = map.watch(prefix, after=0)
-        async for change in watch:
-            call.seen.append(tuple(change))
+        while True:
+            change = await anext(watch)
+            call.seen.append((*change, change.ends_transaction))
             assert watch.revision >= change.revision
+            if resumes:
+                watch = map.watch(prefix, after=watch.revision)
 
-    @rule(READ, weight=0)
+    @rule(weight=0)
     async def probe(self, call, map):
+        """Wake each watch once more, and read the whole history."""
+        self.begin_exercise(call)
+        await map.transact({}, LAST_WRITE)
         watch = map.watch(after=0)
         changes = [await anext(watch) for _ in range((await map.scan()).revision)]
         return tuple((each.key, each.value, each.ends_transaction) for each in changes)
@@ -94,10 +132,12 @@ class Maps(Linearizable):
                 return after({"b": call.id, "a/2": None, "a/1": 0}), True
             case "get":
                 return changes, values.get(call["key"])
+            case "chase":
+                return changes, values.get("b")
             case "look":
                 return changes, (values, len(changes))
             case "probe":
-                return changes, changes
+                return after(LAST_WRITE), after(LAST_WRITE)
         return changes, False
 
     def relies_on_the_state(self, call):
@@ -107,8 +147,7 @@ class Maps(Linearizable):
         """A watch reports each change once and in order. If it is still open, it has reported all."""
         super().check()
         (probe,) = self.calls("probe")
-        changes = [(key, value, revision) for revision, (key, value, _) in enumerate(probe.result, 1)]
         for watch in self.calls("watch"):
-            due = [change for change in changes if change[0].startswith(watch["prefix"])]
+            due = [*reports_of(probe.result, watch["prefix"])]
             due = due if watch.ended == NEVER else due[: len(watch.seen)]
             assert watch.seen == due, f"{watch} reports {watch.seen}, and not {due}"

@@ -7,27 +7,36 @@ import contextlib
 import itertools
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import WRITE, Mistake, Tool, check_holders, rule
+from models.toolkit.reference import WRITE, Mistake, check_holders, rule
 from vsync import tools
+
+from .exercises.queues import EXERCISES
+from .exercises.running import Exercised
 
 BACKOFF_SECONDS = 0.5
 
 
-class Queues(Tool):
+class Queues(Exercised):
     name = "queue"
     weight = 2
+    exercises = EXERCISES
 
     def attach(self, life, client):
+        self.spares[life] = tools.Queue(client, "queue 2", str)
         return tools.Queue(client, "queue", int)
 
     def greet(self, life):
-        """The first workers find something to do."""
+        """The first workers find something to do. A joiner knows the key of a job that a worker has."""
+        super().greet(life)
         if life is self.history.lives[0]:
             for attempts in 1, 2, None:
                 life.begin(self, "put", attempts=attempts)
+        is_key_taken = any(each.subject.key and each.ended == NEVER for each in self.work())
+        if is_key_taken or (life is self.history.lives[0] and self.design.variant % 2):
+            life.begin(self, "put_with_key", remember=0)
 
     def get_busy(self, lives):
-        lives[1].begin(self, "put")
+        lives[1].begin(self, "put", delay=4 if self.design.variant == 2 else 0)  # it ends while the probe waits
         lives[0].begin(self, "take", seconds=2.5)
         lives[2].begin(self, "take", then="give back")  # which a joiner has to know, too
 
@@ -37,7 +46,7 @@ class Queues(Tool):
 
     @rule(WRITE, weight=2, remember=[300, 300, 0])
     async def put_with_key(self, call, queue, remember):
-        return await queue.put(-1, key="key", remember=remember)
+        return await queue.put(-1, key="key", remember=remember, priority=1)
 
     @rule(weight=6, seconds=[0, 0.5, 2.5], then=["done", "done", "raise", "give back"])
     async def take(self, call, queue, seconds, then):
@@ -64,6 +73,7 @@ class Queues(Tool):
     @rule(weight=0)
     async def probe(self, call, queue):
         """Empty the queue. Then retry one failed job, and discard the others."""
+        self.begin_exercise(call)
         await self._drain(call, queue)
         call.seen += await queue.failed()
         for job in call.seen:
