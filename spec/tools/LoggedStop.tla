@@ -6,7 +6,7 @@
 (* others for their phases, until half of them serve, or all have finished. *)
 (* The answers come one by one, and may be outdated when it decides.        *)
 (*                                                                          *)
-(* Crashes and time limits are left out. The code waits only a second for a *)
+(* Crashes and time limits are left out. The code waits half a second for a *)
 (* member that still serves, and a minute for one that is stopping.         *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/departure.py                             *)

@@ -33,7 +33,7 @@ STAYS: Final = OWN + "stays"
 DRAINED: Final = "drained"
 """With this body, False is the reply of a stopping member, until it has finished. One of 0.7.0 replies True."""
 RETRY_SECONDS: Final = 0.2
-TOGETHER_SECONDS: Final = 1
+TOGETHER_SECONDS: Final = 0.5
 """How long a member that is needed waits for the others to be stopped, too. Signals never arrive at the same time."""
 ANSWER_SECONDS: Final = 10
 """It stays no longer for a member that hangs."""
