@@ -24,7 +24,7 @@ from support.durations import record_name, stored_durations
 NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 """The markers of tests that need more than Python."""
 
-QUICK_SECONDS = 0.3
+QUICK_SECONDS = 0.2
 CASE_SECONDS_MAX = 60
 BUDGET_SECONDS = {"main": 430, "rest": 2400}
 """Processor time, by the stored durations."""

@@ -167,7 +167,6 @@ def test_a_uniform_abcast_in_a_plain_batch_is_rejected(monkeypatch: pytest.Monke
     assert "Python: vsync.site.batching.BatchingQueue.take_batch" in result.explanation
 
 
-@pytest.mark.main
 @pytest.mark.java
 def test_a_changed_request_or_event_is_rejected_although_the_steps_stay() -> None:
     """A delivery, a view, a multicast or a flush is deleted, added or moved, or a request has other arguments."""
