@@ -76,7 +76,7 @@ def test_the_replay_tutorial_blames_the_node_and_the_lines_that_its_output_shows
     read, write = re.findall(rf"n{second} calls stock\..*\(shop.py:(\d+)\)", output)
     for claim in (
         f"node {first} wrote 1, and then node {second} wrote 1 again",
-        f"node {second} has the first",
+        f"node {second} started first",
         f"node {second} reads the count in line {read}, then waits for the lock, and writes in line {write}",
         f"node {first} sold a ticket, so node {second} wrote",
     ):
