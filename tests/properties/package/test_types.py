@@ -59,7 +59,7 @@ print(vsync.Nod)  # error
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line marked as an error is reported. No other line is, and none of the README's application."""
     blocks = re.findall(r"(?s)```python\n(.*?)```", README.read_text(encoding="utf-8"))
-    (tmp_path / "cars.py").write_text(next(block for block in blocks if "vsync.run(main" in block), encoding="utf-8")
+    (tmp_path / "cars.py").write_text(next(block for block in blocks if "async def main" in block), encoding="utf-8")
     (tmp_path / "program.py").write_text(PROGRAM, encoding="utf-8")
     assert surprises(tmp_path, errors(tmp_path)) == {}
 
