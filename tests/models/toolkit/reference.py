@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 
 import vsync
 from vsync import tools
 
-from .history import NEVER, Span, Work
+from .history import NEVER, SESSION_SECONDS, Span, Work
 
 # The kinds of calls. docs/concepts/consistency.md has their promises.
 WRITE = "write"  # takes effect at one instant before it returns
@@ -19,6 +20,8 @@ STEPS = "steps"  # makes several calls
 STANDING = "standing"  # goes on until the end of the run
 
 BUSY_SECONDS = 0.15  # from `Tool.get_busy` to the fault
+ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
+SECONDS = [0.02, 0.7, 2.5]  # how long a lock or a leadership is held
 BOTH = (False, True)
 
 
@@ -208,6 +211,31 @@ class Linearizable(Tool):
         return a.ended < NEVER and self.history.deadline(a.ended, 1) < b.began
 
 
+@contextlib.contextmanager
+def raising(kind):
+    """Unlike `pytest.raises`, this fails with an `AssertionError`, as all checks of the model do."""
+    with contextlib.suppress(kind):
+        yield
+        raise AssertionError(f"{kind.__name__} is not raised")
+
+
+def member_or_client(call):
+    """Return the member that makes a probe in half the runs, and else a client."""
+    return call.life if call.id % 2 else call.life.system.programs[4].life
+
+
+def begin_one_of(tool, probe, *rules):
+    """At rest, each result is known exactly. The runs take turns with the rules that need this."""
+    member_or_client(probe).begin(tool, rules[probe.id // 2 % len(rules)])
+
+
+def may_lose_lease(tool, call, error):
+    """Whether a lock without a session may end, or be refused, with this error."""
+    if tool.history.has_outage(call) and isinstance(error, tools.LockLost | tools.Unanswered):
+        return True
+    return (isinstance(error, vsync.Excluded) and call.life.is_hit(call)) or tool.tells_of_an_exclusion(call, error)
+
+
 def is_refusal(error):
     return "a filter " in str(error) or "is not trusted with" in str(error)
 
@@ -231,3 +259,13 @@ def check_holders(holds, permits=1):
         for each in holds[:index]:
             if permits == 1 or each.began < hold.call.began:
                 assert each.token < hold.token, f"{hold} has the token {hold.token}, after {each.token}"
+
+
+def check_first_come_first_served(history, holds, has_session):
+    """A waiter's place in line lasts as long as its session. Without one, it ends with an exclusion."""
+    for first, second in itertools.combinations(holds, 2):
+        waiting = Span(began=second.call.began - SESSION_SECONDS, ended=second.began)
+        may_lose_place = second.life.is_hit(second.call) and not has_session(second.call)
+        if not (may_lose_place or history.has_outage(waiting)):
+            arrived = history.deadline(second.call.began, ARRIVAL_SECONDS)
+            assert first.call.began < arrived, f"{first.call} overtakes {second.call}"

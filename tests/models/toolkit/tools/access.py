@@ -9,10 +9,8 @@ import itertools
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Closure
 from models.toolkit.program import SECRET
-from models.toolkit.reference import BOTH, WRITE, Tool, rule
+from models.toolkit.reference import BOTH, WRITE, Tool, member_or_client, raising, rule
 from vsync import tools
-
-from .locks import member_or_client, raising
 
 #: Rules that ask for something new, besides all of the kind WRITE.
 CHECKED = {"store.transact", "locks.hold", "locks.keep", "cohorts.act", "rpc.ask", "access.knock"}

@@ -6,10 +6,8 @@ import asyncio
 from collections import defaultdict
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import SEND, Tool, rule
+from models.toolkit.reference import SEND, Tool, member_or_client, rule
 from vsync import tools
-
-from .locks import member_or_client
 
 
 def clock_of(life, client):

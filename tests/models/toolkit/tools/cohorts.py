@@ -8,10 +8,8 @@ from collections import Counter
 
 import vsync
 from models.toolkit.history import NEVER, Span
-from models.toolkit.reference import Tool, rule
+from models.toolkit.reference import Tool, begin_one_of, raising, rule
 from vsync import tools
-
-from .locks import begin_one_of, raising
 
 ENTRIES = ["coordinated", "lasting", "external", "at most once"]
 

@@ -8,10 +8,19 @@ import itertools
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import STANDING, Mistake, Tool, check_holders, rule
+from models.toolkit.reference import (
+    SECONDS,
+    STANDING,
+    Mistake,
+    Tool,
+    check_first_come_first_served,
+    check_holders,
+    may_lose_lease,
+    member_or_client,
+    raising,
+    rule,
+)
 from vsync import tools
-
-from .locks import SECONDS, check_first_come_first_served, may_lose_lease, member_or_client, raising
 
 
 class Elections(Tool):

@@ -7,10 +7,8 @@ import sys
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import STANDING, Mistake, Tool, rule
+from models.toolkit.reference import STANDING, Mistake, Tool, raising, rule
 from vsync import tools
-
-from .locks import raising
 
 STATUS = {"returns": 0, "raises": 1, "is stopped": -15}
 

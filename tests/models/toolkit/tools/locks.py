@@ -8,47 +8,20 @@ import itertools
 
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Span
-from models.toolkit.reference import Mistake, Tool, check_holders, rule
+from models.toolkit.reference import (
+    SECONDS,
+    Mistake,
+    Tool,
+    begin_one_of,
+    check_first_come_first_served,
+    check_holders,
+    may_lose_lease,
+    raising,
+    rule,
+)
 from vsync import tools
 
 PERMITS = {"x": 1, "y": 1, "pair": 2, "fragile": 1}
-SECONDS = [0.02, 0.7, 2.5]
-ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
-
-
-@contextlib.contextmanager
-def raising(kind):
-    """Unlike `pytest.raises`, this fails with an `AssertionError`, as all checks of the model do."""
-    with contextlib.suppress(kind):
-        yield
-        raise AssertionError(f"{kind.__name__} is not raised")
-
-
-def member_or_client(call):
-    """Return the member that makes a probe in half the runs, and else a client."""
-    return call.life if call.id % 2 else call.life.system.programs[4].life
-
-
-def begin_one_of(tool, probe, *rules):
-    """At rest, each result is known exactly. The runs take turns with the rules that need this."""
-    member_or_client(probe).begin(tool, rules[probe.id // 2 % len(rules)])
-
-
-def check_first_come_first_served(history, holds, has_session):
-    """A waiter's place in line lasts as long as its session. Without one, it ends with an exclusion."""
-    for first, second in itertools.combinations(holds, 2):
-        waiting = Span(began=second.call.began - SESSION_SECONDS, ended=second.began)
-        may_lose_place = second.life.is_hit(second.call) and not has_session(second.call)
-        if not (may_lose_place or history.has_outage(waiting)):
-            arrived = history.deadline(second.call.began, ARRIVAL_SECONDS)
-            assert first.call.began < arrived, f"{first.call} overtakes {second.call}"
-
-
-def may_lose_lease(tool, call, error):
-    """Whether a lock without a session may end, or be refused, with this error."""
-    if tool.history.has_outage(call) and isinstance(error, tools.LockLost | tools.Unanswered):
-        return True
-    return (isinstance(error, vsync.Excluded) and call.life.is_hit(call)) or tool.tells_of_an_exclusion(call, error)
 
 
 class Locks(Tool):

@@ -8,10 +8,8 @@ from collections import defaultdict
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import STANDING, Mistake, Tool, rule
+from models.toolkit.reference import STANDING, Mistake, Tool, raising, rule
 from vsync import tools
-
-from .locks import raising
 
 
 class Monitors(Tool):

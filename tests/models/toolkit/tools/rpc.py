@@ -8,10 +8,8 @@ from collections import defaultdict
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import BOTH, Tool, check_one_order, is_refusal, rule
+from models.toolkit.reference import BOTH, Tool, begin_one_of, check_one_order, is_refusal, raising, rule
 from vsync import tools
-
-from .locks import begin_one_of, raising
 
 #: What the members do, by rank: Reply, be Slow, Defer, send a Null reply, or answer with an Error.
 PLANS = ["RRR", "RSS", "SRS", "SSR", "DDD", "NRD", "NNS", "RER"]

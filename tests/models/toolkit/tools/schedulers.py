@@ -6,11 +6,10 @@ import asyncio
 import itertools
 
 import vsync
-from models.toolkit.reference import WRITE, Tool, rule
+from models.toolkit.reference import WRITE, Tool, member_or_client, rule
 from vsync import tools
 
 from .clocks import clock_of
-from .locks import member_or_client
 
 PERIOD_SECONDS = 2
 ACTIONS = ["quick", "slow", "is set again", "raises", "repeats"]

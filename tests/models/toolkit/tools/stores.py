@@ -8,10 +8,8 @@ import itertools
 
 import vsync
 from models.toolkit.history import NEVER
-from models.toolkit.reference import PLAIN, Linearizable, Mistake, rule
+from models.toolkit.reference import PLAIN, Linearizable, Mistake, member_or_client, raising, rule
 from vsync import tools
-
-from .locks import member_or_client, raising
 
 #: z stands for the key x of the second store. What is in brackets is a nested transaction, and "!" raises.
 SCRIPTS = [
