@@ -34,3 +34,13 @@ def test_a_gate_that_closes_during_a_transaction_refuses_its_next_lock():
     state.call(before=[(3, "store.transact", {"script": "wait put:x", "seconds": 0.3}), (0, "access.close", {})])
     state.teardown()
     assert "cannot lock" in str(state.history.calls[0].error)
+
+
+def test_an_abandoned_lock_is_free_once_all_members_have_left():
+    """In a long split, each member loses its session and ends. The next ones have the log, but locks are not in it."""
+    state = Toolkit()
+    state.start(tools=["locks"], logs=True, sessions=True)
+    state.isolate(node=3, how="split", seconds=7, before=[(0, "locks.contend", {"name": "fragile"})], lag=0.3)
+    state.teardown()
+    assert isinstance(state.history.work[0].call.error, tools.LockLost)
+    assert not any(isinstance(call.error, tools.Abandoned) for call in state.history.calls)

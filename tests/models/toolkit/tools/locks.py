@@ -205,6 +205,13 @@ class Locks(Tool):
             return True  # its block is half done, even if its session was closed on purpose
         return any(each.life.is_hit(self.until_settled(each)) or self.history.has_outage(each) for each in users)
 
+    def _loses_all_members(self, span):
+        """Locks are not logged, so an abandoned one is forgotten when the last member fails or leaves."""
+        members = [life for life in self.history.lives if self.is_member(life)]
+        departures = [life.left for life in members if span.began < life.left < span.ended]
+        is_deserted = any(not any(life.began < time < life.left for life in members) for time in departures)
+        return is_deserted or self.history.has_outage(span)
+
     def _until_released(self, call):
         """The claims of a failed process stay until its session expires."""
         if call.life.session and call.life.is_hit(self.until_settled(call)):
@@ -232,9 +239,6 @@ class Locks(Tool):
             has_failed = first.error and (
                 first.life.killed < first.ended or isinstance(first.call.error, tools.LockLost)
             )
-            if (
-                has_failed
-                and first.life.is_hit(first)
-                and not self.history.has_outage(Span(began=first.began, ended=second.began))
-            ):
+            between = Span(began=first.began, ended=second.began)
+            if has_failed and first.life.is_hit(first) and not self._loses_all_members(between):
                 assert any(time < second.began for time in self.freed), f"{second} is not told that {first} failed"
