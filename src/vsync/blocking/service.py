@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Any, Self
 
@@ -115,6 +116,7 @@ class Service(Client):
             if member and member.is_inherited:
                 raise Excluded(f"a forked child is no member of {self._name!r}: fork before `with service`")
             if member:  # else another thread has ended the block
+                member.threads.append(threading.current_thread())
                 wait_for_any([member.drained, self._is_over.outcome], None)
 
     def stop(self) -> None:
@@ -129,7 +131,9 @@ class Service(Client):
 
         async def run(node: asynchronous.Node) -> T:
             async with until_lost(node) if member.is_joining else contextlib.nullcontext():
-                await member.joined()
+                await member._is_decided.wait()
+            if member._ended:  # the other members may still answer
+                return await work(self._client_at(node))
             async with member.calling():
                 return await work(member.service)
 
@@ -159,6 +163,7 @@ class _Member:
         self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
         self.block_ended = Outcome[None]()  # set after that
         self.finished = Outcome[None]()  # set when it has then finished the work that it began meanwhile
+        self.threads = [threading.current_thread()]  # the one that has entered its block, and those that ``serve``
         self._task: asyncio.Task[None] | None = None  # runs its process
         self._is_leaving = False
         self._has_left = asyncio.Event()
@@ -265,6 +270,7 @@ class _Member:
         self._tools = [setup(service) for setup in self._setups]
         self._life = service._member.life
         self._life.drain_seconds = SECONDS
+        self._life.runner = lambda: next((each for each in self.threads if each.is_alive()), None)
         if self._stopped.is_done:
             service.stop()
             await self._life.drain()  # it has no work yet, but the end of the block waits only after a drain

@@ -358,6 +358,38 @@ async def test_an_action_without_a_timeout_gets_the_action_that_ends_it(live: Li
 
 
 @cluster_test(worlds=VIRTUAL)
+async def test_actions_without_a_timeout_get_those_that_end_them(live: Live) -> None:
+    """The second one ends the first, and then waits for the third."""
+
+    def build(service: Service) -> None:
+        first, second = asyncio.Event(), asyncio.Event()
+        tools.coordinated(service, name="begin", seconds=None)(lambda request: first.wait())
+        tools.coordinated(service, name="next", seconds=None)(lambda request: first.set() or second.wait())
+        tools.coordinated(service, name="end", seconds=None)(lambda request: second.set())
+
+    (*_, c), client = await services(live, build)
+    for entry in ("begin", "next", "end"):
+        await client.send(entry)
+        await asyncio.sleep(0.1)
+        c.stop()
+    await asyncio.wait_for(c.task, 1)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_long_actions_of_two_entries_neither_keep_a_member_nor_are_cut_off(live: Live) -> None:
+    """Each takes longer than the end of the block would wait."""
+    (*_, c), client = await services(live, lambda s: [tools.external(s, name=n, seconds=None)(sleep) for n in "xy"])
+    asyncio.get_running_loop().call_later(1, c.stop)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("vsync.tools.members.interface.life.SECONDS", 0.2)
+        async with asyncio.timeout(10), asyncio.TaskGroup() as calls:
+            while not c.task.done():
+                for entry in "xy":
+                    calls.create_task(client.call(entry, 2))
+                    await asyncio.sleep(0.3)
+
+
+@cluster_test(worlds=VIRTUAL)
 async def test_a_leaving_member_serves_its_share_of_a_quorum_while_other_work_keeps_it(live: Live) -> None:
     """That work has begun during the drain."""
     (a, *_), client = await services(live, lambda s: (s.entry(sleep), s.entry(sleep, name="vote", quorum=2)))

@@ -104,6 +104,81 @@ def test_one_task_can_end_its_members_one_after_the_other() -> None:
     assert left
 
 
+def with_three_members(program) -> None:
+    """Run one program that has a logged member, with a counter, at each node. It has to end within ten seconds."""
+    counters, ended = {}, []
+
+    async def main(node: vsync.Node) -> None:
+        service = tools.Service(node, "s")
+        counters[service] = tools.Counter(service, "c")
+        tools.Recovery(service)
+        if len(counters) == 3:
+            ended.append(await program(counters))
+        await asyncio.sleep(100)
+
+    simulate(main, directories=True, seconds=10)
+    assert ended
+
+
+@pytest.mark.parametrize("drains_first", [True, False])
+def test_one_task_can_stop_all_members_and_then_end_their_blocks(drains_first: bool) -> None:
+    """A client keeps the last one busy with logged updates, and none is cut off."""
+    begun, ended = [], []
+
+    async def program(counters: dict) -> None:
+        *_, last = counters
+
+        async def pay(request: tools.Request) -> None:
+            begun.append(request.id)
+            await asyncio.sleep(1)
+            await counters[last].add()
+            ended.append(request.id)
+
+        async def load() -> None:
+            async with last.node.spawn() as process:
+                while last.is_open:
+                    await tools.Client(process, "s").send("pay")
+                    await asyncio.sleep(0.3)
+
+        for each in counters:
+            tools.coordinated(each, participants=lambda request: [last.me])(pay)
+        await asyncio.gather(*(each.__aenter__() for each in counters))
+        loading = asyncio.create_task(load())
+        await asyncio.sleep(1)
+        for each in counters:
+            each.stop()
+        if drains_first:
+            await asyncio.gather(*(each.serve() for each in counters))
+        for each in counters:
+            if not drains_first:
+                await each.serve()
+            await each.__aexit__(None, None, None)
+        loading.cancel()
+
+    with_three_members(program)
+    assert begun == ended != []
+
+
+@pytest.mark.parametrize("serves", [True, False])
+def test_a_block_can_stop_all_members(serves: bool) -> None:
+    """It then makes an update after its own drain, or else waits for the others to leave."""
+
+    async def program(counters: dict) -> None:
+        own, *others = counters
+        serving = asyncio.gather(*(each.serve() for each in others))
+        async with own:
+            await asyncio.sleep(1)
+            for each in counters:
+                each.stop()
+            if serves:
+                await own.serve()
+                await asyncio.sleep(2)
+            await (counters[own].add() if serves else serving)
+        await serving
+
+    with_three_members(program)
+
+
 def test_a_wait_that_expires_does_not_cancel_a_draining_block_again() -> None:
     """The entry begins during the drain, and never ends."""
 

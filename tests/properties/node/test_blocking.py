@@ -760,6 +760,18 @@ def test_in_a_session_only_a_client_that_has_reached_its_service_waits_for_membe
             assert reading.result() == 0
 
 
+def test_a_member_that_an_error_has_ended_calls_as_a_client(socket: str) -> None:
+    """Its handler of views raises when the second member joins."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        ended, other = blocking.Service(node, "b"), blocking.Service(node, "b")
+        for each in (ended, other):
+            each.add(lambda inner: inner.entry(lambda request: 1, name="one"))
+        ended.add(lambda inner: inner.on_view(lambda view: 1 / (2 - len(view.members))))
+        with contextlib.suppress(ZeroDivisionError), ended, other:
+            ended.serve()
+            assert ended.call("one") == 1
+
+
 def test_a_member_calls_its_service_as_a_member(socket: str) -> None:
     """So ``check_senders`` trusts it, unlike a client at its node."""
     with serving(socket), blocking.Node(socket=socket) as node:

@@ -7,6 +7,8 @@ leaves last, when the others are back. A member that a younger one relies on ask
 
 *Its log.* A logged update needs half of the nodes. If all members stop, and the idle ones left at once, a busy one
 could not finish. So a drained member stays until enough others say that they continue, or all have finished.
+But one task may end the blocks of several members in turn. The first then waits only for the work of the others, since
+their blocks cannot end before it has left.
 
 Spec: LoggedStop.
 """
@@ -37,6 +39,8 @@ TOGETHER_SECONDS: Final = 0.5
 """How long a member that is needed waits for the others to be stopped, too. Signals never arrive at the same time."""
 ANSWER_SECONDS: Final = 10
 """It stays no longer for a member that hangs."""
+_STAYING: Final[set[MemberInterface]] = set()
+"""The members in this program that are staying for the others' logged updates."""
 
 
 class LockLost(Excluded):
@@ -66,6 +70,8 @@ class Departure:
         """The entry ``STAYS``."""
         if request.body == DRAINED:
             life = self._member.life
+            if life.is_stopping and not life.has_finished and self._block_waits_for(request.sender):
+                return None if life.wind_down() else False
             return None if life.has_finished else not life.is_stopping
         self._is_relied_on |= request.sender != self._member.group.me and not self._is_older(request.sender)
         return self._stays
@@ -100,6 +106,19 @@ class Departure:
                 await asyncio.wait([asking], timeout=RETRY_SECONDS)
         finally:
             asking.cancel()
+            _STAYING.discard(self._member)
+
+    def _block_waits_for(self, address: Address) -> bool:
+        """Whether this member's block ends only after that of a member that is staying.
+
+        Either one task ends both, or this block has stopped the other member, and does not itself ``serve``.
+        """
+        life = self._member.life
+        for other in _STAYING.copy():  # blocking nodes have a thread each
+            if (other.name, other.group.me) == (self._member.name, address):
+                runner = life.runner()
+                return runner in (None, other.life.runner()) or (runner is other.life.stopper and not life.server)
+        return False
 
     def _can_log_for_others(self) -> bool:
         member = self._member
@@ -120,6 +139,7 @@ class Departure:
                 may_yet_stop = bool(serving) and clock() < began + TOGETHER_SECONDS
                 if member.hooks.are_enough(serving) or not (False in replies.bodies or may_yet_stop):
                     return
+                _STAYING.add(member)
                 await asyncio.sleep(RETRY_SECONDS)
             event = "leaving, although another stopping member has not finished"
             member.log.warning(event, group=member.name, remedy="end the block of a member soon after its stop()")
