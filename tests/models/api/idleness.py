@@ -73,7 +73,7 @@ def check_lost_joiners(system, number, how):
 
 
 async def check_ring_of_joins(parent, has_copy):
-    """Each donor stops reading to join the group of the next. Only one whose state has a copy may be excluded."""
+    """Each donor stops reading to join the group of the next. Waiting for a state excuses it, until it gives up."""
     names = [f"ring {n} of {await parent.ready()}" for n in range(len(has_copy))]
     seconds = 2 * LIMIT_SECONDS + 5
 
@@ -94,9 +94,7 @@ async def check_ring_of_joins(parent, has_copy):
 
     donors = [donate(name, names[n - 1]) for n, name in enumerate(names)]
     ends = await asyncio.gather(*donors, *(keep_copy(name) for n, name in enumerate(names) if has_copy[n]))
-    assert TimeoutError not in ends or not any(has_copy), "a ring of joins hangs, though a donor could be replaced"
-    for end, may_go in zip(ends, has_copy, strict=False):
-        assert may_go or end is not vsync.Excluded, "the only holder of a state is excluded in a ring of joins"
+    assert vsync.Excluded not in ends, "a process is excluded while it waits for a state"
 
 
 async def check_backlog(parent, *, leaves):

@@ -59,8 +59,8 @@ MISTAKES = {
     "a monitor outlives its group": (Monitor.__anext__, "else -1", "else 0"),
     "a second exclusion hides a loss": (
         Node._running,
-        "self._process = process",
-        'self._process, self._lost = process, ""',
+        "self._exclusions.started(process)",
+        'self._exclusions.started(process); self._lost = ""',
     ),
     "a slow reader holds up nobody": (Process._has_capacity, "not self._congested", "True"),
     "the last holder of a state is excluded": (
@@ -74,7 +74,7 @@ MISTAKES = {
     "an error waits for a frozen daemon": (Node._finish, "if error else", "if False else"),
     "a group that was left counts as full": (Process._is_full, " and not stream.is_over", ""),
     "a donor goes though nobody waits": (Process.tick, "if is_waited_for and ", "if "),
-    "a join excuses for ever": (Process._excused_streams, "if is_held_up else", "if False else"),
+    "waiting for a state is no excuse": (Membership.is_progressing, "each.is_waiting", "False"),
     "a holder goes with its joiner": (Holders._note_needed, "if now < end", "if False"),
 }
 

@@ -519,27 +519,24 @@ def test_a_save_that_returns_an_iterator_gives_load_its_chunks() -> None:
 
 
 @pytest.mark.parametrize("daemons", [False, True])
-@pytest.mark.parametrize("nodes", [3, 4])
-def test_donors_that_wait_for_each_other_give_way_to_other_holders(nodes: int, daemons: bool) -> None:
-    """Nodes 1 and 2 each stop reading their own group to join the other's. With three nodes, only 2 has its state."""
-    copies = {}
+def test_a_process_may_leave_its_groups_unread_for_as_long_as_it_waits_for_a_state(daemons: bool) -> None:
+    """It is far behind in its first group, while the only holder of the second takes four times the limit to save."""
+
+    class Slow(Log):
+        async def save(self):
+            await asyncio.sleep(8)
+            return super().save()
 
     async def main(node):
-        own, other = "ab" if node.number % 2 else "ba"
-        await asyncio.sleep(node.number > 2)
-        is_first = node.number <= 2 and asyncio.get_running_loop().time() < 1
-        async with node.join(own, state=Log([own] if is_first else [])) as group:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(2 if node.number <= 2 else None):
-                    async for _ in group:
-                        pass
-            await asyncio.sleep(0.1)
-            async with node.join(other, state=copies.setdefault(other, Log())):
-                async for _ in node.events():
-                    pass
+        async with node.spawn() as other, node.join("first") as group:
+            holder = Member(other, "second", Slow(["kept"]))
+            await until(lambda: holder.size)
+            await group.abcast(bytes(20_000))
+            async with node.join("second", state=(copy := Log())):
+                return copy
 
-    simulate(main, nodes=nodes, daemons=daemons, unread_seconds_max=2, seconds=12)
-    assert copies == {"a": ["a"], "b": ["b"]}
+    run = simulate(main, nodes=1, daemons=daemons, unread_seconds_max=2, unread_bytes_max=10_000, seconds=10)
+    assert run.results == {1: ["kept"]}
 
 
 def test_the_last_holder_stays_if_it_stalls_just_as_its_joiner_is_excluded() -> None:
