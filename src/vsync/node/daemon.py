@@ -13,7 +13,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Self
 
-from vsync.node.host.environment import overridden
+from vsync.node.host.environment import moved_since, overridden
 from vsync.node.net.network import Network
 from vsync.node.net.unix import UnixConnection, UnixNetwork
 from vsync.node.server.client_connection import AboutCache, ClientConnection
@@ -36,18 +36,25 @@ class Daemon:
     """
 
     def __init__(self, settings: Settings, network: Network | None = None, local: Network | None = None) -> None:
-        settings = overridden(settings, {})  # expands ~ in paths, as for a Node
-        self.site = Embedded(settings, network)
-        self._socket = settings.socket
-        self._local = local or UnixNetwork(settings.processes_max)
-        self._about = AboutCache(self.site)
+        self._settings = overridden(settings, {})  # expands ~ in paths, as for a Node
+        self._networks = network, local
+        self._assemble(self._settings)
         self._clients: dict[ClientConnection, None] = {}
         self._stop_listening: Callable[[], object] | None = None
 
+    def _assemble(self, settings: Settings) -> None:
+        """Make the parts that depend on the working directory."""
+        network, local = self._networks
+        self.site = Embedded(settings, network)
+        self._local = local or UnixNetwork(settings.processes_max)
+        self._about = AboutCache(self.site)
+
     async def __aenter__(self) -> Self:
+        if moved := moved_since(self.site.settings, self._settings):
+            self._assemble(moved)
         await self.site.open()
         try:
-            self._stop_listening = await self._local.listen(self._socket, self._accept)
+            self._stop_listening = await self._local.listen(self._settings.socket, self._accept)
         except BaseException:
             await self.site.close()
             raise

@@ -9,7 +9,7 @@ import pytest
 
 import vsync
 from support import effort
-from support.node_clusters import counting
+from support.node_clusters import Member, counting
 from vsync import tools
 from vsync.check.checker import GuaranteeViolated
 from vsync.errors import VsyncError
@@ -88,6 +88,31 @@ def test_the_block_of_a_node_waits_for_its_multicasts_however_it_ends(error):
         return [(await node.receive()).body for _ in range(9)]
 
     assert simulate(main, daemons=True).results[2] == [*range(9)]
+
+
+@pytest.mark.parametrize(("error", "waits"), [(TimeoutError(), False), (SystemExit(1), False), (SystemExit(0), True)])
+def test_only_a_success_waits_for_its_multicasts_without_a_limit(error, waits):
+    """Node 1 is frozen, but is not excluded, because node 2 waits for its state. So no flush returns."""
+
+    async def main(node):
+        await asyncio.sleep(node.number - 1)
+        if node.number < 3:
+            await Member(node, react=lambda *_: asyncio.sleep(60)).task
+        with pytest.raises(type(error)):  # noqa: PT012
+            async with node.spawn() as sender:
+                await sender.abcast("g", 0)
+                raise error
+        ended.append(node.number)
+
+    async def freeze(cluster):
+        await asyncio.sleep(1.5)
+        cluster.pause(1)
+        await asyncio.sleep(7)
+        ended.append("the outage")
+
+    ended = []
+    simulate(main, faults=freeze, seconds=9)
+    assert ended[0] == ("the outage" if waits else 3)
 
 
 def test_a_request_or_a_reply_that_fails_the_checks_of_its_type_ends_only_that_call():

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from vsync import Node, Settings, blocking, tools
+from vsync import Node, Settings, blocking, cli, tools
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.host.environment import settings_of
@@ -130,6 +130,28 @@ def test_relative_paths_do_not_follow_a_change_of_directory(tmp_path: Path, monk
     asyncio.run(asyncio.wait_for(main(), 60))
     assert list(away.iterdir()) == []
     assert not (home / "s").exists()
+
+
+@pytest.mark.sockets
+def test_relative_paths_start_where_the_node_is_opened(tmp_path: Path, monkeypatch) -> None:
+    """A program may create its node at import, and change its directory afterwards. Only keys are read at once."""
+    first, second = free_addresses(2)
+    monkeypatch.chdir(tmp_path)
+    assert cli.main(["key", "key"]) == 0
+    daemon = Daemon(Settings(address=first, cluster=[first], socket="s", directory="1", keys=["key"]))
+    attached = Node(socket="s", directory="logs", journal="j")
+    embedded = Node(address=second, cluster=[second], directory="2", keys=["key"])
+    (home := tmp_path / "home").mkdir()
+    monkeypatch.chdir(home)
+
+    async def main() -> None:
+        async with daemon, embedded, attached:
+            tools.Recovery(service := tools.Service(attached, "shop"))
+            async with service:
+                pass
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+    assert {path.name for path in home.iterdir()} == {"1", "2", "j", "logs"}
 
 
 def test_a_list_in_place_of_one_address_is_called_a_list() -> None:
