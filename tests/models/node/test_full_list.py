@@ -3,8 +3,9 @@
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 
-from models.node.test_node_changes import admin, join, roles, stop, works
+from models.node.test_node_changes import admin, join, new_host, roles, stop, works
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
@@ -260,6 +261,50 @@ async def test_clients_add_themselves_again_when_the_voters_have_forgotten_them(
     await live.start(1)
     await until(lambda: all(node.status()["ready"] for node in live.nodes.values()))
     assert hosts(live) == {1, 2, 3}
+
+
+@cluster_test(1, worlds=VIRTUAL)
+async def test_forgotten_clients_that_are_contacts_of_each_other_return(live: Live):
+    """They answer sooner than the voter, and must not keep giving each other the list that it has forgotten."""
+
+    async def far_from_the_voter(address, network, request):
+        await asyncio.sleep(0.05 * (address == live.addresses[0]))
+        return await answer_of(address, network, request)
+
+    live.patch.setattr(enrolment, "answer_of", far_from_the_voter)
+    await live.start()
+    own = {"join": live.addresses, "cluster": [], "voting": False}
+    for host in (new_host(live), new_host(live)):
+        await live.start(host, directory=live.folder / str(host), **own)
+        await asyncio.sleep(3)
+    live.crash(1, 3)
+    await asyncio.sleep(2)
+    await live.start(3, directory=live.folder / "3", **own)
+    await asyncio.sleep(3)
+    await live.start(1)
+    await until(lambda: all(node.status()["ready"] for node in live.nodes.values()))
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_an_answer_that_was_overtaken_takes_no_client_back_to_an_earlier_list(live: Live):
+    """Lifecycle!Adopt takes only later lists. The voter answers just before it adds the client."""
+    versions = []
+
+    async def overtaken(address, network, request):
+        answer = await answer_of(address, network, request)
+        if not versions:
+            roster = live.supervisor(2).roster
+            adopt = roster.adopt
+            roster.adopt = lambda *given: (adopt(*given), versions.append(roster.listed.version))
+            await answer_of(address, network, replace(request, action="add", voting=False))
+            while not roster.me:
+                await asyncio.sleep(0.0001)
+        return answer
+
+    await (await live.start())[0].ready()
+    live.patch.setattr(enrolment, "answer_of", overtaken)
+    await (await client(live)).ready()
+    assert versions == [1]
 
 
 @cluster_test(1, worlds=VIRTUAL, remember=True)

@@ -199,7 +199,11 @@ class LifecycleMachine(LifecycleState):
         return effects + self.refused(WAS_REMOVED) if runs and self.is_dismissed else effects
 
     def list_forgotten(self, listed: NodeList) -> list[Effect]:
-        """Take the list of voters that have forgotten this non-voter, whatever its version, as an empty node would."""
+        """Take the list of voters that have forgotten this non-voter, whatever its version, as an empty node would.
+
+        Unlike Lifecycle!Learn, this goes back to an earlier list. It is for voters that have all lost the later one,
+        which the theorem of that module excludes (``OutdatedListsAreKnown``).
+        """
         if self.is_stopping:
             return []
         effects = self._restart(LOST_ENTRY) if self.discovery.system else []

@@ -28,7 +28,7 @@ from vsync.node.lifecycle.interface import Effect
 from vsync.node.lifecycle.machine import WAS_REMOVED, LifecycleMachine
 from vsync.node.lifecycle.roster import first_list, node_at, numbers_of
 from vsync.node.net.network import Network, describe_error
-from vsync.node.net.requests import answer_of
+from vsync.node.net.requests import ANSWER_SECONDS, answer_of
 from vsync.node.storage.persistent_state import mark_as_copy
 from vsync.node.supervision.node_changes import BARRED, STILL_RUNNING
 from vsync.node.values.frames import Nodes, NodesAnswer
@@ -156,7 +156,9 @@ class Enrolment:
         elif was_listed and self._machine.seen.has_logs and answer.nodes.version < roster.listed.version:
             self._objection = "the nodes that run have an earlier list of nodes, and may be a second cluster"
         elif was_listed and self._machine.may_forget_list and answer.nodes != roster.listed:
-            self._handle(lambda: self._machine.list_forgotten(answer.nodes))
+            # Just after the node has learned a list, an earlier one only shows that the answer or its sender is late.
+            if self._machine.is_idle_for(ANSWER_SECONDS):
+                self._handle(lambda: self._machine.list_forgotten(answer.nodes))
         elif was_listed and not roster.is_removed:
             request = Nodes("move", number=roster.number, machine=settings.machine, voting=settings.voting)
             _, moved = await self._ask(address, request)
@@ -197,7 +199,10 @@ class Enrolment:
                 self._foreign.add(address)
                 self._log.warning("the setting join names another cluster", contact=address, remedy=remedy)
             return address, None
-        if answer.running or answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes):
+        has_list = answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes)
+        # A contact that is not ready may be another non-voter, with the very list that the voters have forgotten.
+        is_returning = self._roster.is_removed and self._machine.may_forget_list
+        if answer.running or (has_list and not is_returning):
             self._handle(lambda: self._machine.list_learned(answer.cluster, answer.nodes, runs=bool(answer.running)))
         self._foreign.discard(address)
         if answer.running:
