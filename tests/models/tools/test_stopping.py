@@ -358,21 +358,13 @@ async def test_an_action_without_a_timeout_gets_the_action_that_ends_it(live: Li
 
 
 @cluster_test(worlds=VIRTUAL)
-async def test_actions_without_a_timeout_get_those_that_end_them(live: Live) -> None:
-    """The second one ends the first, and then waits for the third."""
-
-    def build(service: Service) -> None:
-        first, second = asyncio.Event(), asyncio.Event()
-        tools.coordinated(service, name="begin", seconds=None)(lambda request: first.wait())
-        tools.coordinated(service, name="next", seconds=None)(lambda request: first.set() or second.wait())
-        tools.coordinated(service, name="end", seconds=None)(lambda request: second.set())
-
-    (*_, c), client = await services(live, build)
-    for entry in ("begin", "next", "end"):
-        await client.send(entry)
-        await asyncio.sleep(0.1)
-        c.stop()
-    await asyncio.wait_for(c.task, 1)
+async def test_a_stopping_member_leaves_a_new_long_action_of_another_entry_to_the_others(live: Live) -> None:
+    (*_, c), client = await services(live, lambda s: [tools.external(s, name=n, seconds=None)(sleep) for n in "xy"])
+    await client.send("x", 1)
+    await asyncio.sleep(0.1)
+    c.stop()
+    await client.send("y", 3600)
+    await asyncio.wait_for(c.task, 2)
 
 
 @cluster_test(worlds=VIRTUAL)
