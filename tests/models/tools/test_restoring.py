@@ -360,3 +360,14 @@ def test_the_other_side_of_a_forced_quorum_is_not_skipped_for_having_fewer_updat
     with pytest.raises(Refused, match="different histories"):
         restore(forced, directory("continued", {"s": Mark(1, 4, 9, nodes=("b", "c"))}))
     assert restore(forced, directory("failed", {"s": Mark(1, 3, 1, nodes=("a", "b", "c"))})).services == {"s": 20}
+
+
+@pytest.mark.parametrize("starter", ["a forced quorum", "a member that has restarted since"])
+@pytest.mark.parametrize("updates", [9, 30])
+def test_the_other_side_of_a_forced_quorum_is_not_skipped_for_having_fewer_views(starter, updates):
+    """A view with all holders is from before the partition, so the survivor has what was acknowledged in it."""
+    forced = directory("forced", {"s": replace(restarted(mark(5, 20), 100, starter, sufficed=True), era=100)})
+    common = Mark(1, 3, updates, nodes=("a", "b", "c"), holders=("a", "b", "c"))
+    with pytest.raises(Refused, match="different histories"):
+        restore(forced, directory("continued", {"s": replace(common, view=4, nodes=("b", "c"))}))
+    assert restore(forced, directory("failed", {"s": common})).services == {"s": 20}

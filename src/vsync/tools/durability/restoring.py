@@ -21,7 +21,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.node import Refused
-from vsync.node.durability.joins import Fate, fate_of, is_ahead, may_be_same_start
+from vsync.node.durability.joins import Fate, fate_of, is_ahead, is_overruled, may_be_same_start
 from vsync.node.durability.marks import Known, Mark, position, reaches
 from vsync.node.durability.restarts import restored
 from vsync.node.storage import persistent_state
@@ -120,7 +120,7 @@ async def restore(
 
     Raises:
         Refused: There is no source, ``min_token`` is out of range, acknowledged updates may be missing, or the
-            sources have different histories, as from before and after an earlier restore.
+            sources may have different histories, as from before and after an earlier restore.
         StorageError: A source is damaged or in use, or the directory is not empty or cannot be written.
     """
     listed = [_Source(Path(each)) for each in ([sources] if isinstance(sources, str | os.PathLike) else sources)]
@@ -228,24 +228,29 @@ def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss
                 # A backup does not record which views were covered, so all its updates count as acknowledged.
                 is_lost = not source.is_directory or fate_of(mark, best, Known()) is not Fate.UNACKNOWLEDGED
             else:
-                is_lost = _is_of_evicted_side(mark, best)
+                is_lost = _may_be_of_evicted_side(mark, best)
             # Whoever accepts a loss does not mean the greater part, unless a new era has given that up.
             is_accepted = accept_loss and (best.updates >= mark.updates or best.era > mark.era)
             if is_lost and not is_accepted:
                 other = next(each.path for each in sources if each.marks.get(name) == best)
                 raise Refused(
-                    f"nothing was restored, because {name!r} has different histories in {source.path} (updates: "
+                    f"nothing was restored, because {name!r} may have different histories in {source.path} (updates: "
                     f"{mark.updates:,}) and in {other} (updates: {best.updates:,}), as after a start on an empty or "
                     "outdated disk, a forced quorum or a forced recovery: leave out the one that you do not want"
                 )
 
 
-def _is_of_evicted_side(mark: Mark, best: Mark) -> bool:
-    """Both sides of a forced quorum install a view with the next number, and count their own updates in it."""
-    return mark.nodes != best.nodes and any(
-        after.starter == FORCED_QUORUM and may_be_same_start(mark, before) and mark.view == before.view
-        for before, after in pairwise((*best.restarts, best))
-    )
+def _may_be_of_evicted_side(mark: Mark, best: Mark) -> bool:
+    """Whether a log that seems to be behind may have continued without the survivors of a forced quorum.
+
+    Each side counts its own views and updates, so smaller numbers prove nothing. And no mark says who the survivors
+    were, so any holder that the log's view lacks may be one.
+    """
+    lacks_a_holder = not set(mark.holders).issubset(mark.nodes)
+    for before, after in pairwise((*best.restarts, best)):
+        if after.starter == FORCED_QUORUM and may_be_same_start(mark, before):
+            return lacks_a_holder or (mark.view == before.view and mark.nodes != best.nodes)
+    return lacks_a_holder and is_overruled(mark, best)  # the survivors have begun the era with a restart
 
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
