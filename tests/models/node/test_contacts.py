@@ -74,3 +74,25 @@ async def test_the_name_of_one_node_may_have_an_address_at_which_it_does_not_lis
     for number in (2, 3):
         shutil.rmtree(live.folder / str(number))
     await asyncio.wait_for((await live.start())[0].ready(), 30)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_the_wait_for_a_majority_counts_towards_the_timeout_of_a_change(live: Live):
+    """A majority returns late, and the operator is cut off as soon as it has heard of that."""
+
+    class CutOff(vsync.Admin):
+        async def _ask(self, address, request):
+            answer = await super()._ask(address, request)
+            if answer.running:
+                live.cuts.update(("the operator", each) for each in live.addresses)
+            return answer
+
+    await live.members()
+    live.crash(2, 3)
+    await until(lambda: not live.nodes[1].has_majority)
+    operator = CutOff(live.addresses[0], keys=(), timeout_seconds=20, network=live.plug("the operator"))
+    adding = asyncio.create_task(asyncio.wait_for(operator.add("127.0.0.1:8001"), 21))
+    await asyncio.sleep(3)
+    await live.start(2, 3)
+    with pytest.raises(vsync.ChangeUnconfirmed, match="may still happen"):
+        await adding

@@ -115,9 +115,10 @@ class Admin:
         """
         _check_name(machine)
         address = normalized(address)
-        if node := node_at((await self._current_answer()).nodes, address):
+        answer, waited = await self._current_answer()
+        if node := node_at(answer.nodes, address):
             raise InputError(f"{address} is in the cluster already, as node {node.number}")
-        return await self.request(Nodes("add", address, 0, machine, voting))
+        return await self._repeat(Nodes("add", address, 0, machine, voting), waited)
 
     async def remove(self, node: str | int) -> list[NodeInfo]:
         """Remove a node. If it is running, it stops.
@@ -135,8 +136,9 @@ class Admin:
             InputError: There is no such node, the change would cost the majority, or no node answers.
             ChangeUnconfirmed: The time is up.
         """
-        old = _named(await self._current_answer(), node)
-        nodes = await self._remove(Nodes("remove", old.address))
+        answer, waited = await self._current_answer()
+        old = _named(answer, node)
+        nodes = await self._remove(Nodes("remove", old.address), waited)
         await self._check_copies(old.address, nodes)
         return nodes
 
@@ -159,7 +161,7 @@ class Admin:
         """
         _check_name(machine)
         address = normalized(address)
-        answer = await self._current_answer()
+        answer, waited = await self._current_answer()
         try:
             old = _named(answer, node)
         except InputError as error:
@@ -174,7 +176,7 @@ class Admin:
                 f"name a new address, or if that node is to take the place of {old.address}, only remove this one"
             )
         try:
-            await self._remove(Nodes("remove", old.address, successor=address))
+            await self._remove(Nodes("remove", old.address, successor=address), waited)
         except ChangeUnconfirmed as error:
             raise ChangeUnconfirmed(f"{error}. If the node does get removed, add {address} to finish") from None
         nodes: list[NodeInfo] = []
@@ -186,9 +188,12 @@ class Admin:
 
     async def request(self, request: Nodes) -> list[NodeInfo]:
         """Repeat a request until it is done. Whenever a node cannot help, ask the next."""
+        return await self._repeat(request, waited=0)
+
+    async def _repeat(self, request: Nodes, waited: float) -> list[NodeInfo]:
         delay = ""
         try:
-            async with self._timeout():
+            async with self._timeout(waited):
                 while True:
                     try:
                         answer = await self._ask(self._contacts[0], request)
@@ -209,10 +214,10 @@ class Admin:
                 + (f". It has had to wait, because {delay}" if delay else "")
             ) from None
 
-    async def _remove(self, request: Nodes) -> list[NodeInfo]:
+    async def _remove(self, request: Nodes, waited: float) -> list[NodeInfo]:
         await note_whether_holder(request.address, self._contacts[0], self._network)
         try:
-            return await self.request(request)
+            return await self._repeat(request, waited)
         except ChangeUnconfirmed:  # it may still take effect
             await self._check_copies(request.address, [])
             raise
@@ -227,16 +232,19 @@ class Admin:
     def _warn(self, removed: str, reason: str, remedy: str) -> None:
         Log(removed).warning("keep the data directory of the removed node", reason=reason, remedy=remedy)
 
-    def _timeout(self) -> asyncio.Timeout:
-        return asyncio.timeout(self._timeout_seconds if self._timeout_seconds < math.inf else None)
+    def _timeout(self, waited: float = 0) -> asyncio.Timeout:
+        """Return what is left of the timeout of a change that has waited so many seconds for a majority."""
+        return asyncio.timeout(self._timeout_seconds - waited if self._timeout_seconds < math.inf else None)
 
-    async def _current_answer(self) -> NodesAnswer:
-        """Find a node that has a majority, and make it the first contact.
+    async def _current_answer(self) -> tuple[NodesAnswer, float]:
+        """Find a node that has a majority, and make it the first contact. Return its answer and the seconds waited.
 
         No change may rest on what another node says. In its list, a number may belong to a node that has another one
         by now. And if its disk is new, it knows of no logged service.
         """
         answer = await self._first_answer()
+        loop = asyncio.get_running_loop()
+        began = loop.time()
         try:
             async with self._timeout():
                 while not answer.running:
@@ -249,7 +257,7 @@ class Admin:
                 f"no majority has confirmed the list of nodes within {self._timeout_seconds:g} s, "
                 "so nothing was changed: check `vsync status`"
             ) from None
-        return answer
+        return answer, loop.time() - began
 
     async def _first_answer(self) -> NodesAnswer:
         """Ask the contacts in turn, and raise the error of the first if none answers."""
