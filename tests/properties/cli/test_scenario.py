@@ -128,3 +128,16 @@ def test_the_timeline_does_not_tell_an_impossible_step_as_if_it_had_happened(
     mine.write_text(f"{HEAD}the system begins with 1.1\n1.1.2 crashes\n")
     assert vsync("scenario", mine) == 1
     assert "Process 1.1.2 crashes. This step fails." in unwrapped(vsync.out)
+
+
+def test_a_dash_sends_the_trace_of_one_scenario_to_standard_output(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The report then goes to standard error, and no file is made."""
+    monkeypatch.chdir(tmp_path)
+    assert vsync("scenario", "flush", "-o", "-") == 2
+    assert vsync("scenario", "join_during_a_flush", "-o", "file.jsonl") == 0
+    assert vsync("scenario", "join_during_a_flush", "-o", "-", "--json") == 0
+    assert vsync.out == Path("file.jsonl").read_text(encoding="utf-8")
+    assert json.loads(vsync.err)["scenarios"][0]["holds"]
+    assert not Path("-").exists()

@@ -19,6 +19,7 @@ import difflib
 import io
 import itertools
 import re
+import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -29,7 +30,7 @@ from rich.table import Table
 from rich.text import Text
 
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
-from vsync.cli.options import positive, refuse_alone, refuse_beside, warn_of_checkout
+from vsync.cli.options import output_file, positive, refuse_alone, refuse_beside, warn_of_checkout
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.spec_coverage import spec_warnings
@@ -42,7 +43,7 @@ from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenari
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 from vsync.sim.scenario_steps import Expect
 from vsync.sim.world import SITES
-from vsync.traces.format import TraceReader, open_trace
+from vsync.traces.format import STANDARD_STREAM, TraceReader, open_trace
 from vsync.traces.writer import encoded, header_fields
 
 DESCRIPTION = (
@@ -113,9 +114,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "-o",
         "--output",
-        type=Path,
+        type=output_file,
         metavar="PATH",
-        help="a directory for the traces, or a .jsonl file for one",
+        help="a directory for the traces, or for one a .jsonl file, or - for standard output",
     )
     parser.add_argument("--cores", type=positive, metavar="N", help="with --spec: cores for TLC (default: all)")
     golden = parser.add_mutually_exclusive_group()
@@ -127,6 +128,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    is_piped = arguments.output == STANDARD_STREAM
+    if is_piped:
+        terminal.results_to_messages()
     refuse_beside(arguments, "--list", RUN_OPTIONS, why="it runs no scenario")
     refuse_alone(arguments, "--spec", ["--cores"], why="only TLC uses several cores")
     files = select_scenarios(arguments.name)
@@ -136,7 +140,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(suggested({name: scenario.title for name, scenario in scenarios.items()}, width))
         titles = [{"name": name, "title": scenario.title} for name, scenario in scenarios.items()]
         return Outcome(exit=Exit.HOLDS, fields={"scenarios": titles})
-    outputs = _output_files(files, arguments) if arguments.output else {}
+    if is_piped and len(files) > 1:
+        raise InputError("standard output takes only one trace: name one scenario, or give --output a directory")
+    outputs = {} if is_piped or arguments.output is None else _output_files(files, arguments)
     for name, scenario in scenarios.items():
         for warning in _unknown_names(scenario):
             terminal.say(f"vsync: {name}: {warning}")
@@ -145,7 +151,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         warn_of_checkout(terminal.say)
         reports = _check_with_tlc(reports, arguments.cores, terminal)
         terminal.show(*spec_warnings([each.spec for each in reports if each.spec]))
-    if arguments.output:
+    if is_piped:
+        sys.stdout.buffer.write(_trace_of(reports[0].result))
+    elif outputs:
         reports = [attrs.evolve(each, trace=each.result.write(outputs[each.name])) for each in reports]
     if arguments.golden:
         reports = [compare_with_golden(each) for each in reports]
@@ -213,7 +221,7 @@ def _unknown_names(scenario: Scenario) -> Iterator[str]:
 
 def _output_files(files: dict[str, Path], arguments: argparse.Namespace) -> dict[str, Path]:
     """Return the file for the trace of each scenario. Raises InputError if one would replace its golden trace."""
-    output: Path = arguments.output
+    output = Path(arguments.output)
     is_file = len(files) == 1 and output.suffix == ".jsonl" and not output.is_dir()
     outputs = {name: output if is_file else output / f"{name}.jsonl" for name in files}
     for name, path in outputs.items():
@@ -272,9 +280,13 @@ def _details(report: ScenarioReport, columns: int, *, whole: bool) -> Iterator[T
     yield from tail
 
 
+def _trace_of(result: ScenarioResult) -> bytes:
+    return b"".join(map(encoded, (header_fields(result.header), *result.lines)))
+
+
 def _timeline(result: ScenarioResult) -> Iterator[Text]:
     """Yield the steps of `vsync replay` in short: of the arrival of a packet, only what processes see."""
-    trace = b"".join(map(encoded, (header_fields(result.header), *result.lines)))
+    trace = _trace_of(result)
     for step in TraceSteps(TraceReader(io.BytesIO(trace), result.scenario.title)) if result.lines else ():
         sentences = step.events if step.source and isinstance(step.source.move, Arrive) else step.shown
         if sentences and not step.is_hidden:
