@@ -10,6 +10,7 @@ from vsync.node.client import joining
 from vsync.testing import simulate
 from vsync.tools.durability import log_writer
 from vsync.tools.locking import lowering, process_permits
+from vsync.tools.rpc.background import in_background
 
 
 async def survive_a_cancellation():
@@ -81,3 +82,80 @@ def test_a_call_learns_that_its_session_is_lost():
         cluster.cut(3)
 
     assert simulate(main, faults=partition, seconds=3).results == {3: "told"}
+
+
+async def survive_a_task_group():
+    async def fail():
+        raise ValueError
+
+    with contextlib.suppress(ExceptionGroup):
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(fail())
+
+
+@pytest.mark.parametrize("loses", ["its membership", "a key"])
+def test_main_is_restarted_although_a_task_group_has_failed_in_it(loses):
+    async def main(node):
+        starts.append(node.number)
+        if node.number == 3 and loses == "a key":
+            await tools.Map(tools.Client(node, "shop", wait=True), "tills").put("3", 1, ephemeral=True)
+            await survive_a_task_group()
+            await asyncio.Event().wait()
+        tools.Map(service := tools.Service(node, "shop"), "tills")
+        async with service:
+            await survive_a_task_group()
+            await asyncio.Event().wait()
+
+    async def partition(cluster):
+        await asyncio.sleep(2)
+        cluster.cut(3)
+        await asyncio.sleep(14)
+        cluster.heal()
+
+    starts = []
+    simulate(main, faults=partition, seconds=20)
+    assert starts.count(3) == 2
+
+
+@pytest.mark.parametrize("waits", ["itself", "for a task", "for gather", "for a group"])
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_an_interruption_is_told_from_a_cancellation_after_a_task_group_has_failed(waits, is_busy):
+    """A cancellation wins, whether it comes before, with or after the error. So does the outer of two blocks."""
+
+    async def work():
+        try:
+            while True:
+                await asyncio.sleep(0 if is_busy else 9)
+        finally:
+            for _ in range(8):
+                await asyncio.sleep(0)
+
+    async def after(steps, action):
+        for _ in range(steps):
+            await asyncio.sleep(0)
+        action()
+
+    async def block(cancel_at, outer_at):
+        task = asyncio.current_task()
+        async with (
+            in_background(lambda: after(cancel_at, task.cancel), lambda: after(outer_at, {}.popitem)),
+            contextlib.AsyncExitStack() as stack,
+        ):
+            stack.enter_context(contextlib.suppress(IndexError))
+            await stack.enter_async_context(in_background(lambda: after(20, [].pop)))
+            await survive_a_task_group()
+            if waits == "for a group":
+                async with asyncio.TaskGroup() as tasks:
+                    tasks.create_task(work())
+            else:
+                await {"itself": lambda x: x, "for a task": asyncio.Task, "for gather": asyncio.gather}[waits](work())
+
+    async def main():
+        await asyncio.create_task(block(99, 99))
+        for step in range(17, 24):
+            with pytest.raises(asyncio.CancelledError):
+                await asyncio.create_task(block(step, 99))
+            with pytest.raises(KeyError):
+                await asyncio.create_task(block(99, step))
+
+    asyncio.run(main())
