@@ -146,3 +146,23 @@ def test_an_action_that_is_set_again_while_it_runs_is_not_lost() -> None:
 
     simulate(main, nodes=1)
     assert len(ran) == 2
+
+
+def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost() -> None:
+    """The member has not seen that call when it reports the end, but the call is applied first."""
+    ran, calls = [], []
+
+    async def main(node: vsync.Node) -> dict:
+        async def flush(argument: None) -> None:
+            ran.append(argument)
+            if len(ran) < 3:
+                calls.append(asyncio.create_task(scheduler.set("flush", 0)))
+                await asyncio.sleep(0)
+
+        scheduler = tools.Scheduler(tools.Clock(service := tools.Service(node, "s")), "jobs", flush)
+        async with service:
+            await scheduler.set("flush", 0)
+            await asyncio.sleep(2)
+            return await scheduler.pending()
+
+    assert (simulate(main, nodes=1).results, len(ran)) == ({1: {}}, 3)
