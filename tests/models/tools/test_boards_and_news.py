@@ -104,3 +104,22 @@ async def test_the_wait_of_a_client_lasts_as_long_as_the_service_has_a_member(li
             assert await posted == 1
     with pytest.raises(tools.Unanswered):
         await never
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_the_wait_of_a_client_does_not_delay_a_stop(live: Live) -> None:
+    """It still gets what the last member has posted just before."""
+    (node,) = await live.start()
+    board = tools.Board(service := tools.Service(node, "s"), "b")
+    async with node.spawn() as other:
+        async with service:
+            remote = tools.Board(tools.Client(other, "s"), "b")
+            posted, never = (asyncio.create_task(remote.wait_for(topic)) for topic in "xy")
+            await asyncio.sleep(0.5)
+            await board.post("x", 1)
+            service.stop()
+            async with asyncio.timeout(1):
+                await service.serve()
+        assert await posted == 1
+        with pytest.raises(tools.Unanswered):
+            await never
