@@ -52,6 +52,7 @@ class Tools:
         self.locks = tools.Semaphores(client)
         if isinstance(client, tools.Service):
             client.entry(self.slow)
+            client.entry(lambda request: request.defer(), name="deferred")
             tools.coordinated(client, name="action")(self.slow)
 
     async def slow(self, request: tools.Request) -> int:
@@ -62,6 +63,7 @@ class Tools:
         node = self.node
         return {
             "ask": lambda: self.client.ask("slow"),
+            "deferred": lambda: self.client.ask("deferred"),
             "action": lambda: self.client.call("action"),
             "list": lambda: tools.Destinations(node, ["s"]).ask("slow"),
             "missing service": lambda: tools.Client(node, name, wait=True).call("slow"),
@@ -285,3 +287,36 @@ async def test_long_polls_are_held_back_only_if_their_answers_are_overdue(live: 
     assert len(survivor._member.gate._held) == held
     serving(others[0].node, lambda service: (tools.Recovery(service), build(service)))
     assert await call()
+
+
+def test_no_call_to_an_entry_of_the_application_is_held_back() -> None:
+    """That holds even if the entries are named like those of an item."""
+
+    async def main(node: Node) -> str:
+        service = tools.Service(node, "s")
+        for name in ("read mail", "update mail"):
+            service.entry(lambda request: request.body or request.defer(), name=name)
+        async with service:
+            for _ in range(ABANDONED_MAX):
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(service.call("read mail"), 0.05)
+            return await service.call("read mail", "now")
+
+    assert simulate(main, nodes=1, seconds=5).results == {1: "now"}
+
+
+@cluster_test(3, worlds=("virtual",), remember=True, seconds=100)
+async def test_calls_of_a_configuration_do_not_pile_up_while_logs_are_missing(live: Live) -> None:
+    def build(client: tools.Client) -> tools.Configuration:
+        return tools.Configuration(client, "mode", int, 0)
+
+    (survivor, *others), client = await logged_services(live, build)
+    for each in others:
+        each.stop()
+        await each.task
+    mode, seen = build(client), []
+    survivor.filter(lambda request: seen.append(request.entry))
+    for call in [lambda: mode.set(1), mode.get] * (ABANDONED_MAX + 2):
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(call(), 0.1)
+    assert Counter(seen) == {"set configuration mode": ABANDONED_MAX, "get configuration mode": ABANDONED_MAX}

@@ -19,21 +19,12 @@ from collections.abc import Hashable
 from typing import Final
 
 from vsync.node.client.process import Process
-from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.group_watches import GroupWatch
 
 ABANDONED_MAX: Final = 16
 """With so many abandoned requests to an entry in flight, the next call waits."""
 OVERDUE_SECONDS: Final = 10
 """Twice the time after which a member ends a long poll, since a cohort that takes over begins it again."""
-
-
-def is_read(watch: GroupWatch, entry: str) -> bool:
-    """Whether an entry reads a store or a replicated item."""
-    if entry.startswith(("read ", "wait map ", "wait queue ")):
-        _, _, item = entry.partition(" ")
-        return f"update {item}" in watch.entries or f"update {item.removeprefix('board ')}" in watch.entries
-    return entry == OWN + "read"
 
 
 def _takes_long_polls(entry: str) -> bool:
