@@ -137,6 +137,23 @@ def test_a_survivor_continues_when_quorum_is_forced() -> None:
         assert views.sizes[1] == 1
 
 
+def test_a_survivor_may_have_heard_from_an_overruled_process_that_was_in_no_group() -> None:
+    async def main(node: vsync.Node) -> None:
+        async with node.join("g") as group, node.spawn() as client:
+            await asyncio.sleep(1)
+            await client.cbcast(group.address, "hello")
+            async for _ in group:
+                pass
+
+    with SteppedCluster(main, directories=True) as stepped:
+        stepped.wait(3)
+        stepped.step(lambda cluster: cluster.partition([3]))
+        stepped.wait(3)
+        stepped.step(lambda cluster: cluster.crash(1, 2))
+        assert stepped.step(lambda cluster: cluster.force_quorum(3))
+        stepped.wait(1)
+
+
 def test_an_application_that_was_paused_while_it_waited_for_its_daemon_is_started_again() -> None:
     """Its wait ends as soon as it resumes, when the daemon is no longer paused."""
     views = Views()
