@@ -77,7 +77,7 @@ class Fault(Span):
     isolated: tuple[int, ...] = ()  # the nodes that are partitioned or frozen
     is_freeze: bool = False
     is_long: bool = False  # longer than a session lasts
-    is_outage: bool = False  # a service has no members
+    down: str = ""  # the services that have no members, a letter each
     is_loss: bool = False  # and no log
 
 
@@ -115,8 +115,8 @@ class History:
         """A lease that was not renewed during a fault may end after it."""
         return [each for each in self.faults if each.began < span.ended and span.began < each.ended + LEASE_SECONDS]
 
-    def has_outage(self, span):
-        return any(fault.is_outage for fault in self.faults_in(span))
+    def has_outage(self, span, service):
+        return any(service in fault.down for fault in self.faults_in(span))
 
     def deadline(self, since, seconds):
         """When so many seconds in a row have passed without a fault. Progress is promised only for such times."""

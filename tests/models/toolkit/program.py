@@ -109,13 +109,18 @@ class Life:
         """Whether the others may have taken it for dead."""
         return self.killed < span.ended or bool(self.isolations(span))
 
+    def is_gone(self, span):
+        """Whether it has ended by the end of a span of time, or may have been taken for dead."""
+        return self.ended < span.ended or self.is_hit(span)
+
     def is_frozen(self, span):
         return any(fault.is_freeze for fault in self.isolations(span))
 
     def may_lose_session(self, span):
         if any(fault.is_loss and fault.began < span.ended for fault in self.history.faults):
             return True
-        return self.killed < span.ended or any(fault.is_long for fault in self.isolations(span))
+        long_ago = span.ended - SESSION_SECONDS / 2  # the holder counts from its last renewal, which was earlier
+        return self.killed < span.ended or any(each.is_long and each.began < long_ago for each in self.isolations(span))
 
     # -- Its membership and its session ---------------------------------------------------------
 

@@ -22,6 +22,7 @@ STANDING = "standing"  # goes on until the end of the run
 BUSY_SECONDS = 0.15  # from `Tool.get_busy` to the fault
 ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
 SECONDS = [0.02, 0.7, 2.5]  # how long a lock or a leadership is held
+GAP = "earlier multicasts may be lost"
 BOTH = (False, True)
 
 
@@ -53,6 +54,7 @@ class Tool:
     name: str
     weight = 1  # for the choice of the tools of a run
     is_repeated = True  # whether a session repeats its calls
+    has_service = True  # else neither an outage nor a filter concerns it
 
     def __init__(self, history, design, service):
         self.history, self.design, self.service = history, design, service
@@ -89,20 +91,32 @@ class Tool:
         if life.killed < call.ended or (life.ended < call.ended and isinstance(error, vsync.Excluded)):
             return True
         if life.session and self.is_repeated:
-            return isinstance(error, vsync.Excluded) and life.may_lose_session(call)
+            return isinstance(error, tools.LockLost) and life.may_lose_session(call)
+        return self.allows_without_a_session(call, error)
+
+    def allows_without_a_session(self, call, error):
         if self.tells_of_an_exclusion(call, error):
             return True
         if isinstance(error, tools.Unanswered):
-            return self.history.has_outage(call)
-        return isinstance(error, vsync.Excluded) and life.is_hit(call)
+            return self.has_outage(call)
+        return isinstance(error, vsync.Excluded) and call.life.is_hit(call)
 
     def tells_of_an_exclusion(self, call, error):
         """Outside a session, the first request after an exclusion may raise, however much later it is made."""
-        so_far = Span(began=call.life.created, ended=call.ended)
-        return "earlier multicasts may be lost" in str(error) and call.life.is_hit(so_far)
+        isolations = call.life.isolations(Span(began=call.life.created, ended=call.ended))
+        if not (isolations and GAP in str(error)):
+            return False
+        told = [each for each in self.history.calls if each.life is call.life and GAP in str(each.error)]
+        return not any(isolations[-1].ended < each.began and each.ended < call.began for each in told)
+
+    def has_outage(self, span):
+        """Whether its own service has had no members at some time."""
+        return self.has_service and self.history.has_outage(span, self.service) and not self.witnesses(span)
 
     def was_closed(self, life, span):
         """Whether the service may have refused a program. Until a member has rejoined, it is a client."""
+        if not self.has_service:
+            return False
         closures = [each for each in self.history.closures if each.service == self.service and each.overlaps(span)]
         return any(each.to == "all" or not self.is_member(life) or life.is_hit(span) for each in closures)
 
@@ -127,7 +141,7 @@ class Tool:
     def is_sure(self, call):
         """Whether a call that does not wait has to take effect."""
         span = self.until_settled(call)
-        may_be_lost = call.life.is_hit(span) or self.history.has_outage(span) or self.was_closed(call.life, span)
+        may_be_lost = call.life.is_hit(span) or self.has_outage(span) or self.was_closed(call.life, span)
         return call.has_returned and not may_be_lost
 
     @contextlib.contextmanager
@@ -195,9 +209,10 @@ class Linearizable(Tool):
             raise AssertionError(f"no order explains that {call} returns {call.result}; the best gives {expected}")
 
     def _has_waited(self, call):
-        """A session waits for a write of the kind SEND, but only logs its refusal."""
+        """An open session waits for a write of the kind SEND, but only logs its refusal."""
         life = call.life
-        return call.has_returned and (call.kind != SEND or (life.session and not self.was_closed(life, call)))
+        is_in_session = life.session and call.ended < life.ended
+        return call.has_returned and (call.kind != SEND or (is_in_session and not self.was_closed(life, call)))
 
     def _precedes(self, a, b):
         """Whether a call has to take effect before a later one, if at all."""
@@ -231,9 +246,17 @@ def begin_one_of(tool, probe, *rules):
 
 def may_lose_lease(tool, call, error):
     """Whether a lock without a session may end, or be refused, with this error."""
-    if tool.history.has_outage(call) and isinstance(error, tools.LockLost | tools.Unanswered):
+    if tool.has_outage(call) and isinstance(error, tools.LockLost | tools.Unanswered):
         return True
     return (isinstance(error, vsync.Excluded) and call.life.is_hit(call)) or tool.tells_of_an_exclusion(call, error)
+
+
+def check_own_sessions(holds):
+    """A job, or the leadership in a service, always has a session. So a brief fault does not take it from a client."""
+    for hold in holds:
+        call, life = hold.call, hold.life
+        if hold.error and isinstance(call.error, tools.LockLost) and not life.serves:
+            assert life.ended < call.ended or life.may_lose_session(call), f"{hold} is cut off"
 
 
 def is_refusal(error):
@@ -261,11 +284,12 @@ def check_holders(holds, permits=1):
                 assert each.token < hold.token, f"{hold} has the token {hold.token}, after {each.token}"
 
 
-def check_first_come_first_served(history, holds, has_session):
+def check_first_come_first_served(tool, holds, has_session):
     """A waiter's place in line lasts as long as its session. Without one, it ends with an exclusion."""
     for first, second in itertools.combinations(holds, 2):
         waiting = Span(began=second.call.began - SESSION_SECONDS, ended=second.began)
         may_lose_place = second.life.is_hit(second.call) and not has_session(second.call)
-        if not (may_lose_place or history.has_outage(waiting)):
-            arrived = history.deadline(second.call.began, ARRIVAL_SECONDS)
+        may_lose_line = tool.has_service and tool.history.has_outage(waiting, tool.service)
+        if not (may_lose_place or may_lose_line):
+            arrived = tool.history.deadline(second.call.began, ARRIVAL_SECONDS)
             assert first.call.began < arrived, f"{first.call} overtakes {second.call}"

@@ -236,7 +236,8 @@ class Toolkit(RuleBasedStateMachine):
             calls["busy"] = 4, 1, 3
         self.call(**calls)
         name, isolated = ("all members die", (3,) * away) if service else ("all nodes lose power", ())
-        with self.system.fault(name, is_outage=True, isolated=isolated):
+        down = self._members(service)[0].serves if service else self.design.services
+        with self.system.fault(name, down=down, isolated=isolated):
             if service:
                 self._abort_all(service)
                 self.system.wait(BRIEF if away else seconds)
@@ -280,6 +281,7 @@ class Toolkit(RuleBasedStateMachine):
                         if not self.design.logs and self.design.variant == 4:
                             self._lose_the_state()
                         self._shut_down()
+                        self._check_other_errors()
                 finally:
                     if error := sys.exception():
                         error.add_note(self.history.timeline())
@@ -300,15 +302,20 @@ class Toolkit(RuleBasedStateMachine):
 
     def _check(self):
         """Each error has had its cause, and each tool has kept its promises."""
+        self._check_other_errors()
         for call in self.history.calls:
             if isinstance(call.error, vsync.VsyncError):
                 assert self.system.tools[call.tool].allows(call, call.error), f"{call} raises {call.error!r}"
-            elif isinstance(call.error, asyncio.CancelledError):
-                assert min(call.life.ended, call.life.killed) < call.ended, f"{call} is cancelled by nobody"
-            elif call.error and not _is_own_timeout(call.error):
-                raise call.error
         for tool in self.system.tools.values():
             tool.check()
+
+    def _check_other_errors(self):
+        """A call ends with an error that is not vsync's only if its program gives it up."""
+        for call in self.history.calls:
+            if isinstance(call.error, asyncio.CancelledError):
+                assert min(call.life.ended, call.life.killed) < call.ended, f"{call} is cancelled by nobody"
+            elif call.error and not (isinstance(call.error, vsync.VsyncError) or _is_own_timeout(call.error)):
+                raise call.error
 
     def _lose_the_state(self):
         """A service without a log begins again empty. The reference models end here, but who relies on it is told."""
@@ -318,7 +325,7 @@ class Toolkit(RuleBasedStateMachine):
             return [call for tool, call in calls if tool.relies_on_the_state(call)]
 
         if unaware():
-            with self.system.fault("all members die, and have no log", is_outage=True, is_loss=True):
+            with self.system.fault("all members die, and have no log", down="a", is_loss=True):
                 self._abort_all("a")
                 self.system.wait(BRIEF)
             assert self.system.wait_until(lambda: not unaware()), f"the callers of {unaware()} are not told of the loss"

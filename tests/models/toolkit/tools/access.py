@@ -9,7 +9,7 @@ import itertools
 import vsync
 from models.toolkit.history import NEVER, SESSION_SECONDS, Closure
 from models.toolkit.program import SECRET
-from models.toolkit.reference import BOTH, WRITE, Tool, member_or_client, raising, rule
+from models.toolkit.reference import BOTH, PLAIN, READ, WRITE, Tool, is_refusal, member_or_client, raising, rule
 from vsync import tools
 
 #: Rules that ask for something new, besides all of the kind WRITE.
@@ -17,6 +17,15 @@ CHECKED = {"store.transact", "locks.hold", "locks.keep", "cohorts.act", "rpc.ask
 UNFILTERED_AT_MEMBERS = {"locks", "store", "configuration"}
 #: What a filter may return. A method that nobody has called is no answer, and an unknown name makes the filter raise.
 VERDICTS = {"none": None, "one": 1, "zero": 0, "method": "".isdigit}
+
+
+def _is_checked_at_members(call):
+    """No filter sees a member's own reads and locks, or its change of a configuration outside a session."""
+    if call.tool == "configuration" and call.name == "set":
+        return bool(call.life.session)
+    if call.tool == "locks":
+        return call.name == "hold_as_a_client"
+    return call.kind not in (READ, PLAIN)
 
 
 class Access(Tool):
@@ -97,7 +106,7 @@ class Access(Tool):
     async def intrude(self, call, gate, by_hand, credentials="wrong"):
         """Nobody checks the first member, so the intruder does not create the service."""
         async with call.life.node.spawn() as node:
-            with contextlib.suppress(vsync.WrongCredentials, vsync.NoGroup):
+            with contextlib.suppress(vsync.WrongCredentials):
                 if by_hand or self.design.logs:
                     joining = node.join(self.service, create=False, credentials=credentials)
                 else:
@@ -109,7 +118,14 @@ class Access(Tool):
     def _is_closed(self):
         return any(closure.ended == NEVER for closure in self.history.closures)
 
+    def allows(self, call, error):
+        finds_nobody = call.name == "intrude" and isinstance(error, vsync.NoGroup) and self.has_outage(call)
+        return finds_nobody or super().allows(call, error)
+
     def check(self):
+        for call in self.history.calls:
+            if is_refusal(call.error) and call.life in self.witnesses(call):
+                assert _is_checked_at_members(call), f"a filter refuses {call}"
         for closed, call in itertools.product(self.work(), self.history.calls):
             is_here = call.life.system.tools[call.tool].service == self.service
             is_checked = call.kind == WRITE or f"{call.tool}.{call.name}" in CHECKED

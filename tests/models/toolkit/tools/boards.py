@@ -35,9 +35,8 @@ class Boards(Exercised, Linearizable):
     @rule(SEND)
     async def remove(self, call, board):
         for id, value in [*(await board.postings("list")).items()][:1]:
-            if call.life.is_running:  # else its session has closed, and no longer waits for the write
-                call.seen.append(value)
-                await board.remove("list", id)
+            call.seen.append(value)
+            await board.remove("list", id)
 
     @rule(PLAIN)
     async def postings(self, call, board):

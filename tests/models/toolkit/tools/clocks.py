@@ -82,6 +82,10 @@ class Clocks(Tool):
         since, until = readings[-2].time, readings[-1].time
         assert await handles[1].between(since, until) == [each for each in readings if since <= each.time < until]
 
+    def was_closed(self, life, span):
+        """No filter sees the readings of a member."""
+        return not self.is_member(life) and super().was_closed(life, span)
+
     def _tolerance(self):
         """A clock is as accurate as it says: to half a round trip, which a fault can stretch. The errors add up."""
         stretched = 0.05 + sum(fault.ended - fault.began for fault in self.history.faults) / 2
@@ -89,7 +93,7 @@ class Clocks(Tool):
 
     def check(self):
         assert max(self.offsets) - min(self.offsets) < 2 * self._tolerance(), f"the clocks differ: {self.offsets}"
-        since = max((fault.ended for fault in self.history.faults if fault.is_outage), default=0)
+        since = max((fault.ended for fault in self.history.faults if self.service in fault.down), default=0)
         reported = []
         for end, by_member in self.reports.items():
             reports = [each for life, each in by_member.items() if life.ended > since]

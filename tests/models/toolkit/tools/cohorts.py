@@ -118,19 +118,24 @@ class Cohorts(Tool):
         assert call.seen == ["body", 0], f"the joiners see {call.seen}"
 
     def allows(self, call, error):
-        if (
-            isinstance(error, tools.EntryFailed)
-            and call.arguments.get("entry") == "at most once"
-            and "unknown" in str(error)
-        ):
-            members = [life for life in self.history.lives if self.is_member(life) and call.began < life.left + 2]
-            return any(life.is_hit(call) or life.began == NEVER for life in members)
-        if isinstance(error, tools.Unanswered) and not self.witnesses(
-            call
-        ):  # later members are no cohorts of a request
-            has_lost_its_coordinator = any(run.life.is_hit(call) for run in self.work(call))
-            return has_lost_its_coordinator or super().allows(call, error)
+        if isinstance(error, tools.EntryFailed) and "unknown" in str(error):
+            return call.arguments.get("entry") == "at most once" and self._may_lose_its_coordinator(call)
+        # Later members are no cohorts of a request.
+        if isinstance(error, tools.Unanswered) and not self.witnesses(call):
+            return any(run.life.is_hit(call) for run in self.work(call)) or super().allows(call, error)
         return super().allows(call, error)
+
+    def _has_a_member_nearby(self, call):
+        return any(life.program.node == call.life.program.node for life in self.witnesses(call))
+
+    def _may_lose_its_coordinator(self, call):
+        """If the action has not begun, that is any member whose turn it may have been. A crash is noticed in 2 s."""
+        members = [life for life in self.history.lives if self.is_member(life)]
+        members = [life for life in members if call.overlaps(Span(began=life.created, ended=life.left + 2))]
+        if self._has_a_member_nearby(call):
+            members = [life for life in members if life.program.node == call.life.program.node]
+        coordinators = [run.life for run in self.work(call)] or members
+        return any(life.is_hit(call) or life.began == NEVER for life in coordinators)
 
     def check(self):
         assert max(self.told.values(), default=1) == 1, f"got_reply is called twice: {self.told}"
@@ -145,13 +150,13 @@ class Cohorts(Tool):
                 assert call["entry"] != "external" or is_late, f"{call} runs again, though its outcome is known"
                 assert first.life.is_hit(both) or first.error or is_late, f"{call} runs again, after {first}"
             if call.has_returned:
-                outcomes = [""] if runs and call["entry"] == "external" and self.history.faults_in(call) else []
+                outcomes = [""] if runs and call["entry"] == "external" and self._may_lose_its_coordinator(call) else []
                 assert call.result in [repr(run.life) for run in runs] + outcomes, f"{call} returns, but has not run"
                 self._check_cohorts(call, runs)
 
     def _check_cohorts(self, call, runs):
         span = self.until_settled(call)
-        if not self.history.faults_in(span):
+        if self._has_a_member_nearby(call):
             assert runs[0].life.program.node == call.life.program.node, f"{call} does not run at its own node"
         untold = [life for life in self.witnesses(span) if not self.told[life, call.id]]
         if not any(life.is_hit(span) for life in (call.life, *(run.life for run in runs))):

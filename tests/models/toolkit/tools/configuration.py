@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections import defaultdict
 
-import vsync
+from models.toolkit.history import NEVER
 from models.toolkit.reference import BOTH, PLAIN, STANDING, WRITE, Linearizable, rule
 from vsync import tools
 
@@ -54,15 +53,20 @@ class Configurations(Exercised, Linearizable):
 
     @rule(STANDING, weight=0)
     async def request(self, call, setting):
-        with contextlib.suppress(vsync.Excluded, tools.Unanswered):  # `rpc` checks those
-            for _ in range(4):
-                await call.life.clients[self.service].send("note the setting")
-                await asyncio.sleep(0.003)
+        for _ in range(4):
+            await call.life.clients[self.service].send("note the setting")
+            await asyncio.sleep(0.003)
+
+    def allows(self, call, error):
+        """A session does not repeat a request to the application's own entry."""
+        return (call.name == "request" and self.allows_without_a_session(call, error)) or super().allows(call, error)
 
     def step(self, value, call):
         return (0 if call["zero"] else call.id, None) if call.name == "set" else (value, value)
 
     def check(self):
         super().check()
+        for call in self.calls("request"):
+            assert call.ended < NEVER, f"{call} hangs"
         for values in self.at_request.values():
             assert len({*values.values()}) == 1, f"members serve one request with different settings: {values}"

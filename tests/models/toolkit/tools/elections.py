@@ -15,6 +15,7 @@ from models.toolkit.reference import (
     Tool,
     check_first_come_first_served,
     check_holders,
+    check_own_sessions,
     may_lose_lease,
     member_or_client,
     raising,
@@ -88,16 +89,16 @@ class Elections(Tool):
         assert await anext(leaders) is None
 
     def allows(self, call, error):
-        if isinstance(error, tools.CallFailed) and not self.has_service:
-            return False
         by_lease = not (self.has_service and call.life.session)
         return (by_lease and may_lose_lease(self, call, error)) or super().allows(call, error)
 
     def check(self):
         terms = self.work()
         check_holders(terms)
+        if self.has_service:
+            check_own_sessions(terms)
         in_line = [each for each in terms if self._stands_at_once(each.call)]
-        check_first_come_first_served(self.history, in_line, lambda call: self.has_service and call.life.session)
+        check_first_come_first_served(self, in_line, lambda call: self.has_service and call.life.session)
         tokens = {term.call.id: term.token for term in terms}
         for call in self.calls("leader", "observe"):
             leaders = [each for each in call.seen if each]

@@ -10,19 +10,23 @@ from models.toolkit.history import NEVER
 from models.toolkit.reference import STANDING, Mistake, Tool, raising, rule
 from vsync import tools
 
-STATUS = {"returns": 0, "raises": 1, "is stopped": -15}
+ENDS = ["returns", "raises", "is stopped"]
 
 
 class Launchers(Tool):
     name = "launcher"
-    is_repeated = False
+    is_repeated = has_service = False
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.joined = {}  # when, by the call that hosts a launcher
 
     def greet(self, life):
         if life.program in life.system.programs[:3]:
             life.begin(self, "host")
 
     def get_busy(self, lives):
-        lives[0].begin(self, "start", end=[*STATUS][self.design.variant % 3])
+        lives[0].begin(self, "start", end=ENDS[self.design.variant % 3])
 
     def follow(self, call):
         if call.name == "host" and isinstance(call.error, vsync.Excluded):
@@ -43,10 +47,11 @@ class Launchers(Tool):
                 raise Mistake
 
         programs = {"job": job, "flaky": flaky, "idle": lambda node: asyncio.sleep(1)}
-        async with call.life.node.spawn() as node:
-            await tools.Launcher(node, programs, always=["flaky"]).serve()
+        async with call.life.node.spawn() as node, tools.Launcher(node, programs, always=["flaky"]) as launcher:
+            self.joined[call] = self.history.now()
+            await launcher.serve()
 
-    @rule(end=[*STATUS], at=[None, 0, 2])
+    @rule(end=ENDS, at=[None, 0, 2])
     async def start(self, call, _, end, at):
         node = call.life.node
         address = "" if at is None else node.cluster[at]
@@ -98,26 +103,33 @@ class Launchers(Tool):
             with raising(vsync.Refused):
                 await tools.launch(node, "rare", at=elsewhere)
 
-    def _is_disturbed(self, call):
-        """Whether a launcher has come or gone."""
-        return self.history.faults_in(call) or any(0 < call.began - each.began < 0.3 for each in self.calls("host"))
-
     def allows(self, call, error):
-        is_missing = call.name == "start" and isinstance(error, tools.CallFailed | vsync.Refused)
-        return (is_missing and self._is_disturbed(call)) or super().allows(call, error)
+        return (call.name == "start" and self._lacks_a_launcher(call, error)) or super().allows(call, error)
+
+    def _lacks_a_launcher(self, call, error):
+        """Whether there was none where the program was to run, or one that may have been chosen is gone."""
+        if runs := self.work(call):
+            return isinstance(error, tools.CallFailed) and runs[0].life.is_gone(call)
+        hosts = [each for each in self.calls("host") if each.overlaps(call)]
+        hosts = [each for each in hosts if call["at"] in (None, each.life.program.node - 1)]
+        gone = [each for each in hosts if each.life.is_gone(call)]
+        if not any(self.joined.get(each, NEVER) < call.began for each in hosts if each not in gone):
+            return isinstance(error, tools.CallFailed | vsync.Refused)
+        return isinstance(error, tools.CallFailed) and bool(gone)
 
     def check(self):
         for call in self.calls("start"):
-            runs = self.work(call)
-            assert len(runs) <= 1, f"{call} starts its program twice"
-            if call.has_returned and runs:
+            runs, is_stopped = self.work(call), call["end"] == "is stopped"
+            assert call.has_returned <= len(runs) <= 1, f"{call} starts its program {len(runs)} times"
+            for run in runs:
+                assert call.seen in ([], [run.subject]), f"{call} is told the wrong node"
+                assert not run.error or (is_stopped and call.seen) or run.life.is_gone(run), f"{run} is cut off"
+            if call.has_returned:
                 (run,) = runs
-                assert [run.subject] == call.seen, f"{call} is told the wrong node"
                 assert run.ended < call.ended, f"{call} does not wait for {run}"
                 expected = -15 if run.error else int(call["end"] == "raises")
-                assert call.result == expected or run.life.is_hit(call), f"{call} returns {call.result}"
-            if call.has_returned and not self._is_disturbed(call):
-                assert runs, f"{call} starts nothing"
-                assert call.result == STATUS[call["end"]], f"{call} returns {call.result}"
+                assert call.result == expected, f"{call} returns {call.result}"
+                if is_stopped and not (call.life.is_hit(run) or run.life.is_hit(run)):
+                    assert run.error, f"{call} does not stop {run}"
         for call in self.calls("host"):
             assert call.ended < NEVER or len(call.seen) == 2, f"a program that fails once has {len(call.seen)} starts"

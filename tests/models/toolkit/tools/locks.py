@@ -58,7 +58,7 @@ class Locks(Tool):
 
     def greet(self, life):
         """After an outage, ask for the lock before its holder may have reclaimed it."""
-        if self.is_member(life) and self.history.has_outage(Span(began=life.began)):
+        if self.is_member(life) and self.history.has_outage(Span(began=life.began), self.service):
             life.begin(self, "hold", name=self._busy_lock())
 
     def _busy_lock(self):
@@ -192,7 +192,7 @@ class Locks(Tool):
         for life in self.history.lives:
             if life.predecessor is owners[-1] and self.is_member(life) and owners[-1].ended < life.left:
                 owners.append(life)
-        is_harmed = self.history.has_outage(since) or any(life.is_hit(since) for life in owners)
+        is_harmed = self.history.has_outage(since, self.service) or any(life.is_hit(since) for life in owners)
         if owners[-1].is_running and not is_harmed:
             assert owners[-1].handles[self].held().get(name) == [kept.result], f"{owners} have lost the lock of {kept}"
             assert await locks.revoke(name, kept.result), f"the lock of {kept} was freed in silence"
@@ -203,14 +203,16 @@ class Locks(Tool):
         users = [each for each in self.calls() if each.arguments.get("name") == "fragile" and each.began < call.ended]
         if any(self.work(each) and isinstance(each.error, tools.LockLost) for each in users):
             return True  # its block is half done, even if its session was closed on purpose
-        return any(each.life.is_hit(self.until_settled(each)) or self.history.has_outage(each) for each in users)
+        return any(
+            each.life.is_hit(self.until_settled(each)) or self.history.has_outage(each, self.service) for each in users
+        )
 
     def _loses_all_members(self, span):
         """Locks are not logged, so an abandoned one is forgotten when the last member fails or leaves."""
         members = [life for life in self.history.lives if self.is_member(life)]
         departures = [life.left for life in members if span.began < life.left < span.ended]
         is_deserted = any(not any(life.began < time < life.left for life in members) for time in departures)
-        return is_deserted or self.history.has_outage(span)
+        return is_deserted or self.history.has_outage(span, self.service)
 
     def _until_released(self, call):
         """The claims of a failed process stay until its session expires."""
@@ -234,7 +236,7 @@ class Locks(Tool):
         for name, permits in PERMITS.items():
             check_holders(holds[name], permits)
         in_line = [each for each in holds["x"] if each.call.name == "hold"]
-        check_first_come_first_served(self.history, in_line, lambda call: call.life.session and not call["by_lease"])
+        check_first_come_first_served(self, in_line, lambda call: call.life.session and not call["by_lease"])
         for first, second in itertools.pairwise(holds["fragile"]):
             has_failed = first.error and (
                 first.life.killed < first.ended or isinstance(first.call.error, tools.LockLost)

@@ -25,7 +25,7 @@ class Membership(Tool):
             if len(service.group.view.members) > self.sizes.get(life, NEVER):
                 life.system.note_join()
             self.sizes[life] = len(service.group.view.members)
-            restarts = sum(fault.is_outage and fault.began < life.created for fault in self.history.faults)
+            restarts = sum(self.service in fault.down and fault.began < life.created for fault in self.history.faults)
             key = restarts, service.group.view.number, service.group.view.members  # the last two repeat after a restart
             self.states[key].setdefault(life, msgspec.msgpack.decode(service.save()))
 

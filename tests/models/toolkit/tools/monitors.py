@@ -7,7 +7,7 @@ import contextlib
 from collections import defaultdict
 
 import vsync
-from models.toolkit.history import NEVER
+from models.toolkit.history import NEVER, Span
 from models.toolkit.reference import STANDING, Mistake, Tool, raising, rule
 from vsync import tools
 
@@ -38,7 +38,7 @@ class Monitors(Tool):
         def noting(what):
             async def note(address):
                 await asyncio.sleep(seconds * (what != "joined"))  # a slow function must not be overtaken
-                call.seen.append((what, address))
+                call.seen.append((what, address, self.history.now()))
 
             return note
 
@@ -94,12 +94,13 @@ class Monitors(Tool):
         members = {life.service.me for life in self.history.members(self.service)}
         for call in self.calls("watch"):
             present = set()
-            for what, address in call.seen:
+            for what, address, time in call.seen:
                 assert (address in present) != (what == "joined"), f"{call} reports {address} as {what} out of turn"
                 present ^= {address}
                 lives = [life for life in self.history.lives if life.node in self.nodes[address]]
                 if what == "failed" and lives:
-                    assert any(life.is_hit(call) for life in lives), f"{call}: {lives} has not failed"
+                    so_far = Span(began=call.began, ended=time)
+                    assert any(life.is_hit(so_far) for life in lives), f"{call}: {lives} has not failed"
                 if what == "left" and lives:
                     assert any(map(self._may_have_left, lives)), f"{call}: {lives} has not left"
             assert call.ended < NEVER or present == members, f"{call} ends up with {present}, and not {members}"
@@ -107,4 +108,5 @@ class Monitors(Tool):
     def _may_have_left(self, life):
         """A joiner whose donor fails leaves, and joins again."""
         has_lost_a_donor = any(life.created < each.killed < life.began for each in self.history.lives)
-        return min(life.ended, life.left) < life.killed or has_lost_a_donor
+        is_excluded = isinstance(life.error, vsync.Excluded) and not life.session  # after `LockLost`, it leaves
+        return (min(life.ended, life.left) < life.killed and not is_excluded) or has_lost_a_donor

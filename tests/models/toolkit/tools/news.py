@@ -15,7 +15,7 @@ from .exercises.running import Exercised
 
 class News(Exercised):
     name = "news"
-    is_repeated = False
+    is_repeated = has_service = False
     exercises = ((None, small_tools.subscribe_twice),)
 
     def attach(self, life, client):
@@ -45,9 +45,6 @@ class News(Exercised):
         self.begin_exercise(call)
         for life in self.history.members(self.service):
             life.begin(self, "post")
-
-    def was_closed(self, life, span):
-        return False  # news needs no service
 
     def check(self):
         calls = {call.id: call for call in self.calls("post")}

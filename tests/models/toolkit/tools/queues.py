@@ -7,7 +7,7 @@ import contextlib
 import itertools
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import WRITE, Mistake, check_holders, rule
+from models.toolkit.reference import WRITE, Mistake, check_holders, check_own_sessions, rule
 from vsync import tools
 
 from .exercises.queues import EXERCISES
@@ -98,7 +98,7 @@ class Queues(Exercised):
         span = self.until_settled(take)
         if take.life.session:
             return take.error and take.life.may_lose_session(span)
-        return take.error and (take.life.is_hit(span) or self.history.has_outage(span))
+        return take.error and (take.life.is_hit(span) or self.has_outage(span))
 
     def _failures(self, id, before):
         """The least and the greatest number of attempts that a job has used up by some time."""
@@ -114,6 +114,7 @@ class Queues(Exercised):
         assert job.error
 
     def check(self):
+        check_own_sessions(self.work())
         puts = [put for put in self.calls("put", "put_with_key") if put.has_returned]
         added = [put for put in puts if getattr(put.result, "added", True)]
         assert len({put.result for put in added}) == len(added), "two jobs have one id"

@@ -15,6 +15,7 @@ from vsync import tools
 PLANS = ["RRR", "RSS", "SRS", "SSR", "DDD", "NRD", "NNS", "RER"]
 SLOW_SECONDS = 1.5
 QUORUM = 2
+STREAM_LENGTH = 6
 
 
 class Rpc(Tool):
@@ -99,7 +100,7 @@ class Rpc(Tool):
     @rule(weight=3, by=["cbcast", "abcast"])
     async def stream(self, call, client, by):
         """One of these is in flight when the ranks change."""
-        for number in range(6):
+        for number in range(STREAM_LENGTH):
             await client.send("plain", (call.id, number), by=by)
             await asyncio.sleep(0.003)
 
@@ -193,7 +194,8 @@ class Rpc(Tool):
         assert len(set(ids)) == len(ids), "two requests have one id"
         for call in filter(self.is_sure, self.calls("ask", "stream")):
             for life in self.witnesses(self.until_settled(call)):
-                assert life in dict(self.served[call, 0]), f"{life} misses {call}"
+                for number in range(STREAM_LENGTH if call.name == "stream" else 1):
+                    assert life in dict(self.served[call, number]), f"{life} misses {call}"
         for call in self.calls("signal"):
             for life in self.witnesses(call) if call.has_returned else ():
                 assert any(call.began < time < call.ended for time in self.signals[life]), f"{life} misses {call}"
@@ -210,12 +212,14 @@ class Rpc(Tool):
         assert set(replies.errors.values()) <= {"on purpose"}, f"{call} has the errors {replies.errors}"
         senders = [reply.sender for reply in replies]
         assert senders == [each for each in replies.members if each in senders], f"{call} is not sorted: {replies}"
+        for life in self.witnesses(call):
+            assert life.service.me not in replies.failed, f"{call} takes {life} for failed"
+        assert not replies.failed or self.history.faults_in(call), f"{call} takes {replies.failed} for failed"
         if call.has_returned and wants != tools.ALL:
             assert len(ranks) == wants, f"{call} returns {replies}"
             return
         accounted = [*senders, *replies.skipped, *replies.failed, *replies.errors]
         assert sorted(accounted) == sorted(replies.members), f"{call} accounts for {accounted} of {replies.members}"
-        assert not replies.failed or self.history.faults_in(call), f"{call} takes {replies.failed} for failed"
         assert not call.error or replies.errors or len(ranks) < (1 if wants == tools.ALL else wants), f"{call} fails"
         for life, request in self.served[call, 0]:  # it has waited for all, so only those that are gone may be missing
             part = _part(call, request.rank)

@@ -93,13 +93,15 @@ class Schedulers(Tool):
         healthy = [run for run in self.work() if not run.life.is_hit(self.until_settled(run))]
         for first, second in itertools.pairwise(healthy):
             assert first.ended < second.began, f"{second} begins beside {first}"
-            if (
-                second.call.has_returned
-                and second.call.ended + 0.1 < first.began
-                and second is self.work(second.call)[0]
-            ):
-                is_first_time = first is self.work(first.call)[0] and not self.history.faults_in(first)
-                assert not is_first_time or first.call.seen <= second.call.seen, f"{first} overtakes {second}"
+        for first, second in itertools.combinations(healthy, 2):
+            was_set = second.call.has_returned and second.call.ended < first.began
+            if was_set and second is self.work(second.call)[0]:
+                repetitions = [run for run in healthy if run.call is first.call].index(first)
+                assert _periods(second.call.seen[0], first.call) > repetitions - 1e-9, f"{first} overtakes {second}"
+        for run in self.work():
+            assert run.subject >= run.call.seen[0], f"{run} is early"
+        for call in self.calls("cancel"):
+            self._check_cancel(call)
         for call in self.calls("set"):
             runs, repeats = self.work(call), call["action"] == "repeats"
             rivals = [each for each in self.calls("set", "cancel") if _key_of(each) == _key_of(call)]
@@ -108,7 +110,7 @@ class Schedulers(Tool):
                 assert any(not run.error for run in runs), f"{call} does not run"
                 assert len(runs) > repeats, f"{call} does not repeat"
                 (probe,) = self.calls("probe")
-                assert not repeats or probe.error or _key_of(call) in probe.seen, f"{call} stops repeating"
+                assert not repeats or _key_of(call) in probe.seen, f"{call} stops repeating"
             for count, run in enumerate(run for run in runs if run in healthy):
                 assert not run.error, f"{run} is cut off"
                 assert _periods(run.subject, call) >= count, f"{run} is early, or a repetition"
@@ -116,6 +118,17 @@ class Schedulers(Tool):
                 for each in rivals:
                     is_replaced = call.has_returned and each.has_returned and call.ended < each.began
                     assert not is_replaced or run.began < each.ended, f"{run} begins after {each}"
+
+    def _check_cancel(self, cancel):
+        """It finds no action that nobody has set, and misses none that has yet to run."""
+        calls = [each for each in self.calls("set", "cancel") if each["key"] == "key" and each.began < cancel.ended]
+        calls.remove(cancel)
+        sets = [each for each in calls if each.name == "set"]
+        assert sets or not cancel.result, f"{cancel} finds an action"
+        if cancel.result is False and sets and sets[-1].has_returned and sets[-1].ended < cancel.began:
+            last = sets[-1]
+            if all(each.has_returned and each.ended < last.began for each in calls if each is not last):
+                assert any(run.began < cancel.ended for run in self.work(last)), f"{cancel} misses {last}"
 
 
 def _key_of(call):

@@ -85,7 +85,10 @@ class Sessions(Tool):
     def allows(self, call, error):
         if call.name == "host":
             return isinstance(error, vsync.Excluded) and call.life.is_hit(call)
-        return (call.name == "visit" and call.life.ended < call.ended) or super().allows(call, error)
+        if call.name == "visit" and isinstance(error, tools.Unanswered) and call.life.ended < call.ended:
+            # Its session has closed, so it no longer waits for a neighbor that has no members.
+            return self.calls("host")[0].life.is_gone(call) or super().allows(call, error)
+        return super().allows(call, error)
 
     def check(self):
         results = [each for call in self.calls("write") for each in call.seen]

@@ -46,6 +46,17 @@ def value_of(verb, call):
     return {"put": call.id, "zero": 0, "delete": None}[verb]
 
 
+def locks_of(call):
+    """The keys that a call locks, each with whether it is for writing. Only a client's snapshot takes locks."""
+    is_local = call.life.serves == call.life.system.tools[call.tool].service and not call.life.is_hit(call)
+    locks = set()
+    for word in call.arguments.get("script", "" if is_local else "scan").split():
+        verb, _, keys = word.partition(":")
+        if keys or verb == "scan":
+            locks |= {(key, verb not in ("get", "scan")) for key in keys or "xy"}
+    return locks
+
+
 class Stores(Linearizable):
     name = "store"
     initial = ()
@@ -104,8 +115,10 @@ class Stores(Linearizable):
         with contextlib.suppress(Mistake):
             async with stores[0].transaction() as transaction:
                 await transaction.on(stores[1]).put("x", call.id)
-                with contextlib.suppress(vsync.Refused):
+                try:
                     await stores[1].snapshot()
+                except vsync.Refused:
+                    assert call.life not in self.witnesses(call), "the snapshot of a member is refused"
                 raise Mistake
         return []
 
@@ -195,7 +208,16 @@ class Stores(Linearizable):
 
     def allows(self, call, error):
         if isinstance(error, tools.Interrupted):
-            return call.life.is_hit(call) or self.history.has_outage(call)
+            return call.life.session and (call.life.is_hit(call) or self.has_outage(call))
         if isinstance(error, tools.Deadlock):
-            return any(each is not call and self.until_settled(each).overlaps(call) for each in self.calls("transact"))
+            return self._may_deadlock(call)
         return super().allows(call, error)
+
+    def _may_deadlock(self, call):
+        """It takes a rival for one of its keys, and somebody who has one lock and asks for another."""
+        others = [each for each in self.calls() if each is not call and self.until_settled(each).overlaps(call)]
+        ours, theirs = locks_of(call), [locks_of(each) for each in others]
+        has_rival = any(
+            (key, True) in each or (writes and (key, False) in each) for key, writes in ours for each in theirs
+        )
+        return has_rival and any(len(each) > 1 for each in [ours, *theirs])

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from models.toolkit.reference import raising
 from vsync import Refused, tools
-
-from .running import raises
 
 HISTORY = 4
 PAGE = bytes(2**18)  # a value that fills a reply
@@ -41,10 +40,10 @@ async def compare_with_a_type(map, life, zero):
     assert not await sets.compare_and_set("list", {1}, {3})
     assert not await sets.transact({"list": {1, 2}, "zero": None}, {"list": {3}})
     assert await sets.compare_and_set("list", {1, 2}, {3})
-    with raises(Refused):
+    with raising(Refused):
         await sets.get("zero")
     for key, value, ttl in ("k", 0, None), ("k", None, None), ("k", {1}, 0), ("k" * 1025, {1}, None):
-        with raises(Refused):
+        with raising(Refused):
             await sets.put(key, value, ttl=ttl)
     assert await sets.put("k" * 1024, set()) == 6
     assert await map.delete_prefix("list") == 1
@@ -58,7 +57,7 @@ async def overfill_the_history(map, life):
 
 async def watch_from_far_behind(map, life, revision):
     for after in 0, revision + 1:
-        with raises(tools.Compacted):
+        with raising(tools.Compacted):
             await anext(map.watch("old", after=after))
     assert await anext(map.watch("old", after=1)) == ("old", 1, 2)
     watch = map.watch("a/", after=(await map.scan("a/")).revision)
@@ -87,7 +86,7 @@ async def watch_from_now(map, life, zero):
     assert first.revision is None
     for watch in first, second:
         while watch.revision is None:
-            with raises(TimeoutError):
+            with raising(TimeoutError):
                 await asyncio.wait_for(anext(watch), 0.1)
     began = life.history.now()
 

@@ -6,10 +6,8 @@ import asyncio
 import contextlib
 import functools
 
-from models.toolkit.reference import Mistake
+from models.toolkit.reference import Mistake, raising
 from vsync import Refused, tools
-
-from .running import raises
 
 LONG_SECONDS = 10_000
 
@@ -110,7 +108,7 @@ async def wait_for_jobs(queue, life):
 
     await queue.put("no number", attempts=1)
     numbers = tools.Queue(tools.Client(life.node, life.system.tools["queue"].service), queue.name, int)
-    with raises(Refused):
+    with raising(Refused):
         await _work(numbers, life)
     (failed,) = await numbers.failed()
     await queue.discard(failed.id)

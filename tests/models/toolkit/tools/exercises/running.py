@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-
 from models.toolkit.reference import Tool, rule
 
 
@@ -39,11 +37,3 @@ class Exercised(Tool):
     def calls(self, *names):
         """The reference model is about the first instance only."""
         return [call for call in super().calls(*names) if call.name not in ("prepare", "exercise")]
-
-
-@contextlib.contextmanager
-def raises(kind):
-    """Unlike `pytest.raises`, this fails with an `AssertionError`, as the other checks do."""
-    with contextlib.suppress(kind):
-        yield
-        raise AssertionError(f"{kind.__name__} is not raised")

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+from models.toolkit.reference import raising
 from vsync import Refused, Unreadable, tools
-
-from .running import raises
 
 LEAST, GREATEST = -(2**63), 2**63 - 1
 
@@ -18,11 +17,11 @@ async def count_far_down(counter, life):
 async def count_to_the_limits(counter, life, value):
     assert await counter.get() == value == LEAST + 1
     assert await counter.add(-1) == LEAST
-    with raises(Refused):
+    with raising(Refused):
         await counter.add(-1)
     assert not await counter.compare_and_set(0, 1)
     assert await counter.compare_and_set(LEAST, GREATEST)
-    with raises(Refused):
+    with raising(Refused):
         await counter.add()
     assert await counter.add(-GREATEST) == 0
 
@@ -47,11 +46,11 @@ async def edit_a_board(board, life, ids):
     assert await board.read() == {"ab": 0, "b": 0, "c": 1}
     assert [*(await board.postings("a")).items()] == [(second, 0), (third, 3)]
     assert await board.postings("ab") == {other: 0}
-    with raises(TimeoutError):
+    with raising(TimeoutError):
         await asyncio.wait_for(board.wait_for("a"), 0.1)
     await board.post("a", 2)
     for write, value in (board.post, "text"), (board.add, "text"), (board.add, None):
-        with raises(Refused):
+        with raising(Refused):
             await write("a", value)
     assert await board.read("a") == {"a": 2, "ab": 0}
 
@@ -63,7 +62,7 @@ async def clear_a_setting(setting, life):
 async def change_a_setting(setting, life, _):
     assert (await setting.get(), setting.value) == (None, None)
     await setting.set((2,))
-    with raises(Refused):
+    with raising(Refused):
         await setting.set("text")
     assert (setting.value, await setting.get()) == ((2,), (2,))
 
@@ -71,10 +70,10 @@ async def change_a_setting(setting, life, _):
 async def subscribe_twice(news, life):
     """The subscriptions of one process are independent, and a read that is cancelled loses nothing."""
     await news.post(-1)
-    with raises(Refused):
+    with raising(Refused):
         await news.post(object())
     async with news.subscribe() as first:
-        with raises(TimeoutError):
+        with raising(TimeoutError):
             await asyncio.wait_for(anext(first), 0.01)
         async with news.subscribe() as second:
             await news.post(0)
