@@ -270,3 +270,18 @@ def test_a_node_that_closes_gives_back_the_jobs_of_its_background_tasks(seconds:
             return await queue.counts()
 
     assert simulate(main, nodes=2, daemons=daemons).results[1] == (1, 0, 0)
+
+
+@cluster_test(worlds=("virtual",))
+async def test_puts_that_remember_nothing_overlap_in_a_session_and_keep_their_order(live: Live) -> None:
+    """A member joins meanwhile, whose release has to be confirmed."""
+    _, client = await services(live, build, 2)
+    queue, puts = build(client), []
+    async with tools.Session(client.node):
+        await queue.put("job", key="first", remember=0)
+        serving(await client.node.spawn().__aenter__(), build)
+        for number in range(200):
+            puts.append(asyncio.create_task(queue.put("job", key=str(number), remember=number % 2)))
+            await asyncio.sleep(0.0005)
+        ids = await asyncio.wait_for(asyncio.gather(*puts), 0.5)
+    assert ids == sorted(ids)
