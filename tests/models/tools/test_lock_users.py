@@ -536,3 +536,18 @@ async def test_a_task_does_not_wait_for_its_own_transaction_for_ever(live: Live)
             with pytest.raises(vsync.Refused, match="already has a transaction"):
                 await transaction.get(key)
     assert await x.snapshot() == {"a": 1, "b": 2}
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_task_with_a_child_in_one_store_may_begin_a_transaction_in_another(live: Live) -> None:
+    """That holds also if the child's parent, which is another task's, has begun there."""
+    (a,), _ = await services(live, two_stores, 1)
+    x, y = a.tool
+
+    async def part(parent: tools.Transaction) -> None:
+        async with parent.on(y).nested(), x.transaction() as own:
+            await own.put("a", 1)
+
+    async with x.transaction() as parent:
+        await asyncio.create_task(part(parent))
+    assert await x.snapshot() == {"a": 1}
