@@ -98,24 +98,28 @@ async def test_a_client_that_takes_a_refused_lock_for_granted_neither_reads_nor_
     assert await store.snapshot() == {}
 
 
+@pytest.mark.parametrize("in_session", [False, True])
 @virtual
-async def test_the_commit_of_a_member_is_filtered_in_each_store_that_it_writes_to(live: Live) -> None:
-    """If one is refused, none is written."""
+async def test_each_commit_of_a_member_over_several_stores_is_filtered_as_use_locks(live: Live, in_session) -> None:
+    """A filter that was written for release 0.7.0 admits no other name for it."""
+    admitted = {"use locks"}
 
     def build(service: Service) -> dict[str, tools.Store]:
-        service.filter(lambda request: request.entry != "update z")
-        return {name: tools.Store(service, name) for name in "xyz"}
+        service.filter(lambda request: request.entry in admitted)
+        return {name: tools.Store(service, name) for name in "xy"}
 
-    async def write(names: str) -> None:
+    async def write(value: int) -> None:
         async with a.tool["x"].transaction() as transaction:
-            for name in names:
-                await transaction.on(a.tool[name]).put("k", names)
+            for store in a.tool.values():
+                await transaction.on(store).put("k", value)
 
     (a, b), _ = await services(live, build, 2)
-    await write("xy")
-    with pytest.raises(EntryFailed, match="filter"):
-        await write("xz")
-    assert [await store.snapshot() for store in b.tool.values()] == [{"k": "xy"}, {"k": "xy"}, {}]
+    async with tools.Session(a.node) if in_session else contextlib.nullcontext():
+        await write(1)
+        admitted.clear()
+        with pytest.raises(EntryFailed, match="filter"):
+            await write(2)
+    assert [await store.snapshot() for store in b.tool.values()] == [{"k": 1}, {"k": 1}]
 
 
 @virtual
