@@ -13,6 +13,7 @@ from support.services import services, serving
 from vsync import tools
 from vsync.testing import simulate
 from vsync.tools.locking import grace_period, lowering
+from vsync.tools.members.session_expiry import STAY_SECONDS
 from vsync.tools.members.upgrades import Upgrade
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=60)
@@ -53,7 +54,10 @@ def of_0_4_0(service: tools.Service) -> None:
 
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_a_program_that_is_stopped_gets_all_that_it_had_at_once_after_the_restart(nodes: int) -> None:
-    """It leads, works on a job and has an ephemeral key, each in a session that vsync has made for it."""
+    """It leads, works on a job and has an ephemeral key, each in a session that vsync has made for it.
+
+    The other nodes are stopped at the same time, and have less to clean up. The leader needs them for its releases.
+    """
     waits = []
 
     async def main(node) -> None:
@@ -69,7 +73,10 @@ def test_a_program_that_is_stopped_gets_all_that_it_had_at_once_after_the_restar
                 await keys.put("leader", 1, ephemeral=True)
                 async with jobs.take():
                     waits.append(now() - began)
-                    await service.serve()
+                    try:
+                        await service.serve()
+                    finally:
+                        await asyncio.sleep(0.3)
 
     async def faults(cluster) -> None:
         numbers = range(1, nodes + 1)
@@ -82,6 +89,31 @@ def test_a_program_that_is_stopped_gets_all_that_it_had_at_once_after_the_restar
 
     simulate(main, nodes=nodes, faults=faults, directories=True)
     assert waits[0] < 1
+
+
+@pytest.mark.parametrize(("stopped", "seconds"), [([2], 0), ([1, 2], STAY_SECONDS)])
+def test_a_stopped_member_stays_only_for_a_holder_that_is_stopped_too_and_only_briefly(stopped, seconds) -> None:
+    times = {}
+
+    async def main(node) -> None:
+        locks = tools.Semaphores(service := tools.Service(node, "s"))
+        try:
+            async with service, tools.Election(locks, str(node.number)).lead():
+                try:
+                    await service.serve()
+                finally:
+                    await asyncio.sleep(3 if node.number == 1 else 0)
+        finally:
+            times[node.number] = now()
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(2)
+        times["stop"] = now()
+        await cluster.stop(*stopped)
+        await cluster.stop(1)
+
+    simulate(main, nodes=2, faults=faults)
+    assert seconds <= times[2] - times["stop"] < seconds + 0.3
 
 
 @one_node

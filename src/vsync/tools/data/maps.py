@@ -144,7 +144,7 @@ class Map(Generic[T]):
         if service := hosted.service:
             alarm = service._member.share(SpaceAlarm)
             alarm.accept_renewals(hosted.name, lambda change: hosted.data.only_renews(change))
-            service._member.hooks.before_leaving.append(hosted.delete_keys_if_stopping)
+            service._member.hooks.before_leaving.insert(0, hosted.delete_keys_if_stopping)  # the others wait for it
             service._member.hooks.background += (
                 lambda: keep_trimming(service, hosted, alarm),
                 lambda: keep_forgetting_readers(hosted),

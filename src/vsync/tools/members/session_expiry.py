@@ -2,6 +2,9 @@
 
 It needs only the replicated state for that, so the next member can take over at any time; a timeout then begins again.
 
+When all programs of a cluster are stopped at once, the idle ones are done first. If they left, a holder would have no
+majority for its releases, and the next start would wait for its timeout. So they stay for those, briefly.
+
 Spec: Ownership (Notice, Renew, Expire).
 """
 
@@ -10,9 +13,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Collection
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from vsync.node import Excluded, Refused
+from vsync.node.client.inputs import sampled
+from vsync.node.host.waiters import time_limit
 from vsync.node.values import calls
 from vsync.node.values.events import PRESENCE, TIMED_OUT
 from vsync.tools.members.interface import MemberInterface
@@ -21,8 +26,14 @@ from vsync.tools.members.presence import RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.rpc.background import until_accepted
 from vsync.tools.rpc.entries import Entry
-from vsync.tools.rpc.replies import CallFailed, Unanswered
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL, CallFailed, Unanswered
 from vsync.tools.rpc.request import Request
+
+RELEASED: Final = OWN + "released"
+"""A member whose program is being stopped answers this entry once it has made its releases. Others answer at once."""
+STAY_SECONDS: Final = 1
+"""How long a member that is being stopped waits for those answers."""
 
 
 class Holdings(NamedTuple):
@@ -46,6 +57,11 @@ class SessionExpiry:
         member.add_entry(RENEW, Entry(handler=self._renew, body=str), None)
         tell_lineage(member)
         member.hooks.background.append(self._keep_expiring)
+        self._has_released = False
+        self._staying: list[Request] = []  # of the members that wait for the releases of this one
+        member.add_member_entry(RELEASED.removeprefix(OWN), self._answer_when_released, "cbcast")
+        member.hooks.before_leaving.append(self._stay_for_releases)
+        member.hooks.on_close.append(self._staying.clear)
 
     def note(self, owner: str) -> None:
         """Note that a session has got something. Its holder relies on that for a whole timeout from now on."""
@@ -120,3 +136,23 @@ class SessionExpiry:
 
     def _items_of(self, owner: str) -> list[str]:
         return [item for item, each in self.holdings.items() if owner in each.owners()]
+
+    # -- Members that are stopped together ------------------------------------------------------
+
+    async def _stay_for_releases(self) -> None:
+        member, self._has_released = self._member, True
+        for request in self._staying:
+            request._finish(None)
+        has_holders = any(timeout_of(owner) for each in self.holdings.values() for owner in each.owners())
+        if has_holders and len(member.group.view.members) > 1 and member.process.has_majority and self._is_stopped():
+            with contextlib.suppress(TimeoutError, Excluded, Refused, CallFailed):  # 0.7.0 has no such entry
+                async with time_limit(STAY_SECONDS):
+                    await member.caller.ask(member.watch, RELEASED, None, "cbcast", ALL)
+
+    def _answer_when_released(self, request: Request[None]) -> None:
+        if not self._has_released and self._is_stopped():
+            request.defer()
+            self._staying.append(request)
+
+    def _is_stopped(self) -> bool:
+        return sampled("program is stopped", self._member.service.node._is_stopping, False)
