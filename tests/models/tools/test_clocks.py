@@ -9,7 +9,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
-from vsync.testing import simulate
+from vsync.testing import Cluster, simulate
 from vsync.tools import Service
 
 
@@ -166,3 +166,26 @@ def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost() -> None:
             return await scheduler.pending()
 
     assert (simulate(main, nodes=1).results, len(ran)) == ({1: {}}, 3)
+
+
+def test_an_earlier_action_passes_one_that_waits_for_the_logs() -> None:
+    """All are scheduled when the disk is back, and none has begun, so they run in the order of their times."""
+    ran = []
+
+    async def main(node: vsync.Node) -> None:
+        service = Service(node, "s")
+        scheduler = tools.Scheduler(tools.Clock(service), "jobs", ran.append)
+        tools.Recovery(service)
+        async with service:
+            await asyncio.sleep(3 + node.number / 10 - asyncio.get_running_loop().time())
+            await scheduler.set(str(node.number), -node.number, node.number)
+            await service.serve()
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(3)
+        cluster.hang_disk(3)
+        await asyncio.sleep(0.5)
+        cluster.repair_disk(3)
+
+    simulate(main, faults=faults, directories=True, seconds=4)
+    assert ran == [3, 2, 1]
