@@ -7,5 +7,5 @@
   `deployment` runs it on simulated nodes.
 
 `test_mistakes` shows that the model can fail, and `test_coverage` that it makes each public call.
-`test_programs` keeps what searches have found.
+`test_programs` keeps what searches have found. `test_oracles` shows that a fault excuses only what it has touched.
 """

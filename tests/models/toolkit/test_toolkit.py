@@ -293,6 +293,8 @@ class Toolkit(RuleBasedStateMachine):
         if "access" in self.system.tools:
             self.system.begin_calls([(0, "access.open", {})])
             self.system.settle()
+        for life in self.history.running():  # else the late news of an exclusion would end a probe at its first call
+            self.system.run_at(life.program.node, life.node.acknowledge_exclusion())
         for tool in self.system.tools.values():
             if hasattr(tool, "probe"):
                 self.history.members(tool.service)[-1].begin(tool, "probe")

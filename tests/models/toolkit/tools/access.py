@@ -119,7 +119,7 @@ class Access(Tool):
         return any(closure.ended == NEVER for closure in self.history.closures)
 
     def allows(self, call, error):
-        finds_nobody = call.name == "intrude" and isinstance(error, vsync.NoGroup) and self.has_outage(call)
+        finds_nobody = call.name == "intrude" and isinstance(error, vsync.NoGroup) and not self.witnesses(call)
         return finds_nobody or super().allows(call, error)
 
     def check(self):

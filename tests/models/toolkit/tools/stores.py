@@ -46,17 +46,6 @@ def value_of(verb, call):
     return {"put": call.id, "zero": 0, "delete": None}[verb]
 
 
-def locks_of(call):
-    """The keys that a call locks, each with whether it is for writing. Only a client's snapshot takes locks."""
-    is_local = call.life.serves == call.life.system.tools[call.tool].service and not call.life.is_hit(call)
-    locks = set()
-    for word in call.arguments.get("script", "" if is_local else "scan").split():
-        verb, _, keys = word.partition(":")
-        if keys or verb == "scan":
-            locks |= {(key, verb not in ("get", "scan")) for key in keys or "xy"}
-    return locks
-
-
 class Stores(Linearizable):
     name = "store"
     initial = ()
@@ -73,6 +62,11 @@ class Stores(Linearizable):
 
     @rule(weight=8, script=SCRIPTS, seconds=[0, 0.3, 1.2])
     async def transact(self, call, stores, script, seconds):
+        """At rest, its task has another function. Else it could count as a retry, whose reads keep readers out."""
+        steps = self._transact(call, stores, script, seconds)
+        return await (asyncio.create_task(steps) if self.calls("probe") else steps)
+
+    async def _transact(self, call, stores, script, seconds):
         async def run(transaction, words):
             for word in itertools.takewhile(")".__ne__, words):
                 verb, _, key = word.partition(":")
@@ -216,8 +210,19 @@ class Stores(Linearizable):
     def _may_deadlock(self, call):
         """It takes a rival for one of its keys, and somebody who has one lock and asks for another."""
         others = [each for each in self.calls() if each is not call and self.until_settled(each).overlaps(call)]
-        ours, theirs = locks_of(call), [locks_of(each) for each in others]
-        has_rival = any(
-            (key, True) in each or (writes and (key, False) in each) for key, writes in ours for each in theirs
-        )
-        return has_rival and any(len(each) > 1 for each in [ours, *theirs])
+        ours, theirs = self._locks_of(call), [self._locks_of(each) for each in others]
+        conflicting = {(key, True) for key, _ in ours} | {(key, False) for key, writes in ours if writes}
+        return any(each & conflicting for each in theirs) and any(len(each) > 1 for each in [ours, *theirs])
+
+    def _locks_of(self, call):
+        """The keys that a call may lock, each with whether it is for writing. A member's snapshot takes no lock."""
+        script = call.arguments.get("script", "" if call.life in self.witnesses(call) else "scan")
+        earlier = [each for each in self.calls() if each.life.node is call.life.node and each.ended < call.ended]
+        may_be_a_retry = any(isinstance(each.error, tools.Deadlock) for each in earlier)
+        locks = set()
+        for word in script.split():
+            verb, _, keys = word.partition(":")
+            writes = verb not in ("get", "scan")
+            for key in "xy" if word == "scan" else keys:
+                locks |= {(key, writes), (key, writes or may_be_a_retry)}
+        return locks

@@ -1,0 +1,51 @@
+"""A fault excuses only the calls that it has touched. Each test changes the history of a correct run."""
+
+from __future__ import annotations
+
+import pytest
+
+import vsync
+from vsync import tools
+
+from .test_toolkit import Toolkit
+
+
+@pytest.fixture(scope="module")
+def models():
+    """The reference models after a run in which the member at node 2 stops, during calls at node 1."""
+    state = Toolkit()
+    state.start(tools=["launcher", "configuration", "cohorts", "store", "scheduler"])
+    calls = {
+        "launcher.start": {"at": 0},
+        "configuration.request": {},
+        "cohorts.act": {"entry": "at most once", "seconds": 1},
+        "store.transact": {"script": "update:x wait put:x"},
+        "scheduler.set": {"action": "slow"},
+    }
+    alarms = [(3, "scheduler.set", {"action": "slow"})] * 2
+    state.stop(1, before=alarms, during=[(3, *each) for each in calls.items()] * 2, lag=0.002)
+    state.teardown()
+    return state.system.tools
+
+
+@pytest.mark.parametrize(
+    ("tool", "rule", "error"),
+    [
+        ("launcher", "start", tools.Unanswered("its launcher has failed")),
+        ("launcher", "start", vsync.Refused("it is not registered")),
+        ("configuration", "request", tools.Unanswered("there are no members")),
+        ("configuration", "request", vsync.Excluded("its process has failed")),
+        ("cohorts", "act", tools.EntryFailed("its outcome is unknown")),
+        ("store", "transact", tools.Deadlock("two wait for one lock")),
+    ],
+)
+def test_a_fault_elsewhere_excuses_no_error(models, tool, rule, error):
+    """Neither the caller nor whoever works for it is harmed."""
+    assert not models[tool].allows(models[tool].calls(rule)[0], error)
+
+
+def test_a_fault_does_not_excuse_the_order_of_actions(models, monkeypatch):
+    """The last action would have been the first that is due."""
+    monkeypatch.setattr(models["scheduler"].work()[-1].call, "seen", [0])
+    with pytest.raises(AssertionError, match="overtakes"):
+        models["scheduler"].check()
