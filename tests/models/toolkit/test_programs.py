@@ -44,3 +44,11 @@ def test_an_abandoned_lock_is_free_once_all_members_have_left():
     state.teardown()
     assert isinstance(state.history.work[0].call.error, tools.LockLost)
     assert not any(isinstance(call.error, tools.Abandoned) for call in state.history.calls)
+
+
+def test_readings_are_lost_once_all_members_have_left():
+    """They are not in the log either."""
+    state = Toolkit()
+    state.start(tools=["clock"], logs=True, sessions=True)
+    state.isolate(node=3, how="split", seconds=7, before=[(0, "clock.record", {})], lag=2)
+    state.teardown()

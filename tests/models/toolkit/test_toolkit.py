@@ -212,7 +212,10 @@ class Toolkit(RuleBasedStateMachine):
         self.call(**calls)
         isolated, is_freeze = NODES if how == "split" else (node,), how in ("freeze", "hang")
         only = "application" if how == "hang" and self.design.daemons else None
-        with self.system.fault(f"{how} of {isolated}", isolated=isolated, is_freeze=is_freeze, is_long=seconds == LONG):
+        details = {"isolated": isolated, "is_freeze": is_freeze, "is_long": seconds == LONG}
+        if how == "split" and seconds == LONG and self.design.sessions and self.design.logs:
+            details["down"] = self.design.services  # all members lose their sessions, and leave the state to their logs
+        with self.system.fault(f"{how} of {isolated}", **details):
             if is_freeze:
                 self.system.do(lambda cluster: cluster.pause(node, only=only))
             else:
