@@ -239,9 +239,11 @@ class LogSpace:
         if not (budget.is_full() and (is_crowded or is_stuck)):
             self._lags = False
             return
+        # A checkpoint lowers the claim. Others that have only finished theirs sooner have no better disks.
+        headroom = budget.headroom + (self._change_bytes if self._is_compacting else 0)
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
-                replies = await member.caller.ask(member.watch, HAS_ROOM, budget.headroom, "cbcast", ALL, bool)
+                replies = await member.caller.ask(member.watch, HAS_ROOM, headroom, "cbcast", ALL, bool)
         except (CallFailed, TimeoutError):
             return
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
