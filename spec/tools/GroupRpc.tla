@@ -103,12 +103,14 @@ Number    == IF wants = Quorum THEN (IF quorum = 0 THEN All ELSE quorum) ELSE wa
 
 (* As Wanted. A call returns as many replies as it wants, and only such as  *)
 (* were sent. For All, each survivor has replied or sent a null reply. A    *)
-(* quorum consists of the oldest members.                                   *)
+(* quorum consists of the oldest members. Unless it wants no reply, a call  *)
+(* never returns without an answer.                                         *)
 AsWantedInv ==
     outcome = "returns" =>
         /\ \A m \in With("reply") : answers[m] = "reply"
         /\ IF Number = All THEN Survivors \subseteq With("reply") \cup With("null") ELSE Replies = Number
         /\ wants = Quorum /\ quorum > 0 => With("reply") = 1..quorum
+        /\ wants # 0 => \E m \in members : answers[m] \in {"reply", "null"}
 
 (* No Needless Failure. A call fails only if too few survivors reply, now   *)
 (* or later. For All, it fails only by an error, or if none replies.        *)

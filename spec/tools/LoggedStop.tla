@@ -56,5 +56,13 @@ LoggedStopSpec == LoggedStopInit /\ [][LoggedStopNext]_vars
 (* While a member is stopping, enough are left to log its updates.          *)
 CanFinishInv == (\E p \in Member : phase[p] = "stopping") => IsHalf({p \in Member : phase[p] # "gone"})
 
-THEOREM LoggedStopSpec => []CanFinishInv
+(* The Stop Ends. When no step is left but a further stop, a member waits   *)
+(* only if some still serve, and they are fewer than half.                  *)
+StopEndsInv ==
+    LET serving == {p \in Member : phase[p] = "serving"}
+    IN  ~ ENABLED <<\E p \in Member : Finish(p) \/ Leave(p) \/ \E q \in Member : Ask(p, q)>>_vars =>
+            \/ \A p \in Member \ serving : phase[p] = "gone"
+            \/ serving # {} /\ ~ IsHalf(serving)
+
+THEOREM LoggedStopSpec => [](CanFinishInv /\ StopEndsInv)
 =============================================================================

@@ -144,6 +144,9 @@ LockKeptStep ==
     IN  NextOwner # {} /\ Cardinality(changed) <= 1 => holder' # {}
 LockKeptProp == [][LockKeptStep]_vars
 
+(* Released. A process that has left does not keep the lock.                *)
+ReleasedInv == holder \subseteq Range(view)
+
 (* No Orphan. The lock passes only to a process that will know of it.       *)
 NoOrphanStep == holder # {} /\ holder' # holder => holder' \subseteq (owner \cup SuccessorsOf(owner))'
 NoOrphanProp == [][NoOrphanStep]_vars
@@ -165,5 +168,5 @@ MigrationSpec(P) == MigrationInit /\ [][MigrationNext(P)]_vars
 
 THEOREM ASSUME NEW P
         PROVE  MigrationSpec(P) => /\ []OnePlaceInv /\ OneEventProp /\ []NothingLeftInv
-                                   /\ LockKeptProp /\ NoOrphanProp
+                                   /\ LockKeptProp /\ []ReleasedInv /\ NoOrphanProp
 =============================================================================

@@ -97,5 +97,11 @@ JoinersToldInv ==
     \A p, j \in In : \A u \in (raised[p] \ inherited[p]) \cap (passedOn[j] \ raised[j]) :
         (\E d \in doubts[p] : d.update = u) \/ (\E r \in recalls : r.joiner = j) \/ j \in warned
 
-THEOREM ReplicasRecallSpec => [](JoinersToldInv /\ AgreementInv /\ CauseInv /\ OneStaysInv)
+(* Recalls End. When no member has a step left, none has a doubt, and each  *)
+(* has got its recalls.                                                     *)
+RecallsEndInv ==
+    ~ ENABLED <<\E p \in Member : Acts(p)>>_<<vars, recallVars>> =>
+        \A p \in In : doubts[p] = {} /\ \A r \in recalls : r.joiner # p
+
+THEOREM ReplicasRecallSpec => [](JoinersToldInv /\ AgreementInv /\ CauseInv /\ OneStaysInv /\ RecallsEndInv)
 =============================================================================

@@ -113,9 +113,11 @@ Join(m) ==
 Exclude(m) ==
     m \in view /\ view' = view \ {m} /\ excluded' = excluded \cup {m} /\ UNCHANGED <<order, applied, calls, confirmed>>
 
+Work == \E c \in DOMAIN calls : (\E m \in Process : Apply(m, c) \/ Read(m, c)) \/ \E k \in 0..Len(order) : Return(c, k)
+
 ReplicatedDataNext ==
     \/ \E p \in Process : Join(p) \/ Exclude(p) \/ \E kind \in Writes \cup ReadKinds, raises \in BOOLEAN : Call(p, kind, raises)
-    \/ \E c \in DOMAIN calls : (\E m \in Process : Apply(m, c) \/ Read(m, c)) \/ \E k \in 0..Len(order) : Return(c, k)
+    \/ Work
 
 ReplicatedDataSpec == (\E founders \in SUBSET Process : ReplicatedDataInit(founders)) /\ [][ReplicatedDataNext]_vars
 
@@ -125,8 +127,11 @@ ReplicatedDataSpec == (\E founders \in SUBSET Process : ReplicatedDataInit(found
 AllShown(kinds, Holds(_, _)) == \A c \in Returned : calls[c].kind \in kinds => \A k \in calls[c].versions : Holds(calls[c], k)
 
 (* Linearizability. No update or linearizable read shows an older version   *)
-(* than one that had ended before it began.                                 *)
-LinearizableInv == AllShown({"update", "linearizable"}, LAMBDA call, k : k >= call.oldest)
+(* than one that had ended before it began. An update shows the version     *)
+(* that it has made.                                                        *)
+LinearizableInv ==
+    /\ AllShown({"update", "linearizable"}, LAMBDA call, k : k >= call.oldest)
+    /\ \A c \in Returned : calls[c].kind = "update" => \E k \in DOMAIN order : order[k] = c /\ calls[c].versions = {k}
 
 (* Fresh Reads. Nor does a plain read. But it may show more than a later    *)
 (* read at another member.                                                  *)
@@ -135,5 +140,20 @@ FreshReadsInv == AllShown({"plain"}, LAMBDA call, k : k >= call.oldest)
 (* Read Your Writes. A read shows all that its caller has sent before.      *)
 ReadYourWritesInv == AllShown({"plain", "linearizable"}, LAMBDA call, k : call.sent \subseteq UpdatesIn(k))
 
-THEOREM ReplicatedDataSpec => [](LinearizableInv /\ FreshReadsInv /\ ReadYourWritesInv)
+(* Call Order. Only writes change the data: each at most once, and after    *)
+(* all that its caller has sent before.                                     *)
+CallOrderInv ==
+    \A k \in DOMAIN order :
+        /\ calls[order[k]].kind \in Writes /\ order[k] \notin UpdatesIn(k - 1)
+        /\ calls[order[k]].sent \subseteq UpdatesIn(k - 1)
+
+(* The Call Ends. When no work is left, each call of a member has returned, *)
+(* and all members have each write.                                         *)
+CallEndsInv ==
+    ~ ENABLED <<Work>>_vars =>
+        \A c \in DOMAIN calls :
+            /\ calls[c].by \in view => calls[c].hasReturned
+            /\ calls[c].kind \in Writes => \A m \in view : c \in UpdatesIn(applied[m])
+
+THEOREM ReplicatedDataSpec => [](LinearizableInv /\ FreshReadsInv /\ ReadYourWritesInv /\ CallOrderInv /\ CallEndsInv)
 =============================================================================

@@ -138,6 +138,18 @@ AgreementInv == \A p, q \in In : tool[p] # "absent" /\ tool[q] # "absent" => cop
 (* acknowledge updates without those that it shuts out.                     *)
 NoLockoutProp == [][~ IsEnabled /\ ~ log.enabled /\ IsEnabled' => Cardinality(upgraded') >= Quorum]_vars
 
+(* Data Kept. The log loses no update, even while the service runs without  *)
+(* the tool. A member that has the tool has all logged updates.             *)
+DataKeptProp ==
+    [][log'.updates >= log.updates /\ \A p \in In' : tool'[p] # "absent" => copy'[p] >= log.updates]_vars
+
+(* Stays Enabled. A tool that is in use, and logged as such, is not pending *)
+(* after a restart.                                                         *)
+StaysEnabledProp == [][IsEnabled /\ log.enabled => \A p \in In' : tool'[p] # "pending"]_vars
+
+(* All Logged. When nothing is left to write, the log has all updates.      *)
+AllLoggedInv == ~ ENABLED <<Write>>_vars => \A p \in In : copy[p] <= log.updates
+
 (* Enabling. A tool that all members have does not stay pending, as long as *)
 (* they are enough.                                                         *)
 EnablingProp == (\A p \in In : tool[p] = "pending") ~> (~ AreEnough(In) \/ \E p \in In : tool[p] # "pending")
@@ -151,5 +163,5 @@ RolloutNext ==
 
 RolloutSpec == (\E p \in Member : RolloutInit(p)) /\ [][RolloutNext]_vars
 
-THEOREM RolloutSpec => [](AllOrNoneInv /\ AgreementInv) /\ NoLockoutProp
+THEOREM RolloutSpec => [](AllOrNoneInv /\ AgreementInv /\ AllLoggedInv) /\ NoLockoutProp /\ DataKeptProp /\ StaysEnabledProp
 =============================================================================

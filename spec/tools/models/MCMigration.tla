@@ -11,6 +11,15 @@ Next == MigrationNext(Process)
 
 Spec == MigrationInit /\ [][Next]_vars
 
+(* Two migrations at once take four processes. Here none of them leaves or  *)
+(* takes the lock.                                                          *)
+PairsNext ==
+    /\ MigrationNext(1..4)
+    /\ successors' \subseteq {<<1, 3>>, <<2, 4>>} /\ Range(view) \subseteq Range(view') /\ holder' = {}
+
+PairsSpec == MigrationInit /\ [][PairsNext]_vars
+
+SometimesTwoAtOnceInv    == Cardinality(SuccessorsOf(Range(places))) < 2
 SometimesYoungerFirstInv == places = SelectSeq(view, LAMBDA p : p \in Range(places))
 
 (* A joiner gets a place, or is the successor of a member that has one. A   *)

@@ -15,6 +15,10 @@ Next ==
 
 Spec == ReplicasRecallInit(Founders) /\ [][Next]_<<vars, recallVars>>
 
+(* Joiner Stays. With one update, a joiner neither leaves nor warns while   *)
+(* the founder from which it has its state is a member.                     *)
+JoinerStaysInv == \A j \in Member : donor[j] \in Founders \cap In => status[j] # "left" /\ j \notin warned
+
 SometimesRecalledInv == \A r \in recalls : r.joiner \in In /\ MayDiffer(r) => MustStay(r)
 SometimesWarnsInv    == warned = {}
 =============================================================================

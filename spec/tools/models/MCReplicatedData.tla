@@ -11,12 +11,32 @@ Calling ==
     \/ Len(calls) = 1 /\ \E p \in {2, 3}, kind \in ReadKinds : Call(p, kind, TRUE)
     \/ Len(calls) = 2 /\ 2 \in Returned /\ \E kind \in ReadKinds : Call(1, kind, FALSE)
 
-Next ==
-    \/ Calling \/ Join(3) \/ Exclude(1)
-    \/ \E c \in DOMAIN calls : (\E m \in Process : Apply(m, c) \/ Read(m, c)) \/ \E k \in 0..Len(order) : Return(c, k)
+Next == Calling \/ Join(3) \/ Exclude(1) \/ Work
 
 Spec == ReplicatedDataInit({1, 2}) /\ [][Next]_vars
 
+(* Or the members stay. After the write of member 2, either of them writes, *)
+(* and then member 2 reads.                                                 *)
+Writing ==
+    \/ Len(calls) = 0 /\ \E kind \in Writes : Call(2, kind, FALSE)
+    \/ Len(calls) = 1 /\ \E p \in {1, 2}, kind \in Writes : Call(p, kind, FALSE)
+    \/ Len(calls) = 2 /\ \E kind \in ReadKinds : Call(2, kind, FALSE)
+
+TwoWritesSpec == ReplicatedDataInit({1, 2}) /\ [][Writing \/ Work]_vars
+
+(* Or any process joins and is excluded. Process 1 begins alone and         *)
+(* updates. Then process 2 reads twice, each time after the last call has   *)
+(* returned.                                                                *)
+InTurn ==
+    /\ Returned = DOMAIN calls
+    /\ \/ Len(calls) = 0 /\ Call(1, "update", FALSE)
+       \/ Len(calls) = 1 /\ Call(2, "linearizable", FALSE)
+       \/ Len(calls) = 2 /\ Call(2, "plain", FALSE)
+
+ViewsSpec == ReplicatedDataInit({1}) /\ [][InTurn \/ Work \/ \E p \in Process : Join(p) \/ Exclude(p)]_vars
+
+SometimesOnlyJoinersInv == ~ (2 \in Returned /\ 1 \in calls[2].excluded)
+SometimesOvertakesInv == order # <<2, 1>>
 SometimesGoesBackInv ==
     ~ (3 \in Returned /\ calls[2].versions = {1} /\ calls[3].versions = {0} /\ \A c \in {2, 3} : calls[c].kind = "plain")
 SometimesStaleInv == AllShown({"local"}, LAMBDA call, k : k >= call.oldest)

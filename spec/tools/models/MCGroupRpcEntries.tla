@@ -1,0 +1,25 @@
+-------------------------- MODULE MCGroupRpcEntries --------------------------
+(****************************************************************************)
+(* The guarantees of GroupRpc compare the outcome with what the members     *)
+(* have sent. This model also remembers how their entries have ended.       *)
+(****************************************************************************)
+EXTENDS MCGroupRpc
+
+VARIABLE ended     \* for each of Answers, the members whose entries have ended with it
+
+EntriesNext ==
+    \/ \E m \in Member, what \in Answers : Serve(m, what) /\ ended' = [ended EXCEPT ![what] = @ \cup {m}]
+    \/ (Delivered \/ Result \/ \E m \in Member : Answered(m) \/ Gone(m)) /\ UNCHANGED ended
+    \/ \E m \in Fragile : Fail(m) /\ UNCHANGED ended
+
+EntriesSpec ==
+    GroupRpcInit /\ quorum \in Quorums /\ ended = [what \in Answers |-> {}] /\ [][EntriesNext]_<<vars, ended>>
+
+(* Right Outcome. A call reports an error only if an entry has raised one.  *)
+(* It hides that of a survivor only if it has its number of replies. A call *)
+(* for one reply succeeds if the oldest member replies and survives.        *)
+RightOutcomeInv ==
+    /\ outcome = "EntryFailed" => ended["error"] # {}
+    /\ outcome = "Unanswered" \/ (outcome = "returns" /\ Number = All) => ended["error"] \subseteq failed
+    /\ wants = 1 /\ 1 \in ended["reply"] \ failed => outcome \in {"waits", "returns"}
+=============================================================================
