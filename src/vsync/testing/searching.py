@@ -30,7 +30,7 @@ from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
 from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
 from vsync.testing.histories.history import SearchRun
-from vsync.testing.histories.verdict import HistoryViolation
+from vsync.testing.histories.verdict import HistoryViolation, evidence_optional
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.simulation import Simulated, Simulation, simulate
@@ -124,6 +124,9 @@ def search(
     if not application.has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
+    if application.outcomes and "ok" not in application.outcomes:
+        remedy = "record each result with ok(), or raise seconds= if the calls need more time"
+        warnings.warn(f"no operation has succeeded in any history that search checked: {remedy}", stacklevel=2)
 
 
 def _search(
@@ -229,6 +232,7 @@ class _Application:
     ) -> None:
         self.nodes = nodes
         self.has_compared = False
+        self.outcomes: set[str] = set()  # of the operations in the histories that have passed
         self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
         self._has_returned = False
@@ -285,7 +289,8 @@ class _Application:
         most = self._seconds + scheduled + SECONDS_PER_FAULT * (1 + len(schedule))
         simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
         result: Simulated | None = None
-        with without_warnings(), SearchRun() as run, simulation:
+        # The faults of one run may cut off every call of a correct application.
+        with without_warnings(), evidence_optional() as outcomes, SearchRun() as run, simulation:
             if with_journals:
                 simulation.write_journals()
             comparison = Comparison(on_difference=simulation.cluster._fail)
@@ -298,6 +303,7 @@ class _Application:
                 result = simulation.checked()
                 if self._at_end:
                     asserted("at_end", self._at_end(result))
+                self.outcomes |= outcomes
                 return None
             except kinds() as error:
                 if isinstance(error, Exception):

@@ -177,3 +177,19 @@ def test_the_printed_arguments_repeat_a_failure_although_the_runs_share_a_histor
     assert printed in notes[-1]
     assert "operations of an earlier run" in "".join(notes)
     failure(**eval(f"dict({notes[-1].partition(': ')[2]})"))
+
+
+@pytest.mark.parametrize("successes", [(False, True), (True, False), (False, False)])
+def test_a_run_may_have_no_successful_call_but_a_search_without_any_warns(successes, recwarn) -> None:
+    """A fault can cut off every call of a correct application."""
+    histories = [History() for _ in successes]
+
+    async def add(node) -> None:
+        operation = histories[0].invoke("client", "add", 1)
+        if successes[-len(histories)]:
+            operation.ok(1)
+        check_linearizable(histories[0], COUNTER).require()
+
+    search(add, nodes=1, runs=2, at_end=lambda _: check_linearizable(histories.pop(0), COUNTER))
+    has_warned = any("no operation has succeeded" in str(each.message) for each in recwarn)
+    assert has_warned == (not any(successes))

@@ -11,7 +11,8 @@ from attrs import frozen
 
 from vsync.testing.histories.history import Operation
 
-_NEEDS_EVIDENCE: Final = ContextVar("needs evidence", default=True)
+_OUTCOMES_SEEN: Final[ContextVar[set[str] | None]] = ContextVar("outcomes seen", default=None)
+"""The value of the enclosing ``evidence_optional``, if there is one."""
 
 
 @frozen(kw_only=True)
@@ -72,24 +73,31 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
 def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
     """Return undecided in place of "holds" if operations, with these actions if any, were tried and none succeeded."""
     outcomes = {each.outcome for each in operations if not actions or each.action in actions}
-    if verdict and outcomes and "ok" not in outcomes and _NEEDS_EVIDENCE.get():
+    seen = _OUTCOMES_SEEN.get()
+    if seen is not None:
+        seen.update(outcomes)
+    elif verdict and outcomes and "ok" not in outcomes:
         reason = "the history has no operation that succeeded"
         return Verdict(property=verdict.property, status="undecided", reason=reason)
     return verdict
 
 
 @contextlib.contextmanager
-def evidence_optional() -> Iterator[None]:
+def evidence_optional() -> Iterator[set[str]]:
     """Let a history hold in which nothing has succeeded, for a caller to whom that is normal.
 
     A ``NodesMachine``, for instance, checks its invariants while the first call is in flight, and it draws runs in
     which the majority crashes before any call. Neither is a failure of the application.
+
+    The block's value collects the outcomes of the operations that are checked, so that a caller can look for a success
+    in all of its runs together.
     """
-    token = _NEEDS_EVIDENCE.set(False)
+    seen: set[str] = set()
+    token = _OUTCOMES_SEEN.set(seen)
     try:
-        yield
+        yield seen
     finally:
-        _NEEDS_EVIDENCE.reset(token)
+        _OUTCOMES_SEEN.reset(token)
 
 
 def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:
