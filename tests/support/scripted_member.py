@@ -441,7 +441,9 @@ class _Lobby(contextlib.AbstractAsyncContextManager):
         self._entries[name] = handler
 
     async def ask(self, name: str, returns) -> Replies:
-        return replies({A: self._entries[name](None), **self._world.waiting})
+        assert name in self._entries, "the member does not answer"
+        own = self._entries[name](None)
+        return self._world.note(name, own) or replies({A: own, **self._world.waiting})
 
 
 @contextlib.asynccontextmanager

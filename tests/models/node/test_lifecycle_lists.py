@@ -24,11 +24,12 @@ from support.lifecycle import (
     view,
     votes,
 )
-from vsync.node.lifecycle.interface import Dial, Phase
+from vsync.node.lifecycle.interface import Dial, Observation, Phase
 from vsync.node.lifecycle.machine import ForeignState
 from vsync.node.lifecycle.roster import Roster, forced_list
 from vsync.node.values.calls import Former
 from vsync.node.values.frames import Remembered
+from vsync.types import SiteView
 
 LONGER = listing(1, "vvvv")
 JOIN = {"join": (address(2),)}
@@ -248,6 +249,62 @@ def test_a_directory_without_a_list_gets_that_of_the_settings_or_of_a_contact():
     machine = started(1, disk(nodes=None), **JOIN)
     assert not machine.roster.is_removed
     assert kinds(machine.list_learned(CLUSTER, FIRST)) == SEEKS_AGAIN
+
+
+# -- Clients that lose their entries ----------------------------------------------------------------------
+
+CLIENTS = listing(1, "vvvnn")
+
+
+def client(role="n"):
+    """Node 4, after a restart. Its role is in the list, and not in its settings."""
+    return started(4, disk(4, nodes=listing(1, f"vvv{role}n")), **JOIN)
+
+
+def running_client():
+    see(machine := client(), member(3, grants={4: ("try4", 2)})).reconsider()
+    see(machine).site_voted(votes(SiteView(id=3, sites=(*ALL.sites, machine.discovery.site), nodes=CLIENTS)))
+    return machine
+
+
+def test_only_a_non_voter_with_contacts_returns_unless_it_has_asked_to_be_removed():
+    (leaving := client()).observe(Observation(has_asked_for_removal=True))
+    machines = client(), client("v"), started(4, disk(4, nodes=CLIENTS), size=4), leaving
+    stops = ["StopNode" in kinds(each.list_learned(CLUSTER, listing(2, "vvv"))) for each in machines]
+    assert stops == [False, True, True, True]
+
+
+def test_a_client_without_an_entry_remembers_its_role_and_address_across_a_restart():
+    (machine := client()).list_learned(CLUSTER, listing(2, "vvv"))
+    assert machine.phase is Phase.UNLISTED
+    machine = started(4, machine.stored, **JOIN)
+    assert (machine.may_return, machine.roster.listed_at) == (True, address(4))
+
+
+@pytest.mark.parametrize("is_forgotten", [False, True])
+def test_a_client_that_loses_its_entry_ends_its_site_unless_it_is_stopping(is_forgotten):
+    def loses_entry(machine):
+        return machine.list_forgotten(FIRST) if is_forgotten else machine.list_learned(CLUSTER, listing(2, "vvv"))
+
+    (stopping := running_client()).resign(None)
+    ends = ["EndSite" in kinds(loses_entry(each)) for each in (running_client(), client(), stopping)]
+    assert ends == [True, False, False]
+    assert kinds(running_client().list_learned(CLUSTER, listing(2, "vvvn"))) == LEARNS
+
+
+def test_only_a_client_without_a_quorum_or_logged_services_would_go_back_to_an_earlier_list():
+    """It takes no list from another client meanwhile, since the voters may have forgotten that."""
+    machines = client(), client("v"), see(client(), logs=True), running_client()
+    assert [each.may_forget_list for each in machines] == [True, False, False, False]
+    assert [hears(each, hello(5, nodes=listing(2, "vvvnn"))) for each in machines[:3]] == ["", LEARNS, LEARNS]
+
+
+def test_a_node_gets_the_address_of_another_only_if_both_are_clients_and_it_has_no_log():
+    own = disk(4, nodes=CLIENTS, is_non_voter=True)
+    assert started(5, own, **JOIN).roster.number == 5
+    for number, stored in [(3, own), (5, disk(3, nodes=CLIENTS)), (5, replace(own, logs={"log": 2}))]:
+        with pytest.raises(ForeignState):
+            started(number, stored, **JOIN)
 
 
 # -- Forced quorums ---------------------------------------------------------------------------------------

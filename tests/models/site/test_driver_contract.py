@@ -14,6 +14,7 @@ from vsync.site.arrivals import Arrivals
 from vsync.site.batching import BATCH_MESSAGES_MAX, BATCH_TIMER
 from vsync.site.flush_calls import ASK_DELIVERY, CONFIRM_DELIVERY
 from vsync.types import Address, Kind, ListedNode, NodeList, SiteView, View
+from vsync_dev.bench.carried import Sites
 from vsync_dev.driven import LATENCY_MS, DrivenSites
 
 A, B, C, D = (Address.of_site(number) for number in (1, 2, 3, 4))
@@ -264,3 +265,14 @@ def test_the_recipients_of_a_flush_are_recorded_on_request(recording_flushes: bo
             effects += [(effect.to, each) for each in sites[effect.to].received(source, effect.payload)]
     steps = [(effect.who, effect.name, effect.recipients) for _, effect in effects if isinstance(effect, ActionTaken)]
     assert steps == ([(A, ASK_DELIVERY, [str(B)]), (B, CONFIRM_DELIVERY, [str(A)])] if recording_flushes else [])
+
+
+def test_a_site_names_an_epoch_only_while_it_is_closing_it() -> None:
+    """Another site may already have created a group by ending that epoch, so a lookup has to wait for it."""
+    run = Sites()
+    site = run.sites[0]
+    epoch = site.multicasts.current, site.multicasts.epoch
+    run.carry_out(0, site.create_group(run.members[0], "h"))
+    assert site.closing_epoch() == epoch
+    run.run_until_idle()
+    assert site.closing_epoch() is None

@@ -156,3 +156,16 @@ def test_cached_destinations_follow_the_local_processes_and_are_bounded() -> Non
     for number in range(1, 3 * REACHED_MAX):
         known.reached((SITES[1].process(number),))
     assert len(known._reached) < 2 * REACHED_MAX
+
+
+def test_a_group_is_remembered_as_each_local_member_has_joined_it_until_that_leaves() -> None:
+    """A joiner begins with that configuration, although the same input may bring later ones."""
+    run = Sites()
+    site, member = run.sites[0], run.members[0]
+    run.carry_out(0, site.configure(member, run.group, "k", "v"))
+    run.run_until_idle()
+    group = site.group_named("g")
+    assert (bool(group.configuration), bool(site.as_joined(member, group).configuration)) == (True, False)
+    run.carry_out(0, site.leave_group(member, run.group))
+    run.run_until_idle()
+    assert not site.groups.as_joined

@@ -502,6 +502,18 @@ async def test_a_large_log_restarts_in_place_and_is_not_compacted_before_a_view_
         assert (taken(world), of(world)._reuse.is_source) == (2, False)
 
 
+@pytest.mark.parametrize("content", [Content(unused=("y",)), Content(is_agreed=False)])
+@scripted
+async def test_a_large_log_is_no_source_for_joiners_if_it_has_data_that_they_never_had(world, monkeypatch, content):
+    """With unused data, it is not even continued."""
+    monkeypatch.setattr(checkpoints, "LARGE_BYTES", 1)
+    world.is_running, world.waiting = False, {B: BEHIND, C: BEHIND}
+    world.has_log(replace(LATEST, content=content), b"1", b"2")
+    await world.start()
+    assert (world.is_serving, of(world)._reuse.is_source) == (True, False)
+    assert len(world.log().changes) == (0 if content.unused else 2)
+
+
 @pytest.mark.parametrize("is_large", [False, True])
 @scripted
 async def test_a_large_checkpoint_replaces_the_log_only_when_all_members_have_its_updates(world, monkeypatch, is_large):
@@ -566,7 +578,8 @@ def test_a_log_of_another_start_or_era_is_not_continued_and_only_a_covered_view_
 
 
 @pytest.mark.parametrize("is_agreed", [False, True])
-@pytest.mark.parametrize("view", [1, 2])
+@pytest.mark.parametrize("view", [1, 2, 3])
 def test_the_checkpoint_of_a_stop_is_continued_only_if_the_others_had_its_updates(is_agreed, view) -> None:
-    own = Tail(Mark(1, 1, 2, content=Content(is_agreed=is_agreed)), 2)
-    assert bool(continuation(own, tail(3, 2, "c"), Mark(1, view, 2), 3, is_of_source=True)) == is_agreed
+    own = Tail(Mark(1, 2, 2, content=Content(is_agreed=is_agreed)), 2)
+    continued = continuation(own, tail(3, 2, "c"), Mark(1, view, 2), 3, is_of_source=True)
+    assert bool(continued) == (is_agreed and view >= 2)

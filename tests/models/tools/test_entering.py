@@ -10,15 +10,15 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from support.scripted_member import GROUP, NODES, A, B, C, failing, scripted
+from support.scripted_member import GROUP, NODES, A, B, C, failing, replies, scripted
 from vsync import Refused
 from vsync.node.durability.marks import Mark, position, restarted
 from vsync.node.storage.database import DamagedError
 from vsync.node.values.events import LOBBY, StateLost
-from vsync.node.values.watermark_names import ERA, STARTS, VIEW, forced_start
+from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, VIEW, forced_start
 from vsync.tools.durability import recovery
 from vsync.tools.logs.log import Batch, LogFile
-from vsync.tools.logs.log_copies import write_log
+from vsync.tools.logs.log_copies import log_path, write_log
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.rpc.replies import Unanswered
 from vsync.types import Address
@@ -81,6 +81,20 @@ async def test_a_restart_after_a_forced_quorum_begins_the_era(world):
     assert world.calls["begin era"] == [(world.recovery._machine.replica.era,)] != [(0,)]
 
 
+@pytest.mark.parametrize(("is_restored", "has_log"), [(True, False), (True, True), (False, False)])
+@scripted
+async def test_a_service_of_which_a_restored_cluster_has_no_log_begins_with_an_era(world, is_restored, has_log):
+    """Any log counts, also if the first member to answer has none."""
+    world.is_running, world.status["watermarks"] = False, {RESTORED: 1_800_000_000_000_000 * is_restored}
+    if has_log:
+        after_a_total_failure(world)
+        world.answers["mark"] = lambda own: replies({B: Mark(), C: BEHIND, A: own})
+    else:
+        world.watermarks.clear()
+    await world.start()
+    assert (world.is_serving, bool(world.calls["begin era"])) == (True, is_restored and not has_log)
+
+
 @durable
 @pytest.mark.parametrize("watermark", [VIEW, STARTS])
 @scripted
@@ -128,7 +142,7 @@ async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(wor
     await world.start()
     world.waiting = {B: BEHIND}
     await world.settle(1)
-    assert ([fields["nodes"] for _, fields in world.calls["info"]], world.warnings()) == ([["c"]], [])
+    assert ([fields.get("nodes") for _, fields in world.calls["info"]], world.warnings()) == ([["c"]], [])
     await world.settle(10)
     world.waiting[C] = BEHIND
     await world.settle(1)
@@ -138,6 +152,14 @@ async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(wor
     world.is_running = True
     await world.settle(0.3)
     assert (world.calls["join"], world.is_serving, world.recovery.has_restarted) == ([(False,)], True, False)
+
+
+@scripted
+async def test_a_member_warns_at_once_if_nobody_is_missing_and_all_logs_are_behind(world):
+    after_a_total_failure(world, BEHIND)
+    await world.start()
+    await world.settle(1)
+    assert len(world.warnings("may be behind")) == 1
 
 
 @scripted
@@ -343,6 +365,47 @@ async def test_a_damaged_log_is_set_aside_unless_no_other_node_has_one(world, wh
     else:
         assert [os.path.exists(each["kept_as"]) for each in world.warnings("damaged")] == [True]
         assert (world.recovery._machine.log, len(world.warnings())) == (Mark(replaces_damaged=True), 1)
+
+
+@pytest.mark.parametrize(("role", "group"), [("voter", ""), ("non-voter", "s"), ("non-voter", LOBBY + "s")])
+@scripted
+async def test_a_voter_may_have_a_copy_of_a_damaged_log_and_a_non_voter_once_it_shows_a_member(world, role, group):
+    world.path.write_bytes(b"?" * 5000)
+    world.status["nodes"] = [{"address": node, "role": role} for node in "bc"]
+    world.node._lookup = world.calling("lookup")
+    await world.start()
+    await world.settle(1)
+    assert bool(world.warnings("damaged")) == (role == "voter")
+    world.answers["lookup"] = lambda name: [B] * (name == group)
+    await world.settle(1)
+    assert world.warnings("damaged")
+
+
+@scripted
+async def test_a_disk_with_a_damaged_log_is_shown_if_it_hangs_but_not_during_a_wait_for_the_cluster(world):
+    world.path.write_bytes(b"?" * 5000)
+    world.status["nodes"] = [{"address": node, "role": "non-voter"} for node in "bc"]
+    world.node._lookup, world.answers["lookup"] = world.calling("lookup"), lambda name: [B]
+    world.hold("lookup")
+    await world.start()
+    await world.settle(12)
+    assert not world.shown
+    world.hold("disk")
+    await world.release("lookup")
+    await world.settle(12)
+    assert world.shown
+
+
+@pytest.mark.parametrize("folders", [(), ("later",), ("first", "later")])
+@scripted
+async def test_a_log_that_has_followed_a_change_of_directory_is_used_if_it_is_the_only_one(world, folders):
+    """Release 0.7.0 has resolved a relative data directory only when it opened the log."""
+    root = world.path.parent
+    world.node._directory, world.node.settings.directory = root / "first", root / "later"
+    for folder in folders:
+        (root / folder).mkdir()
+        log_path(root / folder, "s").touch()
+    assert recovery.Recovery(world.service).path.parent.name == ("later" if folders == ("later",) else "first")
 
 
 @pytest.mark.parametrize("mark", [BEHIND, Mark()])

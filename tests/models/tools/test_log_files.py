@@ -19,7 +19,7 @@ from vsync.node.storage.disk_space import DiskSpace
 from vsync.node.values.bodies import encoded
 from vsync.tools.logs import log
 from vsync.tools.logs.log import CHANGES, CHUNKS, Batch, Extension, LogFile, Staging, Summary
-from vsync.tools.logs.log_copies import has_room_for_copy, log_path, logs_in, write_log
+from vsync.tools.logs.log_copies import damaged_logs_in, has_room_for_copy, log_path, logs_in, write_log
 from vsync.tools.logs.log_tail import Tail
 
 MIB = 1 << 20
@@ -121,6 +121,14 @@ async def test_a_record_that_is_changed_missing_or_out_of_place_is_damage(file, 
     sql(file, damage)
     with pytest.raises(DamagedError):
         file.mark()
+
+
+@with_log
+async def test_an_item_counts_as_changed_unless_all_its_records_are_of_a_checkpoint(file):
+    chunks = {"saved": [b"checkpoint"], "updated": [b"checkpoint"], "history": [b"changes", b"1"]}
+    file.replace(Batch(OLD.mark, chunks, [("updated", b"1")]))
+    file.append(LATER, [(CHUNKS, "saved", [b"more"])])
+    assert file.summarize().changed == ("updated", "history")
 
 
 @with_log
@@ -376,6 +384,9 @@ async def test_the_logs_of_a_directory_are_found_by_the_names_of_their_services(
     for path in paths.values():
         write_log(path, OLD)
     assert logs_in(file.path.parent) == paths
+    suffixes = {"a/b": ".damaged", "c d": ".damaged-2"}
+    damaged = {name: path.rename(f"{path}{suffixes[name]}") for name, path in paths.items()}
+    assert (logs_in(file.path.parent), damaged_logs_in(file.path.parent)) == ({}, damaged)
 
 
 @pytest.mark.guarantee("DurableInv")

@@ -331,6 +331,7 @@ class Pairs(Stamps):
         self.append(b"credit")
 
 
+@pytest.mark.sockets
 @pytest.mark.parametrize("has_filter", [False, True])
 def test_a_stop_does_not_store_an_update_that_an_exit_has_interrupted(has_filter, tmp_path):
     async def main(exits):

@@ -277,6 +277,16 @@ def test_a_log_that_does_not_continue_the_backup_does_not_replace_it(accept_loss
     assert restore(source, directory("continued", {"s": restarted(saved, 2, "c")})).services == {"s": 9}
 
 
+def test_another_history_is_skipped_if_it_is_empty_or_with_consent_if_it_is_not_longer():
+    best = backup("best", {"t": Mark(1, 2, 5, starter="a")})
+    other = backup("other", {"s": mark(1), "t": Mark(1, 1, 5, starter="b")})
+    with pytest.raises(Refused, match=r"'t' may have different histories in other .* and in best"):
+        restore(other, best)
+    assert restore(other, best, accept_loss=True).services == {"s": 1, "t": 5}
+    empty = backup("empty", {"t": Mark(1, 1, 0, starter="b")})
+    assert without_syncs(tools.restore([empty, best], "second")).services == {"t": 5}
+
+
 def test_updates_that_a_forced_quorum_gave_up_are_not_skipped_unasked():
     forced = directory("forced", {"s": replace(restarted(mark(2, 5), 100, "a forced quorum", sufficed=True), era=100)})
     evicted = directory("evicted", {"s": mark(3, 900)})
@@ -298,6 +308,18 @@ def test_a_log_that_was_set_aside_is_not_skipped_unless_another_replaces_it():
     with pytest.raises(Refused, match="set aside"):
         restore("old", accept_loss=True)
     assert restore("old", directory("other", {"s": mark(1)})).services == {"s": 1}
+
+
+def test_each_log_that_was_set_aside_counts_and_a_backup_replaces_it_only_with_consent():
+    old = directory("old", {})
+    for service in "st":
+        Path(old, f"{service}.log.sqlite.damaged").touch()
+    partial, whole = backup("partial", {"s": mark(1)}), backup("whole", {"s": mark(1), "t": mark(1)})
+    with pytest.raises(Refused, match="'t' was set aside"):
+        restore(partial, old, accept_loss=True)
+    with pytest.raises(Refused, match="'s' was set aside"):
+        restore(whole, old)
+    assert restore(whole, old, accept_loss=True).services == {"s": 1, "t": 1}
 
 
 def test_a_backup_may_be_followed_by_padding_but_not_by_another():
@@ -371,3 +393,13 @@ def test_the_other_side_of_a_forced_quorum_is_not_skipped_for_having_fewer_views
     with pytest.raises(Refused, match="different histories"):
         restore(forced, directory("continued", {"s": replace(common, view=4, nodes=("b", "c"))}))
     assert restore(forced, directory("failed", {"s": common})).services == {"s": 20}
+
+
+def test_only_a_log_of_the_start_that_a_forced_quorum_has_ended_may_be_of_its_other_side():
+    """A view of an earlier start may lack a holder that was just down."""
+    earlier = Mark(1, 2, 3, nodes=("a", "b"), holders=("a", "b", "c"))
+    ended = replace(restarted(earlier, 2, "a", sufficed=True), view=4, updates=20, nodes=("a",))
+    forced = directory("forced", {"s": replace(restarted(ended, 100, "a forced quorum"), era=100)})
+    with pytest.raises(Refused, match="different histories"):
+        restore(forced, directory("continued", {"s": replace(ended, updates=9, nodes=("b", "c"))}))
+    assert restore(forced, directory("earlier", {"s": earlier})).services == {"s": 20}

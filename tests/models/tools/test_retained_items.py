@@ -6,7 +6,8 @@ import pytest
 
 from support.virtual_time import virtual
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.tools.durability.retained import RETAINED, RetainedItems, load_item
+from vsync.tools.durability.retained import RETAINED, RetainedItems, items_of, load_item
+from vsync.tools.logs.log import Batch
 from vsync.tools.members.member import Member as RealMember
 from vsync.tools.members.replica import APPLIED, CHECKPOINT, Replica
 
@@ -92,3 +93,8 @@ def test_all_retained_items_are_forgotten_before_another_state_is_loaded():
     member.states.logged["later"] = Replica(member, "later", History)
     member.retained.clear()
     assert (bool(member.retained), list(member.states.logged)) == (False, ["own", "later"])
+
+
+def test_each_item_of_a_log_has_all_its_changes_and_an_optional_one_needs_no_checkpoint():
+    stored = Batch(checkpoint={"a": [CHECKPOINT, b"0"]}, changes=[("a", b"1"), ("b", b"2"), ("a", b"3")])
+    assert sorted(items_of(stored, {"b"})) == [("a", [CHECKPOINT, b"0"], [b"1", b"3"]), ("b", [CHECKPOINT], [b"2"])]

@@ -58,6 +58,7 @@ TARGETS: Final = {
             "models/node/test_lifecycle_lists.py",
             "models/node/test_lifecycle_records.py",
             "models/node/test_giving_way_rules.py",
+            "models/node/test_full_list.py",
         ),
         loops=False,
     ),
@@ -75,18 +76,36 @@ TARGETS: Final = {
     ),
     "Entering": Target(
         files=("tools/durability/recovery.py", "tools/durability/lobby.py"),
-        tests=("models/tools/test_entering.py", "models/tools/test_acknowledging.py", "models/tools/test_health.py"),
+        tests=(
+            "models/tools/test_entering.py",
+            "models/tools/test_acknowledging.py",
+            "models/tools/test_health.py",
+            "models/tools/test_new_releases.py",
+            "models/tools/test_pending_tools.py",
+        ),
     ),
     "Acknowledging": Target(
         files=("tools/durability/log_writer.py", "tools/durability/coverage.py", "tools/durability/driver.py"),
-        tests=("models/tools/test_acknowledging.py", "models/tools/test_entering.py"),
+        tests=(
+            "models/tools/test_acknowledging.py",
+            "models/tools/test_entering.py",
+            "models/tools/test_new_releases.py",
+            "models/tools/test_pending_tools.py",
+        ),
     ),
     "Checkpoints": Target(
         files=("tools/durability/checkpoints.py", "tools/durability/log_reuse.py"),
-        tests=("models/tools/test_checkpoints.py",),
+        tests=("models/tools/test_checkpoints.py", "models/tools/test_new_releases.py"),
     ),
     "LogSpace": Target(files=("tools/durability/log_space.py",), tests=("models/tools/test_log_space.py",)),
-    "RetainedItems": Target(files=("tools/durability/retained.py",), tests=("models/tools/test_retained_items.py",)),
+    "RetainedItems": Target(
+        files=("tools/durability/retained.py",),
+        tests=(
+            "models/tools/test_retained_items.py",
+            "models/tools/test_new_releases.py",
+            "models/tools/test_pending_tools.py",
+        ),
+    ),
     "SickMembers": Target(files=("node/durability/sickness.py",), tests=("models/tools/test_sickness.py",)),
     "Health": Target(
         files=("tools/durability/health.py", "tools/durability/waiting_clients.py"),
@@ -94,7 +113,7 @@ TARGETS: Final = {
     ),
     "Backups": Target(
         files=("tools/durability/backups.py", "tools/durability/backup_source.py"),
-        tests=("models/tools/test_backup_steps.py",),
+        tests=("models/tools/test_backup_steps.py", "models/tools/test_new_releases.py"),
     ),
     "Restoring": Target(
         files=("tools/durability/restoring.py", "tools/logs/backup_format.py"),
