@@ -181,10 +181,11 @@ class Life:
             self._scope.reschedule(0)
 
     def abort(self):
-        """The process dies, and its node lives on."""
-        self.killed = self.history.now()
+        """The process dies, and its node lives on. If this life is over, the process may have begun its next."""
+        latest = self.program.life if self.program.life.node is self.node else self
+        self.killed = latest.killed = self.history.now()
         self.node.abort()
-        self.cancel()
+        latest.cancel()
 
     # -- Its calls ------------------------------------------------------------------------------
 

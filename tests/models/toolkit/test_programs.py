@@ -52,3 +52,11 @@ def test_readings_are_lost_once_all_members_have_left():
     state.start(tools=["clock"], logs=True, sessions=True)
     state.isolate(node=3, how="split", seconds=7, before=[(0, "clock.record", {})], lag=2)
     state.teardown()
+
+
+def test_a_predecessor_that_dies_after_it_has_left_takes_its_next_life_along():
+    state = Toolkit()
+    state.start(tools=["map"])
+    state.migrate(mishap="predecessor dies", after=0.5)
+    state.teardown()
+    assert [str(life) for life in state.history.lives if life.killed < life.left] == ["member 0'"]
