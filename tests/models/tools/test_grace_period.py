@@ -246,3 +246,53 @@ async def test_a_service_without_sessions_does_not_read_its_mark_for_a_joiner(li
     await joined(client)
     await asyncio.sleep(0.1)
     assert a._member.process not in readers
+
+
+def test_all_stopped_members_leave_as_soon_as_the_holder_has_released() -> None:
+    """Its session is not the first owner, and its tool is not the first with owners."""
+    times = {}
+
+    async def main(node) -> None:
+        tools.Map(service := tools.Service(node, "s"), "m")
+        locks = tools.Semaphores(service)
+        try:
+            async with service:
+                if node.number != 1:
+                    return await service.serve()
+                async with (
+                    tools.Session(node, timeout=0) as first,
+                    locks.hold("a", session=first),
+                    tools.Election(locks, "b").lead(),
+                ):
+                    try:
+                        await service.serve()
+                    finally:
+                        await asyncio.sleep(0.4)
+        finally:
+            times[node.number] = now()
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(2)
+        times["stop"] = now()
+        await cluster.stop(1, 2, 3)
+
+    simulate(main, faults=faults)
+    assert all(0.4 < times[number] - times["stop"] < STAY_SECONDS for number in (2, 3))
+
+
+@one_node
+async def test_pending_semaphores_have_their_grace_period_when_they_are_enabled(live: Live) -> None:
+    """One that began earlier would never end, since the entry that ends it is pending too."""
+    (node,) = await live.start()
+    await grace_period.raise_mark(await node._running(), "s", grace_period.mark_of(1, 1))
+    locks, rollout = tools.Semaphores(service := tools.Service(node, "s")), service._member.rollout
+
+    async def restart() -> None:
+        rollout.restarted({"semaphores"})
+
+    service._member.hooks.on_create.insert(0, restart)
+    rollout.until_enough_members = lambda: asyncio.sleep(2)
+    async with service:
+        began = now()
+        await asyncio.wait_for(locks.acquire("x"), 4)
+        assert now() - began > 2.9

@@ -419,3 +419,14 @@ async def test_a_disk_that_has_shrunk_counts_as_filled_by_something_else(world):
     await begin(world)
     await look(world, FULL)
     assert "something else" in str(world.error())
+
+
+@pytest.mark.parametrize("is_compacting", [False, True])
+@watched
+async def test_a_crowded_member_counts_the_room_that_its_running_checkpoint_will_free(world, is_compacting):
+    world.answers[HAS_ROOM] = lambda body: replies({A: False})
+    await begin(world, change_bytes=MIB)
+    if is_compacting:
+        world.space.compaction_begins()
+    await look(world, CROWDED)
+    assert world.calls[HAS_ROOM][-1] == (CROWDED.headroom + is_compacting * MIB,)

@@ -15,6 +15,7 @@ from vsync import tools
 from vsync.testing import simulate
 from vsync.tools import EntryFailed, Service
 from vsync.tools.members.prefetch import PREFETCH, Fetch
+from vsync.tools.members.protection import ADMITTED
 from vsync.types import Address
 
 
@@ -245,3 +246,43 @@ async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_le
         with pytest.raises(vsync.WrongCredentials):
             async with Service(node, "s"):
                 pass
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_an_admission_is_for_one_join(live: Live) -> None:
+    """The group is older than the check, so its credentials keep nobody out."""
+    (node,) = await live.start()
+    answers = [True]
+
+    def build(service: Service) -> None:
+        tools.check_joins(service, lambda *_: answers and answers.pop())
+
+    async with Service(node, "s"):
+        member = serving(await node.spawn().__aenter__(), build)
+        await until(lambda: member.is_open)
+    build(guest := Service(node, "s"))
+    async with guest:
+        pass
+    with pytest.raises(vsync.WrongCredentials):
+        async with Service(node, "s"):
+            pass
+    with pytest.raises(vsync.WrongCredentials, match="not admitted"):
+        await serving(node, build).task
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_a_group_that_began_with_the_check_relies_on_its_credentials_alone(live: Live) -> None:
+    """Its oldest member announces no admission, so a member that expected one would withhold the state."""
+    announced = []
+
+    def build(service: Service) -> None:
+        tools.check_joins(service, lambda *_: True)
+        service._member.entries.observe(ADMITTED, announced.append)
+
+    (member,), client = await services(live, build, 1)
+    for _ in range(2):
+        before, member = member, serving(await client.node.spawn().__aenter__(), build)
+        await until(lambda joiner=member: joiner.is_open)
+        before.stop()
+        await before.task
+    assert not announced

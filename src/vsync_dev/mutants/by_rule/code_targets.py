@@ -140,6 +140,11 @@ TARGETS: Final = {
             "models/tools/test_session_calls.py",
             "models/tools/test_session_deadline.py",
             "models/tools/test_being_in_a_session.py",
+            "models/tools/test_closed_session.py",
+            "models/tools/test_lock_users.py",
+            "models/tools/test_grace_period.py",
+            "models/tools/test_upkeep.py",
+            "models/tools/test_session_failures.py",
         ),
     ),
     "SessionWrites": Target(
@@ -153,6 +158,10 @@ TARGETS: Final = {
             "models/tools/test_session_deadline.py",
             "models/tools/test_session_transactions.py",
             "models/tools/test_session_waits.py",
+            "models/tools/test_session_services.py",
+            "models/tools/test_cancelled_tasks.py",
+            "models/tools/test_abandoned_calls.py",
+            "models/tools/test_session_failures.py",
         ),
     ),
     "QuorumRecovery": Target(
@@ -166,6 +175,11 @@ TARGETS: Final = {
             "models/tools/test_session_locks.py",
             "models/tools/test_grace_period.py",
             "models/tools/test_session_waits.py",
+            "models/tools/test_session_services.py",
+            "models/tools/test_lock_users.py",
+            "models/tools/test_upkeep.py",
+            "models/tools/test_session_failures.py",
+            "models/tools/test_stopping.py",
         ),
     ),
     "Access": Target(
@@ -175,6 +189,11 @@ TARGETS: Final = {
             "tools/rpc/filter*.py",
             "tools/members/protection.py",
         ),
-        tests=("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
+        tests=(
+            "models/tools/test_protection.py",
+            "models/tools/test_protected_migration.py",
+            "models/tools/test_callback_errors.py",
+            "models/tools/test_upkeep.py",
+        ),
     ),
 }
