@@ -51,6 +51,13 @@ def test_nothing_is_kept_for_a_peer_whose_node_has_restarted(news: str) -> None:
     assert OLD not in {*site.waiting, *site.last_data, *site.sizes.peers()}
 
 
+def test_the_restart_of_one_node_drops_no_packet_for_another() -> None:
+    """Addresses of a node with a smaller number are smaller too, but they are no earlier incarnations."""
+    site = congested(OLD, QUESTION)
+    site.outgoing([RecordSiteView(view=View(id=2, members=(OTHER, OLD, Address.of_site(3, 2))))], 0)
+    assert OLD in site.waiting
+
+
 def test_a_packet_for_an_ended_incarnation_leaves_nothing_behind() -> None:
     """There was no link to it, whose end would clear up."""
     site = linked(OTHER)

@@ -145,13 +145,13 @@ async def test_a_backup_gives_up_after_five_attempts_and_says_why(world, monkeyp
         await operator.back_up()
 
 
-@pytest.mark.parametrize(("known", "unknown"), [("t", "u"), ("u", "t")])
 @scripted
-async def test_each_service_that_is_to_be_left_out_must_exist(world, monkeypatch, known, unknown):
+async def test_each_service_that_is_to_be_left_out_must_exist(world, monkeypatch):
     operator = await operator_of(world, monkeypatch)
-    world.watermarks[VIEW + known] = 1
-    with pytest.raises(Refused, match=f"no logged service '{unknown}'"):
-        await operator.back_up(without=["t", "u"])
+    for known, unknown in ("tu", "ut"):
+        world.watermarks |= {VIEW + known: 1, VIEW + unknown: 0}
+        with pytest.raises(Refused, match=f"no logged service '{unknown}'"):
+            await operator.back_up(without=["t", "u"])
 
 
 @scripted

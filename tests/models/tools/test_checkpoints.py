@@ -415,7 +415,9 @@ async def test_a_log_that_is_needed_and_cannot_be_continued_stays_as_it_is(world
     if case == "era":
         world.hold(FETCH)
     world.member.entries.required["update y"] = "cbcast" if case == "cbcast" else "abcast"
-    world.member.rollout.pending |= {"item y"} if case == "pending" else set()
+    if case == "pending":
+        world.service.states["item y"] = world.items["y"]
+        world.member.rollout.pending.add("item y")
     await world.start()
     if case == "era":
         begin_era(world)
