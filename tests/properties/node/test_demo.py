@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+import signal
 from collections import Counter
 
 import pytest
 
 from vsync.cli import main
+from vsync.testing.local import LocalCluster
 
 
 @pytest.mark.sockets
@@ -20,3 +23,18 @@ def test_all_nodes_of_the_demo_end_with_the_same_state(capsys: pytest.CaptureFix
     first, second, third = json.loads(report)["states"].values()
     assert first == second == third
     assert Counter(first) >= Counter([1, 1, 2, 3])
+
+
+@pytest.mark.sockets
+def test_the_demo_keeps_its_majority_if_a_node_stalls_before_the_kill(monkeypatch: pytest.MonkeyPatch) -> None:
+    kill = LocalCluster.kill
+
+    async def stall_and_kill(cluster: LocalCluster, *numbers: int) -> None:
+        if numbers == (1,):
+            cluster.processes[3].send_signal(signal.SIGSTOP)
+            await asyncio.sleep(2)
+            cluster.processes[3].send_signal(signal.SIGCONT)
+        await kill(cluster, *numbers)
+
+    monkeypatch.setattr(LocalCluster, "kill", stall_and_kill)
+    assert main(["demo"]) == 0
