@@ -59,7 +59,7 @@ def _of_class(name, cls):
             defaults.pop(f"{name}({each.removeprefix('__init__.')})", None)
         yield from defaults.items()
     for member in public.public_members(cls):
-        if inspect.isroutine(method := getattr(cls, member, None)):
+        if inspect.isroutine(method := getattr(cls, member, None)) and callable(method):  # a cached_property is not
             yield from _of_parameters(f"{name}.{member}", method)
 
 
