@@ -117,6 +117,40 @@ def test_main_is_restarted_although_a_task_group_has_failed_in_it(loses):
     assert starts.count(3) == 2
 
 
+@pytest.mark.parametrize("loses", ["a key"])
+@pytest.mark.parametrize(("error", "runs"), [(OSError, 2), (TimeoutError, 2), (asyncio.CancelledError, 1)])
+def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, error, runs):
+    async def back_off():
+        await survive_a_task_group()
+        if error is asyncio.CancelledError:
+            asyncio.current_task().cancel()
+        try:
+            async with asyncio.timeout(0 if error is TimeoutError else None):
+                await asyncio.sleep(0.1)
+            raise OSError
+        finally:
+            await asyncio.sleep(60)
+
+    async def main(node):
+        starts.append(node.number)
+        if node.number == 3 and loses == "a key":
+            await tools.Map(tools.Client(node, "shop", wait=True), "tills").put("3", 1, ephemeral=True)
+            await back_off()
+        tools.Map(service := tools.Service(node, "shop"), "tills")
+        async with service:
+            await (back_off() if node.number == 3 else asyncio.Event().wait())
+
+    async def partition(cluster):
+        await asyncio.sleep(2)
+        cluster.cut(3)
+        await asyncio.sleep(14)
+        cluster.heal()
+
+    starts = []
+    simulate(main, faults=partition, seconds=20)
+    assert starts.count(3) == runs
+
+
 @pytest.mark.parametrize("waits", ["itself", "for a task", "for gather", "for a group"])
 @pytest.mark.parametrize("is_busy", [False, True])
 def test_an_interruption_is_told_from_a_cancellation_after_a_task_group_has_failed(waits, is_busy):
