@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+import vsync
 from vsync import tools
 from vsync.node.client import joining
 from vsync.testing import simulate
@@ -193,3 +194,23 @@ def test_an_interruption_is_told_from_a_cancellation_after_a_task_group_has_fail
                 await asyncio.create_task(block(99, step))
 
     asyncio.run(main())
+
+
+def test_a_cancellation_wins_over_an_error_during_the_cleanup_of_an_exit_stack():
+    async def fail():
+        await is_cleaning.wait()
+        raise vsync.Excluded("it was partitioned")
+
+    async def clean_up():
+        is_cleaning.set()
+        await asyncio.sleep(9)
+
+    async def main():
+        async with asyncio.timeout(0), contextlib.AsyncExitStack() as stack:
+            await stack.enter_async_context(in_background(fail))
+            stack.push_async_callback(clean_up)
+            await asyncio.sleep(9)
+
+    is_cleaning = asyncio.Event()
+    with pytest.raises(TimeoutError):
+        asyncio.run(main())
