@@ -189,3 +189,28 @@ def test_an_earlier_action_passes_one_that_waits_for_the_logs() -> None:
 
     simulate(main, faults=faults, directories=True, seconds=4)
     assert ran == [3, 2, 1]
+
+
+def test_a_member_that_stays_for_the_releases_of_another_begins_no_action() -> None:
+    """Its block has ended, and may have closed what the action needs."""
+    ran = []
+
+    async def main(node: vsync.Node) -> None:
+        locks = tools.Semaphores(service := Service(node, "s"))
+        scheduler = tools.Scheduler(tools.Clock(service), "jobs", lambda _: ran.append(node.number))
+        await asyncio.sleep(node.number / 2)
+        async with service, tools.Election(locks, str(node.number)).lead():
+            try:
+                await service.serve()
+            finally:
+                if node.number == 2:
+                    await asyncio.sleep(0.5)
+                    await scheduler.set("job", 0)
+                    await asyncio.sleep(2)
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(3)
+        await cluster.stop(1, 2)
+
+    simulate(main, faults=faults, seconds=6)
+    assert ran == [2]
