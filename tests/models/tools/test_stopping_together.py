@@ -200,3 +200,34 @@ def test_a_wait_that_expires_does_not_cancel_a_draining_block_again() -> None:
             return "drained"
 
     assert "drained" in str(simulate(main, nodes=1, seconds=70).results)
+
+
+def test_a_member_that_waits_for_its_turn_serves_the_calls_that_its_running_task_needs() -> None:
+    """They come from another process, as when the task calls a service that calls back."""
+    rates = []
+
+    async def program(counters: dict) -> None:
+        *_, last = counters
+
+        async def rate(request: tools.Request) -> int:
+            return 1
+
+        async def pay(request: tools.Request) -> None:
+            await asyncio.sleep(2)
+            async with last.node.spawn() as process:
+                rates.append(await tools.Client(process, "s").call("rate"))
+
+        for each in counters:
+            each.entry(rate)
+            tools.coordinated(each, participants=lambda request: [last.me])(pay)
+        await asyncio.gather(*(each.__aenter__() for each in counters))
+        await last.send("pay")
+        await asyncio.sleep(0.5)
+        for each in counters:
+            each.stop()
+        for each in counters:
+            await each.serve()
+            await each.__aexit__(None, None, None)
+
+    with_three_members(program)
+    assert rates == [1]
