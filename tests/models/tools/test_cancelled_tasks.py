@@ -118,17 +118,27 @@ def test_main_is_restarted_although_a_task_group_has_failed_in_it(loses):
     assert starts.count(3) == 2
 
 
-@pytest.mark.parametrize("loses", ["a key"])
+@pytest.mark.parametrize("loses", ["its membership", "a key"])
 @pytest.mark.parametrize(("error", "runs"), [(OSError, 2), (TimeoutError, 2), (asyncio.CancelledError, 1)])
-def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, error, runs):
-    async def back_off():
+@pytest.mark.parametrize("has_stack", [False, True])
+def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, error, runs, has_stack):
+    async def fail():
         await survive_a_task_group()
         if error is asyncio.CancelledError:
             asyncio.current_task().cancel()
+        async with asyncio.timeout(0 if error is TimeoutError else None):
+            await asyncio.sleep(0.1)
+        raise OSError
+
+    async def back_off():
+        if starts.count(3) > 1:
+            return
+        if has_stack:
+            async with contextlib.AsyncExitStack() as stack:
+                stack.push_async_callback(asyncio.sleep, 60)
+                await fail()
         try:
-            async with asyncio.timeout(0 if error is TimeoutError else None):
-                await asyncio.sleep(0.1)
-            raise OSError
+            await fail()
         finally:
             await asyncio.sleep(60)
 

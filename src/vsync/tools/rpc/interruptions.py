@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import asyncio
 import sys
-import traceback
-from contextlib import AsyncExitStack
 from typing import Any, NamedTuple
+
+from vsync.node.host.waiters import first_cancellation
 
 
 class _Interruption(NamedTuple):
@@ -25,23 +25,9 @@ def interrupt(task: asyncio.Task[Any]) -> None:
 
 def cancellations_over(error: asyncio.CancelledError) -> int:
     """Return how many of its cancellations a task is known to have left behind when it got this error."""
-    chain: list[BaseException] = [error]  # the errors that it was handling, as in a ``finally``
-    while (context := _context_of(chain[-1])) is not None and context not in chain:
-        chain.append(context)
-    first = next(each for each in reversed(chain) if isinstance(each, asyncio.CancelledError))
+    first = first_cancellation(error)
     message = first.args[0] if first.args else None
     return message.earlier_cancellations if isinstance(message, _Interruption) else 0
-
-
-def _context_of(error: BaseException) -> BaseException | None:
-    """An exit stack catches the cancellation of a callback before that gets the error of the block as its context."""
-    if error.__context__ is None:
-        for frame, _ in traceback.walk_tb(error.__traceback__):
-            if frame.f_code is AsyncExitStack.__aexit__.__code__:
-                handled: BaseException | None = frame.f_locals.get("frame_exc")
-                if handled is not None and handled is not error:
-                    return handled
-    return error.__context__
 
 
 def _message_for(task: asyncio.Task[Any]) -> object:
