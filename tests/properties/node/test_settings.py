@@ -154,6 +154,25 @@ def test_relative_paths_start_where_the_node_is_opened(tmp_path: Path, monkeypat
     assert {path.name for path in home.iterdir()} == {"1", "2", "j", "logs"}
 
 
+@pytest.mark.sockets
+@pytest.mark.parametrize(("directory", "spawns"), [("", False), ("logs", False), ("", True)])
+def test_a_log_is_located_when_its_service_is_first_entered(directory, spawns, tmp_path, monkeypatch):
+    (address,) = free_addresses(1)
+    (home := tmp_path / "home").mkdir()
+    monkeypatch.chdir(tmp_path)
+
+    async def main() -> None:
+        node = Node(address=address, cluster=[address], directory="data")
+        other = node.spawn()
+        recovery = tools.Recovery(service := tools.Service(other if spawns else node, "shop"), directory)
+        monkeypatch.chdir(home)
+        async with node, other, service:
+            assert recovery.path.parent == home / (directory or "data")
+
+    asyncio.run(asyncio.wait_for(main(), 10))
+    assert list(tmp_path.iterdir()) == [home]
+
+
 def test_a_list_in_place_of_one_address_is_called_a_list() -> None:
     with pytest.raises(InputError, match=f"list of addresses.*such as {A}$"):
         asyncio.run(status_of(f"{A},{B}", Network()))

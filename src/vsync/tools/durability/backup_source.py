@@ -58,7 +58,7 @@ class BackupSource:
     def __init__(self, writer: LogWriter, directory: Path) -> None:
         self._service = writer.service
         self._writer = writer
-        self._directory = directory
+        self.directory = directory
         self._space = writer.checkpoints.space
         self._is_serving = False
         self._waiting: dict[Address, tuple[IO[bytes], asyncio.TimerHandle]] = {}  # by caller, least recently used first
@@ -83,7 +83,7 @@ class BackupSource:
         self._check(request)
         await self._service._member.caught_up()
         with contextlib.ExitStack() as opened:
-            directory = None if is_replay() else self._directory  # a replay leaves the data directory alone
+            directory = None if is_replay() else self.directory  # a replay leaves the data directory alone
             file = opened.enter_context(tempfile.TemporaryFile(dir=directory))
             opened.callback(self._space.take_back, file)
             await self._space.lend(file)
@@ -144,8 +144,8 @@ class BackupSource:
     def _check_room(self, file: IO[bytes]) -> None:
         """Fail the backup before it fills the disk, which would fail the member."""
         self._space.note_backup(file, size := file.tell())
-        if not sampled("backup has room", lambda: has_room_to_stage(*disk_space(self._directory), size), True):
-            raise Refused(f"the disk of {self._directory} has no room for a copy of the data: free or enlarge it")
+        if not sampled("backup has room", lambda: has_room_to_stage(*disk_space(self.directory), size), True):
+            raise Refused(f"the disk of {self.directory} has no room for a copy of the data: free or enlarge it")
 
     def _fetch(self, request: Request[Order]) -> bytes | None:
         """Return a piece. The empty one at the end releases the checkpoint."""

@@ -27,9 +27,8 @@ class MachineDriver:
     def __init__(self, service: Service, named: Sequence[str]) -> None:
         self._node, self._name = service.node, service.name
         self._named = frozenset(named)
-        self._recorder = self._node._step_recorder
         site = Address.of_site(self._node.number or 1)  # a recorded step is told from others by its node's address
-        self.machine = DurabilityMachine(site, self._name, recording=self._recorder is not None)
+        self.machine = DurabilityMachine(site, self._name, recording=self._node._step_recorder is not None)
 
     def listing(self) -> Listing:
         """Return the list of nodes, as this process knows it now."""
@@ -59,9 +58,9 @@ class MachineDriver:
         """Record the step of an action that has no other effect."""
         for step in effects:
             assert isinstance(step, ActionTaken)
-            assert self._recorder
+            assert self._node._step_recorder
             # The recorder reads the node's clock. In the application's context, a journal would take that for an input.
-            contextvars.Context().run(self._recorder.record_step, step)
+            contextvars.Context().run(self._node._step_recorder.record_step, step)
 
     async def carry_out(self, effects: Iterable[Effect], process: Process, holders: Iterable[str] = ()) -> None:
         """Carry out the effects of an action, each after the one before is complete.
