@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable
 
-from attrs import define
+from attrs import define, evolve
 
 from vsync import effects
 from vsync.messages import ProcessMessage
@@ -101,7 +101,7 @@ class CallsOracle(SystemOracle):
         running = self.seen.running
         for p in sorted(running):
             if waiting := [call.move for call in self.calls.pop(p, ()) if not call.is_fulfilled]:
-                self.broken("Settling", f"this call gets no answer: {waiting[0]!s:.300}")
+                self.broken("Settling", f"this call gets no answer: {_shown(waiting[0])}")
         for (killer, group), members in self.doomed.items():
             if killer in running and members & running:
                 self.broken("Kill", f"{killer} has killed {group}, but {sorted(members & running)} still run")
@@ -119,7 +119,7 @@ class CallsOracle(SystemOracle):
                     following.is_fulfilled = True
                 return call.move
             if not call.is_fulfilled:
-                self.broken(rule, f"{p} is told {answer!s:.300}, but its next call is {call.move!s:.300}")
+                self.broken(rule, f"{p} is told {answer!s:.300}, but its next call is {_shown(call.move)}")
         self.broken(rule, f"{p} is told {answer!s:.300}, which answers none of its calls")
         return None
 
@@ -254,3 +254,10 @@ class CallsOracle(SystemOracle):
     def _creating(self, name: str) -> list[Entering]:
         """The calls that may create a group of this name."""
         return [c for c in self.made if isinstance(c, Entering) and c.name == name and getattr(c, "create", True)]
+
+
+def _shown(move: moves.Move) -> str:
+    """Describe a call as its trace has it, so that a replay fails with the same sentence."""
+    if isinstance(move, moves.CreateGroup | moves.JoinGroup):
+        move = evolve(move, credentials=moves.credentials_digest(move))
+    return f"{move!s:.300}"
