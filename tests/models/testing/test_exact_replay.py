@@ -9,6 +9,9 @@ import pytest
 
 from support import effort, journal_programs
 from support.journal_programs import PROGRAMS, replayed, seen_file, simulated
+from vsync import Refused
+from vsync.testing import simulate
+from vsync.testing.journals import JournalReplay
 from vsync.testing.local import LocalCluster
 
 JOURNALS = effort.runs(0, 70)
@@ -33,6 +36,19 @@ def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
             break
     print(f"{name}: {journals} journals, {values} values, {dict(faults)}")
     assert values > 2 * journals
+
+
+def test_a_call_with_credentials_gets_its_answer_although_the_journal_hides_them(tmp_path):
+    async def main(node):
+        async with node.join("club", credentials="secret"), node.spawn() as other:
+            with pytest.raises(Refused):
+                await other.kill("club", credentials="wrong")
+        return "done"
+
+    simulate(main, nodes=1, journal=tmp_path / "journal")
+    replay = JournalReplay(main, tmp_path / "journal")
+    replay.run()
+    assert (replay.result, replay.player.departure) == ("done", None)
 
 
 def test_code_with_one_more_step_replays_through_a_crash(tmp_path):

@@ -71,7 +71,7 @@ class CallPairs:
             self._recorded_unacknowledged += 1
         else:
             self.add(call)
-            self.add_recorded(call)
+            self.add_recorded(redacted(call))
 
     def notify(self, notice: Any) -> None:
         """Pass on a notice of the journal."""
