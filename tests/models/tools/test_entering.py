@@ -408,6 +408,18 @@ async def test_a_log_that_has_followed_a_change_of_directory_is_used_if_it_is_th
     assert recovery.Recovery(world.service).path.parent.name == ("later" if folders == ("later",) else "first")
 
 
+@scripted
+async def test_a_log_is_located_at_the_first_entry_and_stays_there(world):
+    root, world.recovery = world.path.parent, recovery.Recovery(world.service)
+    for folder in ("opened", "later"):
+        (root / folder).mkdir()
+        world.node._directory = world.node.settings.directory = root / folder
+        await world.start()
+        assert world.recovery.path.parent.name == "opened"
+        await world.stop()
+    assert recovery.Recovery(world.service, root / "own").path.parent.name == "own"
+
+
 @pytest.mark.parametrize("mark", [BEHIND, Mark()])
 @scripted
 async def test_a_log_without_its_progress_file_may_be_short_unless_it_is_empty(world, mark):

@@ -145,6 +145,7 @@ TARGETS: Final = {
             "models/tools/test_grace_period.py",
             "models/tools/test_upkeep.py",
             "models/tools/test_session_failures.py",
+            "models/tools/test_clocks.py",
         ),
     ),
     "SessionWrites": Target(
