@@ -8,6 +8,7 @@ import pytest
 import vsync
 from vsync import tools
 from vsync.node.client import joining
+from vsync.node.host.waiters import time_limit
 from vsync.testing import simulate
 from vsync.tools.durability import log_writer
 from vsync.tools.locking import lowering, process_permits
@@ -126,7 +127,7 @@ def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, 
         await survive_a_task_group()
         if error is asyncio.CancelledError:
             asyncio.current_task().cancel()
-        async with asyncio.timeout(0 if error is TimeoutError else None):
+        async with time_limit(0 if error is TimeoutError else None):
             await asyncio.sleep(0.1)
         raise OSError
 
