@@ -4,7 +4,8 @@ import asyncio
 import contextlib
 
 from vsync import tools
-from vsync.testing.players import made_calls
+from vsync.testing import journals
+from vsync.testing.players import made_calls, reader
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.envelopes import ENTRIES, OWN
 
@@ -57,6 +58,8 @@ async def _watched(client):
 
 def add_step(monkeypatch, step):
     """Let the queue, the locks and the configuration take a step around their calls, and at members also regularly."""
+    for module in (reader, journals):  # a replay is strict with the journals of its own release
+        monkeypatch.setattr(module, "__version__", f"{module.__version__}+later")
     monkeypatch.setattr(made_calls, "_LIBRARIES", (*made_calls._LIBRARIES, __file__))
 
     def around(method):
