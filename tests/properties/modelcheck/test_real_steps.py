@@ -47,7 +47,8 @@ def test_tlc_accepts_the_steps_of_real_processes(tmp_path: Path, capsys: pytest.
     """Every recorded step is checked and allowed, through the view change that removes the killed node."""
     asyncio.run(run_with_a_kill(tmp_path))
     logs = sorted(tmp_path.glob("*.jsonl"))
-    steps = [line for log in logs for line in map(json.loads, log.read_text().splitlines()) if "action" in line]
+    whole_lines = [line for log in logs for line in log.read_bytes().split(b"\n")[:-1]]  # a kill can cut the last one
+    steps = [line for line in map(json.loads, whole_lines) if "action" in line]
     assert {"SiteViews!Commit", "Flush!ReceiveFlush", "Abcast!Order", "Groups!Deliver"} <= {s["action"] for s in steps}
     assert {"Lease!Grant", "Lease!ReceiveGrant", "Lease!Release", "Lease!Tick"} <= {s["action"] for s in steps}
     exit_code = main(["check", "--merge", "--spec", "--json", *map(str, logs)])
