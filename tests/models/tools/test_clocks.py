@@ -214,3 +214,73 @@ def test_a_member_that_stays_for_the_releases_of_another_begins_no_action() -> N
 
     simulate(main, faults=faults, seconds=6)
     assert ran == [2]
+
+
+def test_an_action_that_fails_after_the_end_of_its_block_is_left_to_the_next_member() -> None:
+    """The member stays for the releases of another, and its block has closed what the running action needs."""
+    outcomes = []
+
+    async def main(node: vsync.Node) -> None:
+        locks, is_open = tools.Semaphores(service := Service(node, "s")), True
+
+        async def act(_: None) -> None:
+            await asyncio.sleep(0.5)
+            outcomes.append(is_open)
+            if not is_open:
+                raise OSError("the database is closed")
+
+        scheduler = tools.Scheduler(tools.Clock(service), "jobs", act)
+        await asyncio.sleep(node.number / 2)
+        async with service, tools.Election(locks, str(node.number)).lead():
+            if node.number == 1:
+                await scheduler.set("job", 2.8)
+            try:
+                await service.serve()
+            finally:
+                if node.number == 2:
+                    await asyncio.sleep(0.8)
+                is_open = False
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(3)
+        await cluster.stop(1, 2)
+
+    simulate(main, nodes=5, faults=faults, seconds=8)
+    assert outcomes == [False, True]
+
+
+def test_a_stopped_member_begins_no_action_while_it_deletes_its_keys() -> None:
+    ran, is_almost_due = [], asyncio.Event()
+
+    async def main(node: vsync.Node) -> None:
+        hosts = tools.Map(service := Service(node, "s"), "hosts")
+        scheduler = tools.Scheduler(clock := tools.Clock(service), "jobs", lambda _: ran.append(node.number))
+        await asyncio.sleep(node.number / 2)
+        async with service:
+            if node.number == 1:
+                await hosts.put("me", 1, ephemeral=True)
+                await scheduler.set("job", 3)
+                await clock.sleep_until(3 - 0.001)
+                is_almost_due.set()
+            await service.serve()
+
+    async def faults(cluster: Cluster) -> None:
+        await is_almost_due.wait()
+        await cluster.stop(1)
+
+    simulate(main, faults=faults, seconds=6)
+    assert ran == [2]
+
+
+def test_a_member_that_stays_as_the_last_holder_of_the_schedule_runs_its_actions() -> None:
+    """No other member may ever come."""
+    ran = []
+
+    async def main(node: vsync.Node) -> None:
+        scheduler = tools.Scheduler(clock := tools.Clock(service := Service(node, "s")), "jobs", ran.append)
+        async with service:
+            await scheduler.set("job", await clock.now() + 1, "backup")
+            raise tools.LockLost("the lease is lost")
+
+    simulate(main, nodes=1, seconds=3)
+    assert ran == ["backup"]

@@ -231,3 +231,32 @@ def test_a_member_that_waits_for_its_turn_serves_the_calls_that_its_running_task
 
     with_three_members(program)
     assert rates == [1]
+
+
+def test_a_member_that_waits_for_its_turn_serves_the_calls_that_its_scheduled_action_needs() -> None:
+    rates = []
+
+    async def program(counters: dict) -> None:
+        async def rate(request: tools.Request) -> int:
+            return 1
+
+        async def pay(_: None) -> None:
+            await asyncio.sleep(2)
+            async with oldest.node.spawn() as process:
+                rates.append(await tools.Client(process, "s").call("rate"))
+
+        for each in counters:
+            each.entry(rate)
+            scheduler = tools.Scheduler(tools.Clock(each), "jobs", pay)
+        await asyncio.gather(*(each.__aenter__() for each in counters))
+        oldest, *others = sorted(counters, key=lambda each: each.rank)
+        await scheduler.set("pay", 0)
+        await asyncio.sleep(0.5)
+        for each in counters:
+            each.stop()
+        for each in (*others, oldest):
+            await each.serve()
+            await each.__aexit__(None, None, None)
+
+    with_three_members(program)
+    assert rates == [1]
