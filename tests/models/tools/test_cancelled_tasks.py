@@ -225,3 +225,31 @@ def test_a_cancellation_wins_over_an_error_during_the_cleanup_of_an_exit_stack()
     is_cleaning = asyncio.Event()
     with pytest.raises(TimeoutError):
         asyncio.run(main())
+
+
+def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock():
+    async def main(node):
+        if node.number != 3:
+            tools.Map(service := tools.Service(node, "shop"), "tills")
+            tools.Semaphores(service)
+            await service.serve()
+        events.append("start")
+        await survive_a_task_group()
+        locks = tools.Semaphores(client := tools.Client(node, "shop", wait=True))
+        await tools.Map(client, "tills").put("3", 1, ephemeral=True)
+        try:
+            async with tools.Session(node, timeout=3) as session, locks.hold("door", session=session):
+                await asyncio.Event().wait()
+        except tools.LockLost:
+            events.append("lock lost")
+            await asyncio.Event().wait()
+
+    async def partition(cluster):
+        await asyncio.sleep(2)
+        cluster.cut(3)
+        await asyncio.sleep(14)
+        cluster.heal()
+
+    events = []
+    simulate(main, faults=partition, seconds=22)
+    assert events == ["start", "lock lost", "start"]
