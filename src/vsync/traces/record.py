@@ -97,24 +97,22 @@ class Record:
         """Returns these lines, and those of all events that concern their processes and messages.
 
         These are the events by which the processes enter and leave views, the deliveries of the messages by these
-        processes, and the multicasts of the messages with the views of their senders. So if no delivery of one of these
-        messages by one of these processes is among them, there is none in the whole trace.
+        processes, and the multicasts of the messages, each with such events of its sender up to then. So if a process
+        passes through a view without a delivery of one of these messages, it does so in the whole trace.
         """
         given = self.only(set(lines))
         processes = {event.process for event in given}
         keys = {key_of(event) for event in given if isinstance(event, AboutMessage)}
         kept = {event.line for event in given}
-        for name in processes:
-            for event in self.of_process[name]:
+        ends = {name: len(self.of_process[name]) for name in processes}
+        for multicast in (each for key in keys for each in self.multicasts.get(key, ())):
+            kept.add(multicast.line)
+            ends[multicast.process] = max(ends.get(multicast.process, 0), self.place(multicast))
+        for name, end in ends.items():
+            for event in self.of_process[name][:end]:
                 is_membership = isinstance(event, Installed | Left | Crashed)
                 if is_membership or (isinstance(event, Delivered | ToldSafe) and key_of(event) in keys):
                     kept.add(event.line)
-        for multicast in (each for key in keys for each in self.multicasts.get(key, ())):
-            kept.add(multicast.line)
-            if multicast.process not in processes:
-                for event in self.of_process[multicast.process][: self.place(multicast)]:
-                    if isinstance(event, Installed | Left):
-                        kept.add(event.line)
         return sorted(kept)
 
 

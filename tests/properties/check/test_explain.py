@@ -185,7 +185,20 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
     assert breaks(violation.lines)
 
 
+def a_violation_beside_an_innocent_sender() -> list[ServiceEvent]:
+    """r breaks Virtual Synchrony, and q is involved only through a multicast that follows its own delivery."""
+
+    def install(number: int, processes: str) -> list[Installed]:
+        return [Installed(line=0, process=each, view=View(id=number, members=("p", "q", "r"))) for each in processes]
+
+    multicast = Multicasted(line=0, process="q", message="m")
+    deliveries = [Delivered(line=0, process=each, message="m") for each in "pqr"]
+    in_view_1 = [*install(1, "pqr"), multicast, *deliveries, *install(1, "r")]
+    return numbered([*in_view_1, *install(2, "pq"), multicast, *install(2, "r")])
+
+
 @settings(max_examples=effort.runs(40, 100))
+@example(a_violation_beside_an_innocent_sender())
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered()))
 def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
     """Explanations of random histories suffice, and are true of the history."""
