@@ -204,7 +204,7 @@ def _reasons(event: Mapping[str, Any], before: State) -> Iterator[str]:
 
 def _heard(kind: str, marks: Iterable[tuple[Any, int]], p: str, view: int) -> tuple[str]:
     others = ", ".join(sorted(str(q) for q, k in marks if k == view and q != p))
-    return (f"has {kind} of {others or 'no other'}",)
+    return (f"it has received {kind} from {others}" if others else f"it has received no {kind}",)
 
 
 def _name(message: tuple[Any, int]) -> str:
