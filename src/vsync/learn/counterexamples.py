@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 import json
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -16,11 +17,12 @@ import attrs
 import msgspec
 
 from vsync.check.checker import check_file
-from vsync.check.explanations.explain import explanations
+from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.show.mechanism import Entry, Mechanism, Move, Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.playback import playback_of
-from vsync.learn.one_order import as_uniform, plain_explanations
+from vsync.learn.one_order import TOTAL_ORDER, as_uniform, plain_explanations
+from vsync.learn.pictures import citing_events
 from vsync.modelcheck.stories.picture import mechanism_of
 from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state
 from vsync.traces.format import Header, ServiceEvent, TraceReader
@@ -54,14 +56,20 @@ def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, An
 
 
 def with_playback(result: dict[str, Any]) -> dict[str, Any]:
-    """Return the result of a check for the page: with a `playback` in place of its run, if it has one."""
+    """Return the result of a check in the words of the page, with a `playback` in place of its run, if it has one."""
     rest = {key: value for key, value in result.items() if key not in ("run", "picture", "narrow_picture")}
+    if result["verdict"] in ("holds", "violated"):  # an error may quote the student's text
+        rest["sentence"] = _naming_guarantees(result["sentence"])
+    if "violations" in result:
+        found = msgspec.convert(result["violations"], list[Explanation])
+        rest["violations"] = [attrs.asdict(citing_events(each)) for each in found]
     if "run" in result:
         run = result["run"]
         mechanism = Mechanism(
             entries=[_entry(json.loads(text)) for text in run["entries"]],
             moves=[msgspec.json.decode(text, type=Move) for text in run["moves"]],
             details={int(line): tuple(words) for line, words in run["details"].items()},
+            numbers=[*range(len(run["moves"]))],  # the first move is the initial state, which is no step
         )
         return rest | {"playback": _playback(run["events"], run["marked"], mechanism)}
     if "picture" in result:
@@ -71,6 +79,11 @@ def with_playback(result: dict[str, Any]) -> dict[str, Any]:
         marked = [event["line"] for each in result.get("violations", ()) for event in each["events"]]
         return rest | {"playback": _playback(events, marked, None)}
     return rest
+
+
+def _naming_guarantees(sentence: str) -> str:
+    """Return a sentence with the name of each guarantee, such as GBCASTOrder, in place of that of its invariant."""
+    return re.sub(r"\BInv\b", "", sentence.replace(ONE_ORDER, TOTAL_ORDER))
 
 
 def _entry(fields: Any) -> Entry:

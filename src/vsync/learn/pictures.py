@@ -53,7 +53,7 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
     """
     record, mechanism = record_of(run), mechanism_of(run)
     found = explanations(record_of(run, as_checked=True), run.checker.result()) if run.violations else ()
-    found = plain_explanations(found)
+    found = tuple(map(citing_events, plain_explanations(found)))
     marked = [event.line for event in found[0].events] if found else []
     stops = {line for line, details in mechanism.details.items() if details == (EXCLUDED,)}
     events = [
@@ -64,6 +64,21 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
     if writes := [move.split() for move in coming if " writes " in move]:
         mechanism = run.disk.awaiting([(who, text, run.token_of(who)) for who, _, text in writes], mechanism)
     return Model(record, events, marked=marked, mechanism=mechanism), found
+
+
+def citing_events(found: Explanation) -> Explanation:
+    """Return an explanation that cites its events by their numbers in its list, in place of their lines in the log."""
+    numbers = {str(event.line): str(number) for number, event in enumerate(found.events, start=1)}
+
+    def renumbered(citation: re.Match[str]) -> str:
+        if any(line not in numbers for line in re.findall(r"\d+", citation[0])):
+            return citation[0]  # an event that is not listed has only its line
+        return re.sub(r"\d+", lambda line: numbers[line[0]], citation[0]).replace("line", "event")
+
+    def cited(sentence: str) -> str:
+        return re.sub(r"\blines? \d+(?:(?:, | and )\d+)*", renumbered, sentence)
+
+    return attrs.evolve(found, because=tuple(map(cited, found.because)), however=cited(found.however))
 
 
 def clocks_of(run: LessonRun) -> Clocks:

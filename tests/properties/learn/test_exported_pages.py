@@ -81,7 +81,7 @@ def test_offline_a_lab_is_won_and_an_exercise_is_solved(vsync, tmp_path):
         student.takes_the_lab(ALL[7])
         student.goes_to("8.8", "In the specification")
         student.makes("Try")
-        student.sees("This result is recorded.")
+        student.sees("This result was computed in advance.")
         student.programs()
 
         (tmp_path / "pyodide" / "pyodide.mjs").write_text("// another file")

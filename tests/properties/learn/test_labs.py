@@ -115,6 +115,15 @@ def test_the_lab_on_abcast_speaks_of_the_guarantee_of_the_assignment_and_of_noth
     assert not re.findall("uniform|StrongTotalOrder|ReliableTotalOrder", str(frame | {"variables": ()}))
 
 
+def test_the_verdict_of_a_lab_cites_the_numbers_that_its_events_have_in_the_picture() -> None:
+    lab = ALL[7].lab
+    frame = frame_of(played(lab.setting, protocol(lab.mutant), [*lab.start, *solution_of(ALL[7])], recording=True))
+    found = frame["violations"][0]
+    argument = " ".join([*found["because"], found["however"]])
+    assert "line" not in argument
+    assert {*re.findall(r"(?:events?|and) (\d+)", argument)} == {"1", "2", "3", "4", "5"}
+
+
 def test_free_play_breaks_nothing():
     for seed in effort.seeds(100, 400):
         assert not (run := random_run(Setting(), right, seed)).violations, run.made

@@ -66,6 +66,56 @@ def test_a_counterexample_is_drawn_with_its_mechanism(name, words):
     assert [each for each in words if each not in json.dumps(playback["chunks"])] == []
 
 
+def test_the_argument_cites_the_numbers_of_the_listed_events() -> None:
+    """The page has no log whose lines it could cite."""
+    rule, recorded = rule_and_results("08-flush")
+    (found,) = with_playback(recorded[rule.texts[1]])["violations"]
+    assert found["because"][0].endswith("(events 1 and 4; events 2 and 5)")
+    assert found["however"].startswith("p3 moves to view 2 (event 5)")
+
+
+@pytest.mark.parametrize(("name", "guarantee"), [
+    ("05-total", "WeakTotalOrder"), ("10-joining", "StateAtJoin"), ("12-gbcast", "GBCASTOrder"),
+])  # fmt: skip
+def test_a_verdict_names_the_guarantee_and_not_its_invariant(name: str, guarantee: str) -> None:
+    rule, recorded = rule_and_results(name)
+    holds, violated = (with_playback(recorded[text])["sentence"] for text in rule.texts[:2])
+    assert f"checks {guarantee}," in holds
+    assert violated.endswith(f"violates {guarantee}.")
+
+
+def test_an_error_of_tlc_keeps_the_name_that_the_student_has_typed() -> None:
+    result = {"verdict": "not judged", "sentence": "TLC cannot use this: Unknown operator: AgeInv"}
+    assert with_playback(result) == result
+
+
+@pytest.mark.parametrize("name", ["05-total", "09-crashes"])
+def test_the_player_counts_the_steps_as_the_verdict_does(name: str) -> None:
+    """The initial state is no step, and a step counts even if nothing of it is drawn."""
+    rule, recorded = rule_and_results(name)
+    shown = with_playback(recorded[rule.texts[1]])
+    assert f"a run of {shown['playback']['last_number']} steps" in shown["sentence"]
+
+
+@pytest.mark.parametrize(("name", "words"), [
+    ("01-groups", "it has received Ready from p3"), ("08-flush", "it has received no Ready"),
+])  # fmt: skip
+def test_a_caption_says_from_whom_a_process_has_heard(name: str, words: str) -> None:
+    rule, recorded = rule_and_results(name)
+    assert words in all_words(with_playback(recorded[rule.texts[1]])["playback"])
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not on the PATH")
+@pytest.mark.parametrize(("name", "present", "absent"), [("08-flush", "p1", "s1"), ("06-suspicion", "s1", "p1")])
+def test_the_legend_explains_only_the_names_that_the_run_has(name: str, present: str, absent: str) -> None:
+    rule, recorded = rule_and_results(name)
+    script = (files("vsync.learn") / "page" / "rule.js").read_text(encoding="utf-8")
+    script += f"console.log(legendOf({json.dumps(recorded[rule.texts[1]]['steps'])}));"
+    legend = subprocess.check_output(["node"], input=script, encoding="utf-8", timeout=60)
+    assert present in legend
+    assert absent not in legend
+
+
 def test_checks_that_an_earlier_release_has_recorded_are_drawn():
     """They have pictures in place of runs. The viewer shows the events in those."""
     holds, violated = (with_playback(each["result"]) for each in recorded_in(Path(__file__).parent / "v0_3_0"))

@@ -45,7 +45,7 @@ function runShown(frame, title, { beside, ...options } = {}) {
 
 function explanation(found) {
   return box("bad", `${found.guarantee}: `, found.rule,
-    list("ol", found.events.map(event => `${event.sentence} (line ${event.line})`)),
+    list("ol", found.events.map(event => event.sentence)),
     paragraph([...found.because, `However, ${found.however}.`].join(". ")));
 }
 

@@ -30,9 +30,16 @@ function experiment(rule) {
 }
 
 async function checkedLive(rule, text) {
-  const advice = "Only the suggested changes are recorded. To check your own, run vsync learn with the full installation, which has Java.";
+  const advice = "Only the suggested changes were checked in advance. To check your own, run vsync learn with the full installation, which has Java.";
   if (DATA.course.backend.pyodide) return { sentence: advice };
   return ask({ do: "check", rule: rule.name, model: rule.model, text }).catch(error => ({ sentence: error.message }));
+}
+
+// Explains the kinds of names that occur in these steps.
+function legendOf(steps) {
+  const kinds = [[/\bp\d/, "The processes are p1, p2 and so on."], [/\bs\d/, "The sites are s1, s2 and so on."],
+    [/\bp\d-\d/, "p1-1 is the first message of p1."]];
+  return kinds.filter(([name]) => name.test(String(steps))).map(([, sentence]) => sentence).join(" ");
 }
 
 // `why` is what the lesson says about the result.
@@ -41,9 +48,9 @@ function verdictOfTlc(found, isRecorded, why) {
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
-  const names = found.playback && paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1.");
+  const names = found.playback && paragraph(legendOf(found.steps));
   return {
-    verdict: box(mood, title, found.sentence, isRecorded && " This result is recorded.", why && prose(why)),
+    verdict: box(mood, title, found.sentence, isRecorded && " This result was computed in advance.", why && prose(why)),
     run: found.playback ? element("div.pair", {}, viewerOf(found)) : actions,
     details: [names, found.violations?.map(explanation), steps],
   };
