@@ -45,7 +45,7 @@ from vsync.testing.nodes_machine import NodesMachine
 from vsync.types import NodeList
 from vsync_dev.machines import durability_space
 from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME, Observers
-from vsync_dev.machines.durability_pace import PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
+from vsync_dev.machines.durability_pace import CRASHES_MAX, PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
 
 T = TypeVar("T")
 
@@ -196,6 +196,19 @@ class DurabilitySearch(NodesMachine):
         if serving := [node for node in ends if node in self._serving()]:
             self.hang_disk(serving[0])
 
+    @precondition(lambda self: len(self._voters) > 2 and "crash_loop" in self.faults)
+    @rule()
+    def crash_busy_client(self) -> None:
+        """The last voter is in a crash loop. Its client writes without a pause, so each crash interrupts an update."""
+        self.wait(3)
+        if not self._is_calm():
+            return
+        node = self._voters[-1]
+        for _ in range(CRASHES_MAX + 7):
+            self.call(node, partial(self._keep_writing, node), seconds=0.7)
+            self._inject(node_faults.Crash((node,), power=False), node_faults.Wait(1), then=0)
+            self.start([node], then=0.3)
+
     def lead(self, node: int) -> None:
         """Leaders resign until it is the turn of this node, if it is a candidate."""
         self.wait(0)
@@ -319,6 +332,16 @@ class DurabilitySearch(NodesMachine):
             gone = self._kept.difference(store.node.cluster)
             assert not gone, f"the removal of {min(gone)} was dropped, but takes effect at node {store.node.number}"
         return True
+
+    async def _keep_writing(self, node: int) -> None:
+        table = tools.Map(tools.Client(self.cluster.nodes[node], "store"), "table", int)
+
+        async def write() -> None:
+            with contextlib.suppress(*UNKNOWN_OUTCOME):
+                while True:
+                    await table.put("busy", 1)
+
+        await asyncio.gather(write(), write(), write())
 
     async def _scan(self, store: Store) -> None:
         with contextlib.suppress(*UNKNOWN_OUTCOME):
