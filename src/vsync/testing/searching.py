@@ -255,7 +255,7 @@ class _Application:
         return (
             f"passed {runs:,} {'run' if runs == 1 else 'runs'} of up to {self._longest_seconds:.1f} s. "
             f"At the end it was still running, as a server does{where}. "
-            f"To test what it does later, raise seconds= (now {self._seconds:g})."
+            f"To test what it does later, raise seconds= (now {self._seconds:g}), the time after a run's last fault."
         )
 
     def failed_run(self, seed: int, schedule: Sequence[Outage], *, with_journals: bool = True) -> FailedRun | None:

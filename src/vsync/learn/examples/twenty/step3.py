@@ -15,7 +15,7 @@ class Server(step2.Server):
 
     async def work(self) -> None:
         service = self.service
-        while service.rank < self.wanted:  # one too many leaves again
+        while service.rank < self.wanted:  # a surplus member ends this loop, and leaves
             await service.until(lambda: service.rank == 0 and len(service.members) < self.wanted)
             await self.start_one()
 
