@@ -284,3 +284,38 @@ def test_a_member_that_stays_as_the_last_holder_of_the_schedule_runs_its_actions
 
     simulate(main, nodes=1, seconds=3)
     assert ran == ["backup"]
+
+
+def test_an_action_that_fails_after_a_lost_lock_has_ended_its_block_is_left_to_the_next_member() -> None:
+    """An outage ends the blocks of all members. The oldest stays until the others are back."""
+    succeeded, is_set = [], asyncio.Event()
+
+    async def main(node: vsync.Node) -> None:
+        locks, is_open = tools.Semaphores(service := Service(node, "s")), True
+
+        def act(second: float) -> None:
+            if not is_open:
+                raise OSError("the database is closed")
+            succeeded.append(second)
+
+        scheduler = tools.Scheduler(tools.Clock(service), "jobs", act)
+        await asyncio.sleep(node.number / 4)
+        async with service, locks.hold(f"shard {node.number}"):
+            if not is_set.is_set():
+                is_set.set()
+                for second in (5, 5.5, 6):
+                    await scheduler.set(f"job {second}", second, second)
+            try:
+                await service.serve()
+            finally:
+                is_open = False
+
+    async def outage(cluster: Cluster) -> None:
+        await asyncio.sleep(4)
+        for number in (1, 2, 3):
+            cluster.cut(number)
+        await asyncio.sleep(2.5)
+        cluster.heal()
+
+    simulate(main, faults=outage, seconds=12)
+    assert succeeded == [5, 5.5, 6]
