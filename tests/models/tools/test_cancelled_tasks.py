@@ -227,7 +227,18 @@ def test_a_cancellation_wins_over_an_error_during_the_cleanup_of_an_exit_stack()
         asyncio.run(main())
 
 
-def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock():
+@pytest.mark.parametrize(
+    ("waits", "cleanup"),
+    [("itself", "none"), ("itself", "raises"), ("itself", "times out"), ("for gather", "none")],
+)
+def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock(waits, cleanup):
+    async def clean_up(tills):
+        if cleanup == "raises":
+            await tills.put("door", 0)  # in a session that is lost
+        elif cleanup == "times out":
+            async with time_limit(0.1):
+                await asyncio.Event().wait()
+
     async def main(node):
         if node.number != 3:
             tools.Map(service := tools.Service(node, "shop"), "tills")
@@ -236,11 +247,15 @@ def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock
         events.append("start")
         await survive_a_task_group()
         locks = tools.Semaphores(client := tools.Client(node, "shop", wait=True))
-        await tools.Map(client, "tills").put("3", 1, ephemeral=True)
+        await (tills := tools.Map(client, "tills")).put("3", 1, ephemeral=True)
         try:
             async with tools.Session(node, timeout=3) as session, locks.hold("door", session=session):
-                await asyncio.Event().wait()
-        except tools.LockLost:
+                try:
+                    await (asyncio.sleep(99) if waits == "itself" else asyncio.gather(asyncio.sleep(99)))
+                finally:
+                    if events == ["start"]:
+                        await clean_up(tills)
+        except (tools.LockLost, TimeoutError):
             events.append("lock lost")
             await asyncio.Event().wait()
 
