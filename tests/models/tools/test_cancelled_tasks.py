@@ -227,11 +227,14 @@ def test_a_cancellation_wins_over_an_error_during_the_cleanup_of_an_exit_stack()
         asyncio.run(main())
 
 
-@pytest.mark.parametrize(
-    ("waits", "cleanup"),
-    [("itself", "none"), ("itself", "raises"), ("itself", "times out"), ("for gather", "none")],
-)
+@pytest.mark.parametrize("cleanup", ["none", "raises", "times out"])
+@pytest.mark.parametrize("waits", ["itself", "for gather"])
 def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock(waits, cleanup):
+    def work():
+        if waits == "itself":
+            return asyncio.sleep(99)
+        return asyncio.gather(asyncio.sleep(99), asyncio.sleep(0), return_exceptions=True)  # drops the message
+
     async def clean_up(tills):
         if cleanup == "raises":
             await tills.put("door", 0)  # in a session that is lost
@@ -251,7 +254,7 @@ def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock
         try:
             async with tools.Session(node, timeout=3) as session, locks.hold("door", session=session):
                 try:
-                    await (asyncio.sleep(99) if waits == "itself" else asyncio.gather(asyncio.sleep(99)))
+                    await work()
                 finally:
                     if events == ["start"]:
                         await clean_up(tills)
@@ -268,3 +271,26 @@ def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock
     events = []
     simulate(main, faults=partition, seconds=22)
     assert events == ["start", "lock lost", "start"]
+
+
+def test_a_cancellation_outlasts_a_block_that_is_interrupted_during_its_cleanup():
+    async def fail_after(event):
+        await event.wait()
+        raise KeyError
+
+    async def main():
+        is_cleaning, has_cleaned = asyncio.Event(), asyncio.Event()
+        async with in_background(lambda: fail_after(has_cleaned)):
+            try:
+                asyncio.current_task().cancel()
+                await asyncio.sleep(0)
+            finally:
+                is_cleaning.set()
+                with contextlib.suppress(KeyError):
+                    async with in_background(lambda: fail_after(is_cleaning)):
+                        await asyncio.Event().wait()
+                has_cleaned.set()
+                await asyncio.Event().wait()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(main())

@@ -273,17 +273,23 @@ def test_a_stopped_member_begins_no_action_while_it_deletes_its_keys() -> None:
 
 
 def test_a_member_that_stays_as_the_last_holder_of_the_schedule_runs_its_actions() -> None:
-    """No other member may ever come."""
+    """No other member may ever come, so one that fails does not stop the later ones."""
     ran = []
 
+    def act(what: str) -> None:
+        ran.append(what)
+        if what == "report":
+            raise ValueError("there is no data")
+
     async def main(node: vsync.Node) -> None:
-        scheduler = tools.Scheduler(clock := tools.Clock(service := Service(node, "s")), "jobs", ran.append)
+        scheduler = tools.Scheduler(clock := tools.Clock(service := Service(node, "s")), "jobs", act)
         async with service:
+            await scheduler.set("failing job", await clock.now() + 0.5, "report")
             await scheduler.set("job", await clock.now() + 1, "backup")
             raise tools.LockLost("the lease is lost")
 
-    simulate(main, nodes=1, seconds=3)
-    assert ran == ["backup"]
+    simulate(main, nodes=1, seconds=13)
+    assert ran == ["report", "backup"]
 
 
 def test_an_action_that_fails_after_a_lost_lock_has_ended_its_block_is_left_to_the_next_member() -> None:

@@ -11,7 +11,7 @@ import asyncio
 import sys
 from typing import Any, NamedTuple
 
-from vsync.node.host.waiters import first_cancellation, mark_as_over, pending_cancellations
+from vsync.node.host.waiters import first_cancellation
 
 
 class _Interruption(NamedTuple):
@@ -23,23 +23,11 @@ def interrupt(task: asyncio.Task[Any]) -> None:
     task.cancel(_message_for(task) if sys.version_info < (3, 13) else None)
 
 
-def cancellations_over(error: asyncio.CancelledError) -> int:
+def cancellations_over(error: BaseException) -> int:
     """Return how many of its cancellations a task is known to have left behind when it got this error."""
-    interruption = _interruption_of(first_cancellation(error))
-    return interruption.earlier_cancellations if interruption else 0
-
-
-def end_interruption(task: asyncio.Task[Any], error: BaseException | None) -> None:
-    """Undo ``interrupt`` at the end of a block. Its error may have replaced the interruption, as in a ``finally``."""
-    left = task.uncancel()
-    for cancellation in pending_cancellations(error) if error else ():
-        if (interruption := _interruption_of(cancellation)) and left <= interruption.earlier_cancellations:
-            mark_as_over(cancellation)
-
-
-def _interruption_of(error: asyncio.CancelledError) -> _Interruption | None:
-    message = error.args[0] if error.args else None
-    return message if isinstance(message, _Interruption) else None
+    first = first_cancellation(error)
+    message = first.args[0] if first.args else None
+    return message.earlier_cancellations if isinstance(message, _Interruption) else 0
 
 
 def _message_for(task: asyncio.Task[Any]) -> object:
