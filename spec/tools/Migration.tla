@@ -103,8 +103,8 @@ Install(v) ==
                     \o SelectSeq(v, GetsNewPlace)
     /\ successors' = {c \in successors : c[1] \in Range(v)}
 
-(* What follows from each of these four steps, if those in Q still want to  *)
-(* succeed somebody.                                                        *)
+(* The members update the lock, and those in Q still want to succeed        *)
+(* somebody. This is a part of each of the four steps above.                *)
 Follow(Q) ==
     /\ migrating' = Unplaced(Q)
     /\ holder' = IF holder \subseteq Range(view') THEN holder ELSE heir \cap Range(view')

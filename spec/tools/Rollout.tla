@@ -111,9 +111,9 @@ Write ==
     /\ log' = [enabled |-> IsEnabled, updates |-> IF IsEnabled THEN copy[view[1]] ELSE Retained]
     /\ UNCHANGED <<view, number, tool, copy, proposals, upgraded>>
 
-(* All members fail. Some start again and meet in the lobby, those in       *)
-(* `having` with the tool. Member p restarts the service from the log. It   *)
-(* may get no answers when it asks who has the tool.                        *)
+(* All members fail, and member p restarts the service from the log. Before *)
+(* that, some have started again and met in the lobby, those in `having`    *)
+(* with the tool. p may get no answers when it asks who has the tool.       *)
 Restart(p) ==
     \E lobby \in SUBSET Member : \E having \in SUBSET lobby : \E said \in {having, {}} :
         /\ p \in lobby
