@@ -50,6 +50,15 @@ def test_each_program_sees_what_it_saw(stored, step, monkeypatch):
         assert replayed(journal, journal.parents[1] / "program.py") == (None, seen), journal
 
 
+@pytest.mark.parametrize("name", ["3.11/data-power/n.4.journal", "3.13/data-power/n.3.journal"])
+def test_a_further_barrier_holds_up_no_later_read(stored, name, monkeypatch):
+    """In one, the read then checks the view instead. In the other, its barrier follows a batch that is in flight."""
+    add_step(monkeypatch, STEPS["barrier"])
+    journal = stored / name
+    seen = json.loads(journal.with_name("seen.json").read_text())[journal.name]
+    assert replayed(journal, journal.parents[1] / "program.py") == (None, seen)
+
+
 @pytest.mark.parametrize(
     ("old", "new"),
     [

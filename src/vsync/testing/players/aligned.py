@@ -310,8 +310,11 @@ class AlignedPlayer(ExactPlayer):
 
     def _is_extra_check(self, key: tuple[str, int]) -> bool:
         """Whether the journal shows that the recorded application did not begin this check here."""
-        is_brief = key[0] == "lease" and self.departure is not None
-        for entry in self._bursts.within(self._drift_seconds if is_brief else 1):
+        if key[0] == "lease":
+            seconds = 1 if self.departure is None else self._drift_seconds
+        else:  # a read checks the view in place of a barrier, so it matters where the earlier barriers were
+            seconds = BRIEF_SECONDS if self._has_other_barriers else 1
+        for entry in self._bursts.within(seconds):
             if type(entry.what) is Resumed and (entry.what.name, entry.what.number) == key:
                 return bool(entry.within) and entry is not self.reader.head
         return self.departure is not None
