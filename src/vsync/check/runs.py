@@ -14,9 +14,9 @@ Logs whose headers name the same run belong together. Those that name none are p
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
 """
 
-import os
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
+from itertools import takewhile
 from pathlib import Path
 
 import attrs
@@ -125,7 +125,8 @@ def unconnected_note(runs: Sequence[Run]) -> str:
 
 def folder_of(logs: Iterable[LogFile]) -> Path:
     """Returns the innermost folder that has all these logs."""
-    return Path(*os.path.commonprefix([log.folder.parts for log in logs]))  # noqa: RUF071 (drives may differ)
+    levels = zip(*(log.folder.parts for log in logs), strict=False)  # `commonpath` refuses different drives
+    return Path(*(names[0] for names in takewhile(lambda names: len(set(names)) == 1, levels)))
 
 
 def have_distinct_processes(logs: Iterable[LogFile]) -> bool:
