@@ -294,3 +294,18 @@ def test_a_cancellation_outlasts_a_block_that_is_interrupted_during_its_cleanup(
 
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(main())
+
+
+def test_a_block_looks_up_no_attribute_of_the_error_that_its_task_is_handling():
+    class ReplyError(Exception):
+        def __getattr__(self, name):
+            return None if name == "__notes__" else self.args[0][name]
+
+    async def main():
+        try:
+            raise ReplyError({"status": 503})
+        except ReplyError as error:
+            async with in_background():
+                return error.status
+
+    assert asyncio.run(main()) == 503

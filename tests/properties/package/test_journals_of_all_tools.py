@@ -3,6 +3,7 @@
 import asyncio
 import json
 import runpy
+import sys
 import tarfile
 from functools import partial
 
@@ -13,6 +14,7 @@ from support.releases import FOLDER
 from vsync import tools
 from vsync.testing import simulate
 from vsync.testing.journals import JournalReplay
+from vsync.tools.members.read_gate import ReadGate
 from vsync.tools.members.upgrades import Upgrade, upgraded_view
 from vsync.tools.rpc.barriers import caught_up_everywhere
 
@@ -157,3 +159,34 @@ def test_a_barrier_that_only_comes_earlier_is_no_change_of_the_read(changed, mon
             await tools.Map(tools.Client(node, "shop"), "stock", int).get("apples", linearizable=True)
 
     assert changed(main, barrier=caught_up_everywhere).reader.difference is None
+
+
+@pytest.mark.parametrize(("reads", "delay"), [(1, 0.002), (2, 0.06)], ids=["a recorded barrier", "a slow check"])
+def test_a_read_waits_as_recorded_although_the_tools_have_passed_a_further_barrier(reads, delay, tmp_path, monkeypatch):
+    """After a barrier, a member's read only checks the view. `Configuration.set` has one since 0.8.0."""
+
+    async def main(node):
+        stock = tools.Map(shop := tools.Service(node, "shop"), "stock", int)
+        mode = tools.Configuration(shop, "mode", int, 0)
+        async with shop:
+            await shop.until(lambda: len(shop.members) == 3)
+            await asyncio.sleep(1 if node.number == 1 else 5)
+            if node.number == 1:
+                await mode.set(1)
+                await (asyncio.sleep(0.25) if reads == 1 else stock.put("pears", 1))
+                for _ in range(reads):
+                    await stock.get("apples", linearizable=True)
+                await stock.put("apples", 1)
+
+    async def only_for_reads(gate):
+        if sys._getframe(1).f_code.co_name != "set":
+            await barrier(gate)
+
+    barrier = ReadGate.barrier
+    with monkeypatch.context() as older:
+        older.setattr("vsync.node.client.journal.__version__", "0.7.0")
+        older.setattr(ReadGate, "barrier", only_for_reads)
+        simulate(main, delay_seconds=(0.9 * delay, delay), journal=tmp_path / "n.journal")
+    replay = JournalReplay(main, tmp_path / "n.journal")
+    replay.run()
+    assert replay.reader.difference is None

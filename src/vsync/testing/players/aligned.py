@@ -298,10 +298,12 @@ class AlignedPlayer(ExactPlayer):
 
     async def _resumed(self, key: tuple[str, int]) -> Resumed | None:
         name, number = key
-        if name in CHECKS and self._is_extra_check(key):
+        # After a further barrier, a read only checks the view. If that fails, it sends the barrier that is recorded.
+        replaces_barrier = name == "view" and self._has_other_barriers and self._has_barrier_soon()
+        if replaces_barrier or (name in CHECKS and self._is_extra_check(key)):
             self._note_shift()
             self._awaited[name] -= 1
-            return Resumed(name, number, encoded(True))
+            return Resumed(name, number, encoded(not replaces_barrier))
         self._burst.work.append(key)
         resumed = await super()._resumed(key)
         if resumed and not resumed.error:
@@ -310,11 +312,8 @@ class AlignedPlayer(ExactPlayer):
 
     def _is_extra_check(self, key: tuple[str, int]) -> bool:
         """Whether the journal shows that the recorded application did not begin this check here."""
-        if key[0] == "lease":
-            seconds = 1 if self.departure is None else self._drift_seconds
-        else:  # a read checks the view in place of a barrier, so it matters where the earlier barriers were
-            seconds = BRIEF_SECONDS if self._has_other_barriers else 1
-        for entry in self._bursts.within(seconds):
+        is_brief = key[0] == "lease" and self.departure is not None
+        for entry in self._bursts.within(self._drift_seconds if is_brief else 1):
             if type(entry.what) is Resumed and (entry.what.name, entry.what.number) == key:
                 return bool(entry.within) and entry is not self.reader.head
         return self.departure is not None
