@@ -15,6 +15,14 @@ from vsync.tools.locking import lowering, process_permits
 from vsync.tools.rpc.background import in_background
 
 
+async def partition(cluster):
+    """Cut node 3 off until its sessions have expired."""
+    await asyncio.sleep(2)
+    cluster.cut(3)
+    await asyncio.sleep(14)
+    cluster.heal()
+
+
 async def survive_a_cancellation():
     """Like a task that cleans up after SIGTERM, or before Python 3.13 one whose ``TaskGroup`` has failed."""
     asyncio.current_task().cancel()
@@ -108,12 +116,6 @@ def test_main_is_restarted_although_a_task_group_has_failed_in_it(loses):
             await survive_a_task_group()
             await asyncio.Event().wait()
 
-    async def partition(cluster):
-        await asyncio.sleep(2)
-        cluster.cut(3)
-        await asyncio.sleep(14)
-        cluster.heal()
-
     starts = []
     simulate(main, faults=partition, seconds=20)
     assert starts.count(3) == 2
@@ -151,12 +153,6 @@ def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, 
         tools.Map(service := tools.Service(node, "shop"), "tills")
         async with service:
             await (back_off() if node.number == 3 else asyncio.Event().wait())
-
-    async def partition(cluster):
-        await asyncio.sleep(2)
-        cluster.cut(3)
-        await asyncio.sleep(14)
-        cluster.heal()
 
     starts = []
     simulate(main, faults=partition, seconds=20)
@@ -261,12 +257,6 @@ def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock
         except (tools.LockLost, TimeoutError):
             events.append("lock lost")
             await asyncio.Event().wait()
-
-    async def partition(cluster):
-        await asyncio.sleep(2)
-        cluster.cut(3)
-        await asyncio.sleep(14)
-        cluster.heal()
 
     events = []
     simulate(main, faults=partition, seconds=22)
