@@ -36,7 +36,11 @@ def text_of_previous_release(release: str, *patterns: str) -> str:
 
 def spec_of_previous_release(folder: Path, release: str) -> Path:
     """Unpack the specification of a release into a folder, and return its directory. Skip without history."""
-    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", _commit(release), "spec"), check=True)
+    return spec_of_commit(folder, _commit(release))
+
+
+def spec_of_commit(folder: Path, commit: str) -> Path:
+    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", commit, "spec"), check=True)
     return folder / "spec"
 
 

@@ -10,11 +10,7 @@ To make a release:
    If the tools have changed, pack what `released_tools.py` writes on two Pythons into `released/journals`.
 3. Run `bash .ci/renew --release`, `bash .ci/run` and `bash .ci/long`.
 
-Once it is out, and before any change of behavior, since replays are strict with files of the same version:
-
-1. Add its commit to `release_commits.txt`, for the tests that run it beside the present code.
-2. Run `python -m support.released_modules` in the folder `tests`, and delete the entries of `.ci/left-out.txt`.
-3. Raise the version to the next `.dev0`, and begin the changelog with `## Unreleased`.
+Once it is out, run `python -m support.next_version COMMIT` there.
 """
 
 from __future__ import annotations

@@ -49,7 +49,7 @@ def release(copy, monkeypatch):
 def test_each_earlier_release_is_recorded():
     _, *earlier = re.findall(r"^## (Unreleased|[\d.]+)$", (ROOT / "docs" / "changelog.md").read_text(), re.MULTILINE)
     missing = {*earlier, *release_commits()} - older_copies.releases().keys()
-    assert not missing, "complete support/release_commits.txt, and run `python -m support.released_modules` in tests"
+    assert not missing, "after a release, run `python -m support.next_version COMMIT` in the folder tests"
 
 
 @pytest.mark.parametrize("version", ["0.2.0", "0.5.0"])
