@@ -137,6 +137,23 @@ async def test_a_stopped_launcher_waits_for_a_job_but_not_for_ever(live: Live) -
     assert not launcher.processes
 
 
+@pytest.mark.parametrize("drain_seconds", [5, None])
+def test_a_launcher_drains_for_as_long_as_it_is_told(
+    drain_seconds: float | None, caplog: pytest.LogCaptureFixture
+) -> None:
+    """If it gives up a job, its warning names the argument."""
+
+    async def main(node: vsync.Node) -> int:
+        async with tools.Launcher(node, {"job": lambda _: asyncio.sleep(70)}, drain_seconds=drain_seconds) as launcher:
+            await tools.launch(node, "job")
+            launcher.stop()
+            await launcher.serve()
+            return len(launcher.processes)
+
+    assert simulate(main, nodes=1, seconds=100).results == {1: 1 if drain_seconds else 0}
+    assert caplog.text.count("drain_seconds") == (1 if drain_seconds else 0)
+
+
 @cluster_test(size=1, worlds=("real",))
 async def test_a_command_is_stopped_with_its_children(live: Live) -> None:
     """The child of a shell gets SIGTERM, and the time to clean up."""

@@ -77,7 +77,7 @@ class Launcher(Service):
     """A supervisor that starts registered programs at its node for ``launch``, and restarts some when they fail.
 
     Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
-    ``stop``, it leaves new programs to the other launchers, and ``serve`` waits up to 60 s for the launched ones.
+    ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones.
 
     Args:
         node: An open node.
@@ -86,12 +86,14 @@ class Launcher(Service):
             that has further parameters, or to a command that has ``...`` in their place.
         always: The programs that start with the launcher, and are restarted with backoff whenever they fail.
         limit: The most programs that run for ``launch`` at a time.
+        drain_seconds: How long ``serve`` waits for the launched programs after ``stop``. With None it waits without
+            limit, which suits jobs, but not a server that never ends.
 
     Attributes:
         processes: The ``Node`` of each function that is running.
 
     Raises:
-        Refused: ``always`` names a program that is not registered.
+        Refused: ``always`` names a program that is not registered, or ``drain_seconds`` is not a positive number.
     """
 
     def __init__(
@@ -101,7 +103,10 @@ class Launcher(Service):
         *,
         always: Iterable[str] = (),
         limit: int = 64,
+        drain_seconds: float | None = SECONDS,
     ) -> None:
+        if drain_seconds is not None and not (isinstance(drain_seconds, int | float) and drain_seconds > 0):
+            raise Refused(f"drain_seconds is {drain_seconds!r}: pass a positive number, or None for no limit")
         super().__init__(node, NAME)
         self.programs = dict(programs)
         self.processes: list[Node] = []
@@ -114,7 +119,8 @@ class Launcher(Service):
         self.entry(self._start, name="start", seconds=None)
         self.entry(self._start_with_arguments, name="run", seconds=None)
         self.entry(self._wait, name="wait", seconds=None)
-        self._member.life.drain_seconds = SECONDS  # a job may finish, but a server never does
+        self._member.life.drain_seconds = drain_seconds
+        self._member.life.remedy = "pass the Launcher a larger drain_seconds, or None for no limit"
         self._member.entries.always_served |= {"start", "run", "wait"}  # ``_launch`` refuses, and says why
 
     def _known(self, name: str) -> str:
