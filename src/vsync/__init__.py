@@ -12,6 +12,7 @@ trace and its journals. Each package begins with an account of how it works, and
 Support:
 
 - ``errors``, ``version``: the exceptions, and the number of the release.
+- ``folders``: lists the files below a folder that a user names.
 - ``locate``: finds the specification, the traces and the manual, in a checkout or in an installation.
 - ``shell``: quotes the commands that reports suggest.
 - ``hooks``: lets ``check`` call the checkers of client histories without importing them.

@@ -5,7 +5,6 @@ A wheel contains copies of these directories, so `pip install` is all that is ne
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -13,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import EngineError
+from vsync.folders import files_below
 from vsync.shell import command
 
 DISTRIBUTION: Final = "virtual-synchrony"
@@ -30,17 +30,12 @@ def spec_directory() -> Path:
 def module_folders(directory: Path | None = None) -> tuple[Path, ...]:
     """Return `directory` and its folders with TLA+ modules; without an argument, those of the specification.
 
-    They are TLC's library path, so TLC finds each module by its name.
+    They are TLC's library path, so TLC finds each module by its name. Raises InputError if one cannot be read.
     """
     if directory is None and _chosen_folders:
         return _chosen_folders[-1]
     directory = directory or spec_directory()
-    folders, seen = set(), set()
-    for folder, below, files in os.walk(directory, followlinks=True):
-        seen.add(os.path.realpath(folder))
-        below[:] = [name for name in below if name[0] != "." and os.path.realpath(Path(folder, name)) not in seen]
-        if any(name.endswith(".tla") for name in files):
-            folders.add(Path(folder))
+    folders = {path.parent for path in files_below(directory, "*.tla")}
     return (directory, *sorted(folders - {directory}))
 
 

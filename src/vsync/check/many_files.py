@@ -20,9 +20,10 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
 from vsync.check.runs import LogFile, Run, folder_of, runs_among, surveyed, unconnected_note
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
-    files_below,
+    candidates_in,
     has_node_steps,
     is_file_or_broken_link,
     is_misnamed_trace,
@@ -113,10 +114,10 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
         found = histories_in(path)
         problem = "there are no files in this directory"
     elif path.is_dir():
-        logs = (each for each in files_below(path) if is_trace(each) or (with_steps and has_node_steps(each)))
+        logs = (each for each in candidates_in(path) if is_trace(each) or (with_steps and has_node_steps(each)))
         found = without_copies(logs)
         problem = "there are no traces (.jsonl) in this directory"
-        if any(path.rglob("*.recording*")):
+        if files_below(path, "*.recording*", hidden=True):
             problem += ". For its recordings, `vsync replay -o FILE` writes one"
         else:
             problem += ": convert raw logs with `vsync import`"
@@ -137,7 +138,7 @@ def _matching(pattern: str) -> list[Path]:
 def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[CheckedTrace]:
     """Yield an error for each trace in these directories that was left out because of its name."""
     error = "its name does not end in .jsonl: rename it, or name the files instead of their directory"
-    for path in sorted({path for word in filter(os.path.isdir, words) for path in files_below(Path(word))}):
+    for path in sorted({path for word in filter(os.path.isdir, words) for path in candidates_in(Path(word))}):
         if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
             yield CheckedTrace(file=str(path), path=path, error=error)
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.traces.decoding import as_utf8, unreadable
 
 MARK: Final = codecs.BOM_UTF8
@@ -79,21 +80,9 @@ def rereadable(path: Path | str) -> Iterator[Path]:
             raise
 
 
-def files_below(folder: Path) -> list[Path]:
-    """Returns the sorted files in and below a folder. It follows links, but enters no folder twice."""
-    files: list[Path] = []
-    seen = {*folder.resolve().parents}  # a link upwards would bring in everything beside the folder
-    tops = [folder]
-    for top in tops:  # links come last, so that a folder keeps its own name
-        for parent, folders, names in os.walk(top):
-            if Path(parent).resolve() in seen:
-                folders.clear()
-                continue
-            seen.add(Path(parent).resolve())
-            folders.sort()
-            tops += filter(Path.is_symlink, (Path(parent, name) for name in folders))
-            files += (Path(parent, name) for name in names)
-    return sorted(files)
+def candidates_in(folder: Path) -> list[Path]:
+    """Returns the files among which the traces of a folder are. Tools keep logs in hidden folders, so those count."""
+    return files_below(folder, hidden=True)
 
 
 def is_trace(path: Path) -> bool:

@@ -21,7 +21,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.traces.decoding import unreadable
-from vsync.traces.files import files_below, is_file_or_broken_link, is_trace, limited_lines, opened
+from vsync.traces.files import candidates_in, is_file_or_broken_link, is_trace, limited_lines, opened
 
 HISTORY_NAMES: Final = ("history.edn", "history.json", "history.txt", "jepsen.log")
 """The files that have the history of a run, with the best first."""
@@ -125,7 +125,7 @@ def is_of_jepsen(path: Path) -> bool:
         # An empty history shows what it is only by its name.
         is_named_so = path.name.startswith("history.edn") and path.is_file()
         return (is_named_so or bool(_OF_JEPSEN.search(start))) and b'"vsync-' not in start.lstrip().partition(b"\n")[0]
-    if any(is_trace(each) and b'"vsync-trace"' in _start_of(each) for each in files_below(path)):
+    if any(is_trace(each) and b'"vsync-trace"' in _start_of(each) for each in candidates_in(path)):
         return False
     return any(each.is_dir() or _is_run(each.parent) or is_of_jepsen(each) for each in histories_in(path))
 

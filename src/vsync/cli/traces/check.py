@@ -72,6 +72,7 @@ from vsync.cli.traces.partial_logs import with_spec
 from vsync.cli.traces.spec_coverage import StepProgress, coverage
 from vsync.cli.traces.unused import add_allow
 from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.folders import files_below
 from vsync.locate import modules_from
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of
@@ -145,7 +146,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return _check(arguments, terminal)
     from vsync.modelcheck.tla.older_copies import library_for_traces
 
-    if not any((directory.parent if directory.is_file() else directory).rglob("*.tla")):
+    if not files_below(directory.parent if directory.is_file() else directory, "*.tla"):
         raise InputError(f"{directory} has no TLA+ modules: name a copy of the specification")
     library, too_old = library_for_traces(directory)
     if too_old:
@@ -240,7 +241,7 @@ def _report(results: Sequence[FileResult], terminal: Terminal, covered: Sequence
 def _unreplayed(arguments: argparse.Namespace, logs: Sequence[object]) -> Iterator[Text]:
     """Point out recordings, if they are all that a directory has of its sites."""
     for word in () if logs else arguments.file:
-        if any(Path(word).rglob("*.recording*")):
+        if files_below(Path(word), "*.recording*", hidden=True):
             replay = command("vsync", "replay", word, "--actions", "-o", "run.jsonl")
             yield Text(f"Not checked: the recordings. `{replay}` writes their steps as a trace.", style="yellow")
 

@@ -15,12 +15,10 @@ import shutil
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Final
 
+from vsync.folders import OF_THE_VOLUME
 from vsync.node.storage.database import RESTORING, StorageError, sync_directory
 from vsync.node.storage.file_locks import InUseError, directory_lock
-
-OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN")
 
 
 @contextlib.contextmanager

@@ -1,0 +1,49 @@
+"""Lists the files in and below a folder that a user names. Traces, models and modules are all found this way.
+
+- A link to a folder is followed, unless it leads to a folder above the named one, which would bring in everything
+  beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
+- A folder that cannot be read is an error, since nobody can tell what would go unchecked. The folders that a file
+  system keeps for itself, such as `lost+found`, are not entered.
+- Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them.
+"""
+
+import os
+from fnmatch import fnmatch
+from pathlib import Path
+from typing import Final
+
+from vsync.errors import InputError
+
+OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN")
+"""The folders that a file system keeps at the top of a volume."""
+
+
+def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False) -> list[Path]:
+    """Returns the sorted files in and below a folder whose names match a pattern, such as `*.tla`.
+
+    A broken link counts as a file, so that reading it fails. If `folder` is no folder, it has no files.
+
+    Raises:
+        InputError: If a folder cannot be read.
+    """
+    files: list[Path] = []
+    seen = {str(above) for above in Path(os.path.realpath(folder)).parents}
+    tops = [str(folder)]
+    for top in tops:  # links come last, so that a folder keeps its own name
+        for parent, folders, names in os.walk(top, onerror=_refuse):
+            real = os.path.realpath(parent)
+            if real in seen:
+                folders.clear()
+                continue
+            seen.add(real)
+            folders[:] = sorted(name for name in folders if name not in OF_THE_VOLUME and (hidden or name[0] != "."))
+            tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
+            files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
+    return sorted(files)
+
+
+def _refuse(error: OSError) -> None:
+    if not isinstance(error, FileNotFoundError | NotADirectoryError):
+        raise InputError(
+            f"{error.filename}: cannot read this folder: {error.strerror}. Make it readable, or name the other folders."
+        ) from error
