@@ -93,6 +93,13 @@ def test_a_constraint_limits_what_is_shown(tmp_path: Path, constraint: str, rand
 
 
 @pytest.mark.java
+def test_the_watch_of_a_step_is_not_taken_for_a_constraint_of_the_model(tmp_path: Path) -> None:
+    """It excludes no step, so it makes no liveness doubtful."""
+    result = run_tlc(*light(tmp_path, "Spec PROPERTY NeverBlueProp"), reaches=["NotRedStep"], brief=True)
+    assert (result.verdict, result.warnings) == (TlcVerdict.HOLDS, ())
+
+
+@pytest.mark.java
 def test_a_false_assumption_is_found_in_each_mode(tmp_path: Path) -> None:
     """TLC itself evaluates assumptions only in its ordinary search."""
     files = light(tmp_path, more='ASSUME "red" = "green"')

@@ -59,12 +59,12 @@ def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResu
     return attrs.evolve(runs, printed=(*printed, *runs.printed), warnings=tuple(dict.fromkeys(warnings)))
 
 
-def without_constraint_warning(start: TlcResult, configuration: Configuration) -> TlcResult:
-    """Returns the check of a model's start without TLC's warning about the constraint that vsync has added."""
+def without_constraint_warning(result: TlcResult, configuration: Configuration) -> TlcResult:
+    """Returns a result without TLC's warning about constraints, if the only ones are those that vsync has added."""
     if configuration.constraints or configuration.action_constraints:
-        return start  # the warning is true of the model, and random runs do not repeat it
-    warnings = (each for each in start.warnings if not each.startswith("Declaring state or action constraints"))
-    return attrs.evolve(start, warnings=tuple(warnings))
+        return result
+    warnings = (each for each in result.warnings if not each.startswith("Declaring state or action constraints"))
+    return attrs.evolve(result, warnings=tuple(warnings))
 
 
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:

@@ -221,7 +221,7 @@ def run_tlc(
         premises=tuple(premises),
         jvm=jvm,
     )
-    start = without_constraint_warning(check_start(run), configuration) if random else None
+    start = check_start(run) if random else None
     if start and start.verdict is not TlcVerdict.HOLDS:
         return start
     with exit_on_signals():
@@ -326,7 +326,9 @@ def _check(run: TlcRun, workers: int, on_progress: Callable[[Progress], None] | 
         listed = read_config(scratch / "model.cfg")
     if run.jvm and checks_temporal_properties(done.stdout):
         raise EngineError(f"{run.module.stem} has temporal properties: check it in a JVM of its own")
-    return result_of(done, listed, workers, time.monotonic() - started)
+    assert run.config is not None, "only the parser runs without a configuration"
+    result = result_of(done, listed, workers, time.monotonic() - started)
+    return without_constraint_warning(result, Configuration.read(run.config))
 
 
 def _identify_property(run: TlcRun, result: TlcResult) -> TlcResult:
