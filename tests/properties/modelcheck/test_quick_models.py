@@ -101,6 +101,18 @@ def test_without_an_edit_the_killers_run_too() -> None:
     assert [module for module in PROTOCOLS if share_killed(module, sampled) < 0.15] == []
 
 
+@pytest.mark.parametrize("edited", [(), ("Lease",), ("Flush", "Lease")])
+def test_a_module_gets_the_same_models_whatever_else_is_named(edited: tuple[str, ...]) -> None:
+    """And these include some of its own, whichever module is edited."""
+    selection = Selection(spec_directory(), MODELS)
+    selection.affected = [model for model in MODELS if model.checks in edited]
+    selection.edits = dict.fromkeys(edited, ())
+    together = selection.quick(["Flush", "Lease"])
+    alone = [*selection.quick(["Flush"]), *selection.quick(["Lease"])]
+    assert {model.name for model in together} == {model.name for model in alone}
+    assert {model.checks for model in together} >= {"Flush", "Lease"}
+
+
 def test_each_theorem_has_a_model_or_is_listed() -> None:
     stated = {
         (path.stem, number)

@@ -83,25 +83,31 @@ class Selection:
     def quick(self, names: Sequence[str]) -> list[Model]:
         """Returns the quick models of the named modules, and the named models. Raises InputError for other names.
 
-        Those of a module include the models of other modules that have killed its mutants, or that its edit affects.
+        A module gets the same models whatever else is named.
         """
         tier = select(self._known, names, "quick")
         modules = {model.checks for model in self._known}.intersection(names)
         if not self.ranking.record.kills or (names and not modules):
             return list(tier)
-        named = [model for model in tier if model.name in names or (names and model.checks not in modules)]
-        focus = {**dict.fromkeys(modules, ()), **self.edits}
-        if any(model.checks in modules or not names for model in self.affected):
-            return self._for_edit(focus, named)
         if not names:
-            return self.in_order(tier)
-        killers = [model for model in self._known if any(self.ranking.kills(model, each) for each in modules)]
+            return self._for_edit(self.edits) if self.affected else self.in_order(tier)
+        chosen = {model.name: model for model in tier if model.name in names or model.checks not in modules}
+        for module in sorted(modules):
+            chosen |= {model.name: model for model in self._of_module(module)}
+        return self.ranking.in_order(chosen.values(), {**dict.fromkeys(modules, ()), **self.edits})
+
+    def _of_module(self, module: str) -> list[Model]:
+        """Returns the quick models of a module, with those of others that have killed its mutants or are affected."""
+        focus = {module: (), **self.edits}
+        if own := [model for model in self.affected if model.checks == module]:
+            brief = [model for model in own if self.ranking.seconds(model) <= QUICK_SECONDS / 3]
+            return self._for_edit(focus, self.ranking.in_order(brief, focus)[:1])
+        tier = select(self._known, [module], "quick")
+        killers = [model for model in self._known if self.ranking.kills(model, module)]
         ranked = self.ranking.in_order([*tier, *killers], focus)
         bugs = [model for model in tier if model.verdict != "holds"]
-        budget = len(modules) * QUICK_SECONDS
-        spanning = [model for model in self._known if model.spans and model.checks in modules]
-        chosen = self._within(budget, [*spanning, *self._within(budget / 2, ranked), *bugs, *ranked], named)
-        return self.ranking.in_order(chosen, focus)
+        spanning = [model for model in self._known if model.spans and model.checks == module]
+        return self._within(QUICK_SECONDS, [*spanning, *self._within(QUICK_SECONDS / 2, ranked), *bugs, *ranked])
 
     def _for_edit(self, edits: ranking.Edits, named: Sequence[Model] = ()) -> list[Model]:
         """Returns the named models, those that span the claims of the edited modules, and the best affected ones."""
