@@ -71,13 +71,15 @@ def test_another_jar_makes_the_record_stale(tmp_path: Path, monkeypatch: pytest.
 
 
 @pytest.mark.java
-def test_an_unexpected_result_is_not_recorded(tmp_path: Path) -> None:
-    """The model remains to be checked."""
-    record = record_in(tmp_path, "== 5", "== 1")
+@pytest.mark.parametrize("edit", [("== 5", "== 1"), ("== 3", "== 1")], ids=["violated", "a case is not reached"])
+def test_an_unexpected_result_is_not_recorded(tmp_path: Path, edit: tuple[str, str]) -> None:
+    """Neither its digest nor its counts. The model remains to be checked."""
+    record = record_in(tmp_path, *edit)
     (result,) = run_models(record.changed())
     record.record(result)
-    assert result.tlc.violated == "Inv"
+    assert result.has_verdict
     assert record.changed() == (result.model,)
+    assert (tmp_path / FILE).read_text() == ""
 
 
 @pytest.mark.parametrize("before", ["Spare == LET a == 1 IN a", 'Spare == "DELETE"', "THEOREM TRUE"])

@@ -49,7 +49,7 @@ from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
 from vsync.modelcheck.catalog.models import TWIN, Model, load_models, select
-from vsync.modelcheck.catalog.pins import as_pinned, update_pins
+from vsync.modelcheck.catalog.pins import as_pinned
 from vsync.modelcheck.catalog.ranking import record_seconds
 from vsync.modelcheck.catalog.reports import results_json, results_table
 from vsync.modelcheck.catalog.running import (
@@ -197,15 +197,12 @@ def _check(
     affected = selection.affected if len(models) > 1 or selection.edits or selection.among(models) else []
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
-    pinned: list[str] = []
-    recorded: list[str] = []
 
     def pin(result: ModelResult) -> None:
         if record:
-            pinned.extend(update_pins([result]))
-            recorded.extend(record.record(result))
+            record.record(result)
             record_seconds(path, result)
-            if result.model.name in pinned:  # a later --resume looks for a result with the new counts
+            if result.model.name in record.pinned:  # a later --resume looks for a result with the new counts
                 check.save(as_pinned(result))
 
     def keep(result: ModelResult) -> None:
@@ -247,11 +244,12 @@ def _check(
         **counterexamples.report(results, arguments, terminal),
     }
     terminal.show(*model_report.files_read(each.files for each in results))
-    if arguments.pin:
-        fields["pinned"] = [model.name for model in models if model.name in pinned]
+    if record:
+        fields["pinned"] = [model.name for model in models if model.name in record.pinned]
         terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'no new counts'}")
-        if recorded:
-            terminal.say(f"TLC's result is now recorded for the present text of {counted(len(recorded), 'model')}.")
+        if record.renewed:
+            renewed = counted(len(record.renewed), "model")
+            terminal.say(f"TLC's result is now recorded for the present text of {renewed}.")
     outcome = _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
     return _with_affected(outcome, affected, results, arguments, terminal)
 

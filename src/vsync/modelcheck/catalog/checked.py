@@ -19,6 +19,7 @@ from vsync.errors import InputError
 from vsync.modelcheck.catalog import results
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models
+from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
@@ -29,7 +30,12 @@ _TABLE: Final = "digests"
 
 
 class CheckedModels:
-    """The record in a directory, for some models as they are now. A later edit does not count as checked."""
+    """The record in a directory, for some models as they are now. A later edit does not count as checked.
+
+    Attributes:
+        pinned: The models for which `record` has written new counts.
+        renewed: Those for which it has written a new digest.
+    """
 
     def __init__(self, directory: Path, models: Sequence[Model], library: Sequence[Path]) -> None:
         self._directory = directory
@@ -37,31 +43,35 @@ class CheckedModels:
         self._models = models
         self._library = library
         self.digests = model_digests(models, library)
+        self.pinned: list[str] = []
+        self.renewed: list[str] = []
 
     def changed(self) -> tuple[Model, ...]:
         """Returns the models that TLC has not checked in their present form. Raises InputError without a record."""
         digests = self._recorded()
         return tuple(model for model in self._models if digests.get(model.name) != self.digests[model.name])
 
-    def record(self, result: ModelResult) -> list[str]:
-        """Records a result if it is as expected, apart from the counts, which are pinned with it.
+    def record(self, result: ModelResult) -> None:
+        """Records the counts and the digest of a result if it is as expected, apart from the counts.
 
-        Returns the name of the model if its digest is new, and otherwise nothing.
+        It records both or neither. New counts beside the old digest would fail the model once an edit is undone.
         """
-        if result.tlc is None or differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
-            return []
-        if result.missed:
-            return []
+        # A distributed run has no watches. It is used only for a model that is known to reach its cases.
+        reaches = () if result.distributed else result.model.reaches
+        uncounted = attrs.evolve(result.model, states=None, depth=None, reaches=reaches)
+        if result.tlc is None or differences_from(uncounted, result.tlc) or result.missed:
+            return
         name = result.model.name
         if model_digests([result.model], self._library)[name] != self.digests[name]:
-            return []  # it was edited before its turn, so TLC has seen another text
+            return  # it was edited before its turn, so TLC has seen another text
+        self.pinned += update_pins([result])
         if self._results:
-            new = results.update_results(self._results, results.MODELS, {name: {"digest": self.digests[name]}})
+            digest = {name: {"digest": self.digests[name]}}
+            self.renewed += results.update_results(self._results, results.MODELS, digest)
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})
-            return new
-        path = self._directory / FILE
-        return [name] if path.exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}) else []
+        elif (path := self._directory / FILE).exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}):
+            self.renewed.append(name)
 
     def _recorded(self) -> Mapping[str, object]:
         if self._results:
