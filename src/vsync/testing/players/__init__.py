@@ -6,8 +6,9 @@ gives the application the rest of the recorded notices at their times, and accep
 versions 1 and 2 do not have the steps, so ``tolerant`` plays them from the start. A journal of another release or
 Python begins with ``aligned`` in place of ``exact``.
 
-Whatever is needed to replay an old journal belongs in this package, and not in the tools.
+Whatever is needed to replay an old journal belongs in this package. A tool at most asks for the value of a switch.
 
+- ``switches``: the steps that have changed between releases. **If you change a step of a tool, begin here.**
 - ``access``: what the application's ``Node`` talks to in place of a site. It passes each call to one of the players.
 - ``exact``: runs the application's callbacks, timers and awaited work in the recorded order.
 - ``aligned``: does the same if the tools or asyncio take other steps than they did.

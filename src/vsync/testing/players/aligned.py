@@ -12,6 +12,8 @@ exactly, with the recorded readings of the clock. In the others, the steps have 
 - What only today's tools wait for, such as a further barrier, takes no time (``new_requests``).
 
 If the application still omits one of its own recorded calls, it has changed, and the tolerant player takes over.
+
+These rules are complete. A step that a later release changes gets a switch (``switches``), and no rule here.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ import attrs
 from msgspec.structs import replace
 
 from vsync.node.client import journal_format as entries
-from vsync.node.client.inputs import Callback
+from vsync.node.client.inputs import Callback, replays_before
 from vsync.node.client.journal_format import CLOCK, TASK, Entry, Resumed, Sample
 from vsync.node.client.process import Process
 from vsync.node.values import calls
@@ -79,7 +81,8 @@ class AlignedPlayer(ExactPlayer):
         self._burst = _Burst(0, is_as_recorded=True)
         self._callers: dict[int, ReplayedCaller] = {}  # for the node's process, and for each spawned one
         self._last_work: dict[str, Resumed] = {}  # by name
-        self._has_other_barriers = reader.release == "0.4.0"  # whether the recorded tools had them in other places
+        # Whether the recorded tools had them in other places.
+        self._has_other_barriers = replays_before("barriers are in their present places")
 
     # -- Playing --------------------------------------------------------------------------------
 
@@ -106,7 +109,7 @@ class AlignedPlayer(ExactPlayer):
         if self.departure is None and self.is_exact:
             self.departure = self.seconds
             self.reader.comparison.drift_seconds = self._drift_seconds
-            self.reader.comparison.with_encodings &= self.reader.release != "0.4.0"  # it named sessions otherwise
+            self.reader.comparison.with_encodings &= not replays_before("a session is named and timed as at present")
 
     def _is_next(self, entry: Entry) -> bool:
         return self.is_exact and self.reader.head is entry
