@@ -36,6 +36,7 @@ class Program:
         self.may_start = asyncio.Event()
         self.may_start.set()
         self.succeeds: Life | None = None  # whom its next life replaces
+        self.load_seconds = 0  # how long it takes to load a state, as a successor
 
     @property
     def is_running(self):
@@ -58,6 +59,23 @@ class Program:
                 return
 
 
+class SlowState:
+    """The application's own state is empty, but a successor may take long to load it."""
+
+    def __init__(self, life):
+        self.life = life
+
+    def save(self):
+        return b""
+
+    def load(self, data):
+        life = self.life
+        if life.predecessor and life.began == NEVER and life.program.load_seconds:
+            life.loading = life.history.now()
+            return asyncio.sleep(life.program.load_seconds)
+        return None
+
+
 class Life:
     """One run of a program, with one `Service` and one `Session` at most."""
 
@@ -65,10 +83,12 @@ class Life:
         self.program, self.node, self.predecessor, self.serves = program, node, predecessor, program.serves
         self.system, self.history, design = program.system, program.system.history, program.system.design
         self.created = self.history.now()
-        self.began = self.stopped = self.killed = self.ended = self.left = NEVER
+        self.loading = self.began = self.stopped = self.killed = self.ended = self.left = NEVER
         self.error = self.session = self.service = None
         self.tasks: dict[Call, asyncio.Task] = {}
         self.outlasting: set[Call] = set()  # those that go on while it leaves
+        self.meets_rejections = False
+        self.has_rejected = asyncio.Event()
         self._shared = {}
         self._stopping = asyncio.Event()
         self._requests = asyncio.Queue()
@@ -77,7 +97,8 @@ class Life:
 
         self.clients = {name: tools.Client(node, name, wait=True) for name in design.services}
         if self.serves:
-            self.service = tools.Service(node, self.serves, credentials=SECRET, rejoin=design.sessions)
+            options = {"state": SlowState(self), "credentials": SECRET, "rejoin": design.sessions}
+            self.service = tools.Service(node, self.serves, **options)
             self.clients[self.serves] = self.service
             self.migration = tools.Migration(self.service)
         self.handles = {tool: tool.attach(self, self.clients[tool.service]) for tool in self.system.tools.values()}
@@ -95,6 +116,15 @@ class Life:
         if (kind, client) not in self._shared:
             self._shared[kind, client] = kind(client, **options)
         return self._shared[kind, client]
+
+    async def prepare_to_answer(self):
+        """After an update has raised, a member holds back its answers for a round trip. That may be now."""
+        if self.meets_rejections:
+            self.has_rejected.clear()
+            self.system.programs[4].life.begin(self.system.tools[f"members of {self.serves}"], "be_rejected")
+            with contextlib.suppress(TimeoutError):  # the client may be down, or be refused
+                async with asyncio.timeout(0.05):
+                    await self.has_rejected.wait()
 
     # -- What has happened to it ----------------------------------------------------------------
 

@@ -6,7 +6,8 @@ A mistake in a tool seldom shows unless a fault meets a call. So each rule here 
 - those ``during`` it begin together, ``lag`` seconds ahead of it, so it finds their messages in flight.
 - those ``at_join`` begin when a member comes back, so they race with its state transfer.
 
-Besides, the programs that are ``busy`` do with each tool what a fault would hurt most.
+Besides, the programs that are ``busy`` do with each tool what a fault would hurt most. While a member
+drains, there may be ``rejections``: just before each of its answers, an update raises at all members.
 
 A call is written `(program, "tool.rule", arguments)`. Most runs use only a few tools, whose calls therefore meet
 often (swarm testing: Groce and others, 2012). A failure is printed as a program, which you can keep as a test.
@@ -89,13 +90,14 @@ class Toolkit(RuleBasedStateMachine):
         logs=sometimes,
         sessions=st.booleans(),
         filters=sometimes,
+        clocks=sometimes,
         daemons=sometimes,
         looks=mostly,
         variant=st.integers(0, 5),
         jitter=st.integers(0, 7),
     )
-    def start(self, *, tools=(), services="a", filters=False, variant=0, jitter=0, **options):
-        names = [*dict.fromkeys([*tools, *["access"] * filters])]
+    def start(self, *, tools=(), services="a", filters=False, clocks=False, variant=0, jitter=0, **options):
+        names = [*dict.fromkeys([*tools, *["access"] * filters, *["clock"] * clocks])]
         options = dict.fromkeys(["logs", "sessions", "daemons", "looks"], False) | options
         self.design = Design(services=services, variant=variant, **options)
         self.any_call = st.sampled_from([*tools, *names]).flatmap(calls_of) if names else st.nothing()
@@ -117,27 +119,25 @@ class Toolkit(RuleBasedStateMachine):
 
     # -- Planned changes, which must harm nobody ------------------------------------------------
 
-    @fault_rule(program=st.integers(0, 5))
-    def stop(self, program, **calls):
+    @fault_rule(program=st.integers(0, 5), rejections=mostly)
+    def stop(self, program, rejections=False, **calls):
         """A member drains and joins again, or a client exits and starts again."""
         self.call(**calls)
-        self._restart(self.system.programs[program % len(self.system.programs)].life)
+        self._restart(self.system.programs[program % len(self.system.programs)].life, rejections)
 
-    @fault_rule(service=services)
-    def restart_each(self, service="a", **calls):
+    @fault_rule(service=services, rejections=mostly)
+    def restart_each(self, service="a", rejections=False, **calls):
         """Afterwards, all that the service knows has passed through a state transfer, and some of it through two."""
         self.call(**calls)
         for _ in NODES:
-            self._restart(self._members(service)[0])
+            self._restart(self._members(service)[0], rejections)
 
-    @fault_rule(
-        service=services,
-        rank=ranks,
-        mishap=st.sampled_from([None, *["twice"] * 3, "gives up", "successor dies", "predecessor dies"]),
-        after=st.sampled_from([0.005, 0.02, 0.035, 0.05]),
-    )
-    def migrate(self, service="a", rank=0, mishap=None, after=0, before=(), **calls):
-        """Another member leaves, and comes back as the successor of this one, which then joins again."""
+    @fault_rule(service=services, rank=ranks, mishap=st.sampled_from([None, "twice", "twice"]), rejections=mostly)
+    def migrate(self, service="a", rank=0, mishap=None, after=0, slow=False, rejections=False, before=(), **calls):
+        """Another member leaves, and comes back as the successor of this one, which then joins again.
+
+        A mishap comes so many seconds ``after`` the successor has started, or has begun to load if it is ``slow``.
+        """
         self.call(before)
         old = self._members(service)[rank]
         other = [life for life in self._members(service) if life is not old][-1]
@@ -150,9 +150,14 @@ class Toolkit(RuleBasedStateMachine):
             assert self.system.wait_until(lambda: other.left < NEVER), f"{other} does not stop"
             self.call(**calls)
             since, program.succeeds = self.history.now(), old
+            program.load_seconds = BRIEF * slow
             program.may_start.set()
-            self.system.wait(after + 0.001)
+            old.meets_rejections = rejections
+            self.system.wait(0.001)
             new = program.life
+            if slow:
+                self.system.wait_until(lambda: min(new.loading, new.began, new.left) < NEVER, 0.01)
+            self.system.wait(after)
             if mishap == "gives up" and new.began == NEVER:
                 self.system.tell(new, Life.cancel)
             elif mishap in ("successor dies", "predecessor dies"):
@@ -162,7 +167,19 @@ class Toolkit(RuleBasedStateMachine):
         if mishap in (None, "twice"):
             assert old.ended < NEVER, f"{old} still serves"
         if mishap == "twice":
-            self.migrate(service, self._members(service).index(new))
+            self.migrate(service, self._members(service).index(new), rejections=rejections)
+
+    @fault_rule(
+        service=services,
+        rank=st.sampled_from([0, *range(3), 0, 0]),
+        mishap=st.sampled_from([*["gives up", "predecessor dies"] * 2, "successor dies"]),
+        after=st.sampled_from([0.005, 0.02, 0.035, 0.05]),
+        slow=st.booleans(),
+    )
+    def fail_to_migrate(self, **arguments):
+        """A successor that gives up joins again at once, as an ordinary member."""
+        self.migrate(**arguments)
+        self._look()
 
     @precondition(lambda self: not self.design.logs)  # a node has only one log for a service
     @fault_rule(node=nodes, donor_dies=st.sampled_from([None, 0.01, 0.02, 0.03]))
@@ -262,8 +279,9 @@ class Toolkit(RuleBasedStateMachine):
             life.program.may_start.clear()
             self.system.tell(life, Life.abort)
 
-    def _restart(self, life):
+    def _restart(self, life, rejections):
         with self.system.fault(f"{life} stops"):
+            life.meets_rejections = rejections
             self.system.tell(life, Life.stop)
         self._look()
 

@@ -42,6 +42,11 @@ class Clocks(Tool):
         clock = clock_of(life, client)
         return clock, tools.Sensors(clock, 2, report, keep=self.keep)
 
+    def greet(self, life):
+        """If the time of the service jumps, all later looks agree with each other. So each member looks at once."""
+        if self.is_member(life):
+            life.begin(self, "look")
+
     def get_busy(self, lives):
         for life in lives:
             life.begin(self, "record")

@@ -30,6 +30,7 @@ class Cohorts(Tool):
             with self.working(life, call):
                 self.paid[request.id] = ""  # an outcome need not be true
                 await asyncio.sleep(call["seconds"])
+                await life.prepare_to_answer()
             return repr(life)
 
         def tell(request, result):

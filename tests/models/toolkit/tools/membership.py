@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 from collections import defaultdict
 
 import msgspec
 
 from models.toolkit.history import NEVER
-from models.toolkit.reference import Tool, rule
+from models.toolkit.reference import Mistake, Tool, rule
+from vsync import tools
 
 
 class Membership(Tool):
+    is_repeated = False
+
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.name = f"members of {self.service}"
         self.rankings = defaultdict(list)  # by member
         self.sizes = {}  # of the latest view, by member
         self.states = defaultdict(dict)  # by view and member
+        self.without_a_rank = []  # the members whose blocks have begun that way
 
     def attach(self, life, service):
         def note(view):
@@ -29,9 +34,23 @@ class Membership(Tool):
             key = restarts, service.group.view.number, service.group.view.members  # the last two repeat after a restart
             self.states[key].setdefault(life, msgspec.msgpack.decode(service.save()))
 
+        def reject(request):
+            life.has_rejected.set()
+            raise Mistake("on purpose")
+
         if self.is_member(life):
             service.on_view(note)
+            service.entry(reject, requires="abcast", updates=True)
         return service
+
+    def greet(self, life):
+        if self.is_member(life) and life.service.me not in life.service.members:
+            self.without_a_rank.append(life)
+
+    @rule(weight=0)
+    async def be_rejected(self, call, client):
+        with contextlib.suppress(tools.EntryFailed):
+            await client.call("reject")
 
     @rule()
     async def probe(self, call, service):
@@ -39,6 +58,7 @@ class Membership(Tool):
         await service.until(lambda: service.members[service.rank] == service.me)
 
     def check(self):
+        assert not self.without_a_rank, f"{self.without_a_rank} begin their blocks without a rank"
         members = self.history.members(self.service)
         assert len({life.service.members for life in members}) == 1, f"{members} disagree on their ranks"
         for states in self.states.values():

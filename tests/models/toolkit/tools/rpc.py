@@ -60,6 +60,7 @@ class Rpc(Tool):
             call = note(request)
             with self.working(life, call):
                 await asyncio.sleep(SLOW_SECONDS * (_part(call, request.rank) == "S"))
+                await life.prepare_to_answer()
             return answer(request, call)
 
         def race_the_hand_over(view):
