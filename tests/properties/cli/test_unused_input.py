@@ -18,6 +18,7 @@ from vsync.modelcheck.catalog.results import MODELS, update_results
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.theorems import refuse_other_theorem
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.catalog.unread import unlisted_configurations, unread_edits
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of
 from vsync.modelcheck.tla.configurations import Listed, refuse_ignored
 
@@ -272,3 +273,17 @@ def test_no_model_has_the_name_of_a_twin(spec: Path) -> None:
     (model,) = select(load_models(spec), ["CounterSmall"])
     with pytest.raises(InputError, match="rename the model"):
         including_twins([attrs.evolve(model, fix=(("2", "1"),)), attrs.evolve(model, name="CounterSmall_Twin")])
+
+
+def test_the_files_of_a_linked_folder_count(spec: Path, tmp_path: Path) -> None:
+    """Its models are loaded, and what no model reads there is named."""
+    project = tmp_path / "project"
+    project.mkdir()
+    (project / "shared").symlink_to(spec)
+    (spec / "more").mkdir()
+    (spec / "more/Forgotten.cfg").write_text(GOOD)
+    (spec / "more/VSTypes.tla").write_text("edited")
+    models = load_models(project)
+    assert [model.name for model in models] == [model.name for model in load_models(spec)]
+    assert unlisted_configurations(models, project) == [project / "shared/more/Forgotten.cfg"]
+    assert unread_edits(project, ()) == [project / "shared/more/VSTypes.tla"]

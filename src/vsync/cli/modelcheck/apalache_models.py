@@ -30,6 +30,7 @@ from vsync.cli.modelcheck.model_report import files_read, models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
 from vsync.modelcheck.apalache.symbolic_models import (
@@ -53,7 +54,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     directory = arguments.spec_directory or spec_directory()
     own = directory / "apalache.toml"
-    path = next(iter(sorted(directory.rglob(own.name), key=lambda each: len(each.parts))), own)
+    path = next(iter(sorted(files_below(directory, own.name), key=lambda each: len(each.parts))), own)
     sources = Sources.below(directory)
     models = [attrs.evolve(model, sources=sources) for model in _select(all_models(path), arguments.name)]
     if arguments.export:

@@ -9,6 +9,7 @@ import attrs
 from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
+from vsync.folders import files_below
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
@@ -30,7 +31,8 @@ class ProofsReport:
 def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
     """Check the proofs whose system has a module in the specification at `directory`."""
     systems = {module_name(stored_system(proof)): stored_system(proof) for proof in PROOFS.values()}
-    files = {name: sorted(directory.rglob(f"{name}.tla")) for name in systems}
+    modules = files_below(directory, "*.tla")
+    files = {name: [path for path in modules if path.stem == name] for name in systems}
     selected = [proof for proof in PROOFS.values() if files[module_name(stored_system(proof))]]
     proofs: list[dict[str, Any]] = []
     problems, exits = [], [Exit.HOLDS]

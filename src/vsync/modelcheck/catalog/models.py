@@ -57,6 +57,7 @@ from typing import Any
 import attrs
 
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
@@ -408,7 +409,8 @@ class _Catalog:
 
 def _lists_below(directory: Path) -> list[Path]:
     """Returns the lists of models in a directory. Those in a folder `checks` come after the models that they add to."""
-    return sorted(directory.rglob(LIST), key=lambda file: ("checks" in file.relative_to(directory).parts, file))
+    lists = files_below(directory, LIST, hidden=True)  # a list states that its models are to be checked
+    return sorted(lists, key=lambda file: ("checks" in file.relative_to(directory).parts, file))
 
 
 def _read_tables(path: Path) -> dict[str, dict[str, Any]]:

@@ -13,6 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
+from vsync.folders import files_below
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import ranking, results
 from vsync.modelcheck.catalog.digests import differing_parts, edited_since
@@ -56,7 +57,7 @@ class Selection:
     def edits(self) -> ranking.Edits:
         """How the modules that the author of a copy has edited differ from the bundled ones."""
         edits = {}
-        for path in self._copy.rglob("*.tla") if self._copy else ():
+        for path in files_below(self._copy, "*.tla") if self._copy else ():
             original = bundled_modules().get(path.stem)
             if original and path.is_file() and path.read_bytes() != original.read_bytes() and not is_released(path):
                 edits[path.stem] = differing_parts(read_module(path), read_module(original))

@@ -12,6 +12,7 @@ from functools import cache
 from pathlib import Path
 
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
@@ -39,12 +40,15 @@ def edited_checkout(start: Path) -> Path | None:
     usual = [path.relative_to(bundled) for path in bundled.glob("*/*.tla")]
     for spec in (folder / "spec" for folder in (start, *start.parents)):
         if os.path.isdir(spec) and any(os.path.isfile(spec / path) for path in usual):
-            return None if spec.resolve() == bundled or _written_files(spec) == _written_files(bundled) else spec
+            with suppress(InputError):  # with a folder that cannot be read, it is not known to be the same
+                if spec.resolve() == bundled or _written_files(spec) == _written_files(bundled):
+                    return None
+            return spec
     return None
 
 
 def _written_files(spec: Path) -> dict[Path, list[bytes]]:
-    paths = (path for pattern in ("*.tla", "*.cfg", "models.toml") for path in spec.rglob(pattern))
+    paths = (path for pattern in ("*.tla", "*.cfg", "models.toml") for path in files_below(spec, pattern))
     return {path.relative_to(spec): path.read_bytes().splitlines() for path in paths if os.access(path, os.R_OK)}
 
 
@@ -70,21 +74,19 @@ def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
 
 
 def _files_below(directory: Path, pattern: str) -> list[Path]:
-    """Returns the files that match, except hidden ones, and those that the TLA+ Toolbox generates."""
+    """Returns the files that match, except those that the TLA+ Toolbox generates."""
 
     def is_written(path: Path) -> bool:
-        return not any(name.startswith(".") or name.endswith(".toolbox") for name in path.relative_to(directory).parts)
+        return not any(name.endswith(".toolbox") for name in path.relative_to(directory).parts)
 
-    return [path for path in sorted(directory.rglob(pattern)) if is_written(path) and path.is_file()]
+    return [path for path in files_below(directory, pattern) if is_written(path) and path.is_file()]
 
 
 def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
     """Returns the edited copies of bundled modules in a directory that are not among the files `read`."""
-    bundled = {path.name for path in spec_directory().rglob("*.tla")}
     done = {path.resolve() for path in read}
-    return edited(
-        path for path in sorted(directory.rglob("*.tla")) if path.name in bundled and path.resolve() not in done
-    )
+    copies = (path for path in _files_below(directory, "*.tla") if path.stem in bundled_modules())
+    return edited(path for path in copies if path.resolve() not in done)
 
 
 @reading_once()
