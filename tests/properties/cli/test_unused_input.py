@@ -287,3 +287,13 @@ def test_the_files_of_a_linked_folder_count(spec: Path, tmp_path: Path) -> None:
     assert [model.name for model in models] == [model.name for model in load_models(spec)]
     assert unlisted_configurations(models, project) == [project / "shared/more/Forgotten.cfg"]
     assert unread_edits(project, ()) == [project / "shared/more/VSTypes.tla"]
+
+
+@pytest.mark.java
+def test_an_exported_configuration_is_checked_by_its_model_until_they_differ(vsync: CommandLine, spec: Path) -> None:
+    """So a model may be exported into its own folder."""
+    assert vsync("models", "CounterSmall", "--spec-directory", spec, "--export", spec / "plain") == 0
+    assert unlisted_configurations(load_models(spec), spec) == []
+    exported = spec / "plain/CounterSmall.cfg"
+    exported.write_text(f"{exported.read_text()}INVARIANT More")
+    assert unlisted_configurations(load_models(spec), spec) == [exported]

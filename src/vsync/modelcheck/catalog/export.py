@@ -15,7 +15,12 @@ from vsync.modelcheck.tlc.tlc import find_jar, find_java
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
     """Returns the texts of the configuration and the modules of a model, by the names of their files."""
     modules = {f"{name}.tla": module.text for name, module in model.sources.modules(model.module, library).items()}
-    return {f"{model.name}.cfg": for_tlc(model.config_text), **modules}
+    return {f"{model.name}.cfg": exported_config(model), **modules}
+
+
+def exported_config(model: Model) -> str:
+    """Returns the text of a model's configuration for plain TLC. Raises InputError if TLC cannot check it."""
+    return for_tlc(model.config_text)
 
 
 def tlc_command(model: Model) -> tuple[str, ...]:

@@ -14,9 +14,10 @@ from pathlib import Path
 from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.export import exported_config
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
-from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tla.configurations import Configuration, text_of
 from vsync.modelcheck.tla.older_copies import digest_of, is_released
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module, reading_once
@@ -58,7 +59,15 @@ def unlisted_configurations(models: Sequence[Model], directory: Path | None = No
     beside = {path for folder in {model.folder for model in models} for path in folder.glob("*.cfg")}
     elsewhere = set(_files_below(directory, "*.cfg")) - beside if directory else set()
     for_tlc = {path for path in elsewhere if Configuration.read(path).sections}  # unlike a setup.cfg
-    return edited(path for path in sorted(beside | for_tlc) if path.resolve() not in listed)
+    unlisted = (path for path in sorted(beside | for_tlc) if path.resolve() not in listed)
+    return edited(path for path in unlisted if not _is_export(path, models))
+
+
+def _is_export(config: Path, models: Sequence[Model]) -> bool:
+    """Whether a configuration is what `--export` writes for one of these models, which then checks all that it says."""
+    with suppress(InputError):  # such a model cannot be exported
+        return any(text_of(config) == exported_config(model) for model in models if model.name == config.stem)
+    return False
 
 
 def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
