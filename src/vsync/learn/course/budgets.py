@@ -7,19 +7,20 @@ from collections.abc import Iterator
 
 import msgspec
 
-from vsync.conform.moves import Multicast
+from vsync.conform.moves import Crash, Multicast
 from vsync.conform.protocol import Deliver, Packet, shown
 from vsync.conform.results import RunResult
 from vsync.learn.course.stages import Budget
 
 
 def excesses(budget: Budget, run: RunResult) -> Iterator[str]:
-    """Yield a sentence for each limit that the run exceeds."""
+    """Yield a sentence for each limit that the run exceeds. Packets to oneself or to a crashed node are free."""
+    crashed = {move.node for move in budget.scenario.moves if isinstance(move, Crash)}
     sent = [
         (step, output, len(msgspec.json.format(output.body, indent=-1)))
         for step in run.steps
         for output in step.outputs
-        if isinstance(output, Packet) and output.dest != step.node and step.at_ms >= budget.from_ms
+        if isinstance(output, Packet) and output.dest not in (step.node, *crashed) and step.at_ms >= budget.from_ms
     ]
     since = f"from {budget.from_ms} ms on, " if budget.from_ms else ""
     if budget.packets is not None and len(sent) > budget.packets:

@@ -144,3 +144,13 @@ def test_a_students_work_is_not_overwritten(vsync, tmp_path):
     assert vsync("assignment", "causal") == 2
     assert "would be overwritten" in vsync.err
     assert (tmp_path / "causal/node.py").read_text() == "mine"
+
+
+def test_packets_to_a_crashed_node_cost_no_points(vsync, tmp_path):
+    """The handout allows a program to keep retransmitting to an excluded node."""
+    write_solution("flush", tmp_path / "ada")
+    source = (tmp_path / "ada/node.py").read_text()
+    wasteful = re.sub(r"(    def on_view\(.*\n)", r'\1        self.send("n4", {"padding": "x" * 2_000})\n', source)
+    assert wasteful != source
+    (tmp_path / "ada/node.py").write_text(wasteful)
+    assert vsync("grade", "flush", "ada", "--stage", 6) == 0, vsync.out
