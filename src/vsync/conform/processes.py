@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, Protocol, Self
 
@@ -95,7 +95,7 @@ class NodeProcess:
         self._unsent = b""
         self._lines_read = self._bytes_read = 0  # in this step, with blank lines
         self._has_written_done = False
-        self._deadline = 0.0  # of this step
+        self._seconds_left = 0.0  # for this step
         self._last_line = b""  # that is complete, and not blank
         self._has_written_too_much = False
 
@@ -105,9 +105,9 @@ class NodeProcess:
         self.send(line)
         end, other = (InitOk, Done) if is_init else (Done, InitOk)
         outputs: list[Output] = []
-        self._deadline, self._lines_read, self._bytes_read = time.monotonic() + seconds, 0, 0
+        self._seconds_left, self._lines_read, self._bytes_read = seconds, 0, 0
         self._last_line = b""
-        while (left := self._deadline - time.monotonic()) > 0:
+        for left in self._waits():
             for text in self.lines(left):
                 if outputs and type(outputs[-1]) is end:
                     self.last_lines.append(text)
@@ -194,7 +194,9 @@ class NodeProcess:
 
         The rest of the step's output is discarded.
         """
-        while self._has_written_too_much and (left := self._deadline - time.monotonic()) > 0:
+        if not self._has_written_too_much:
+            return False
+        for left in self._waits():
             with contextlib.suppress(Misbehaviour):  # it may be only the end of a long line
                 if type(read_output(self._last_line, self.name)) is Done:
                     return True
@@ -210,6 +212,14 @@ class NodeProcess:
         kill_tree(self.process)
         for pipe in self._pipes:
             pipe.close()
+
+    def _waits(self) -> Iterator[float]:
+        """Yield the time that the step has left, before each wait for output."""
+        while self._seconds_left > 0:
+            began = time.monotonic()
+            yield self._seconds_left
+            # A wait ends after one period. If much more has passed, the harness has stood still, as after Ctrl-Z.
+            self._seconds_left -= min(time.monotonic() - began, 2 * MEMORY_PERIOD_SECONDS)
 
     def _check_memory(self) -> None:
         used_mib = resident_bytes(self.process.pid) >> 20

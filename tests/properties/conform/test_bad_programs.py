@@ -7,12 +7,13 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from support.command_line import as_process, is_running, needs_proc, unwrapped
 from support.programs import SIGKILL
-from vsync.conform import Scenario, Settings, protocol, run_scenario
+from vsync.conform import Scenario, Settings, processes, protocol, run_scenario
 from vsync.conform.application import Application
 from vsync.conform.given_runs import NotStarted
 from vsync.conform.moves import Multicast
@@ -260,3 +261,18 @@ def test_no_process_is_left_if_the_harness_is_stopped_inside_hypothesis(program,
     assert harness.returncode == 143
     assert "Traceback" not in harness.stderr
     assert_all_end(Path("pids").read_text().split())
+
+
+def test_the_time_in_which_the_harness_is_suspended_does_not_count_for_a_step(monkeypatch):
+    """Here it stands still for an hour, as after Ctrl-Z, before it has read the answer."""
+    clock, lines = SimpleNamespace(monotonic=time.monotonic), processes.NodeProcess.lines
+
+    def suspended(*_):
+        clock.monotonic = lambda: time.monotonic() + 3_600
+        monkeypatch.setattr(processes.NodeProcess, "lines", lines)
+        return []
+
+    monkeypatch.setattr(processes, "time", clock)
+    monkeypatch.setattr(processes.NodeProcess, "lines", suspended)
+    with processes.Processes(["cat"], 100) as nodes:
+        assert nodes.start(["n1"])["n1"].step(b'{"src":"n1","dest":"c1","body":{"type":"done"}}\n', 30)
