@@ -12,7 +12,7 @@ import resource
 import select
 import signal
 import subprocess
-import sys
+import time
 import traceback
 from collections.abc import Iterator
 from pathlib import Path
@@ -26,16 +26,16 @@ from vsync.cli.conformance.conform_report import show_failure
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, TRACE, save
 from vsync.conform.given_runs import replayed
-from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
-from vsync.conform.search import check_program
+from vsync.conform.search import ProgramTest
 from vsync.conform.slicing import sliced
 from vsync.conform.stalls import FEWER_FAULTS
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.budgets import excesses
 from vsync.learn.course.fixed_runs import first_fixed_failure
-from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task
+from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task, last_output
+from vsync.learn.course.printed_output import print_last, recording, take_printed
 from vsync.learn.course.ready_made import protocols_used, tools_used
 from vsync.learn.course.report_files import CALLS, OUTPUT, evidence_in
 from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
@@ -77,7 +77,7 @@ def _result_of(task: Task) -> StageResult:
     if isinstance(test, StoreRuns):
         from vsync import tools
 
-        with tools_used([getattr(tools, name) for name in test.without], Path.cwd()) as uses:
+        with tools_used([getattr(tools, name) for name in test.without], Path.cwd()) as uses, recording():
             result = _store(task, test)
         return StageResult("failed", uses[0], f"{uses[0]}.") if uses else result
     if use := next(protocols_used(task.words, Path.cwd()), None):
@@ -117,9 +117,16 @@ def _output_until_exit(process: "subprocess.Popen[bytes]") -> Iterator[bytes]:
 
 def _search(task: Task, test: Search) -> StageResult:
     seed, settings = task.seed * SEEDS_PER_STAGE, attrs.evolve(test.settings, memory_mib=task.memory_mib)
-    report = check_program(task.words, settings, runs=test.runs, seed=seed) if test.runs else None
+    report, until = None, task.wrap_up_time()
+    if test.runs:
+        left = until - time.monotonic()
+        search = ProgramTest(
+            task.words, settings, test.runs, None, is_shown=False, folder=lambda: None, shrink_limit=left
+        )
+        report = search.run(seed)
+        search.progress.finish()  # a signal ends the worker, or half a search would pass
     if not (report and report.failed):
-        found = first_fixed_failure(task.words, attrs.evolve(test, settings=settings))
+        found = first_fixed_failure(task.words, attrs.evolve(test, settings=settings), until)
         if found is None:
             return PASSED
         failed, hint = found
@@ -154,26 +161,27 @@ def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
 def _store(task: Task, test: StoreRuns) -> StageResult:
     from vsync.learn.course.store_runs import first_store_failure
 
-    store = Path(STORE_FILE).resolve()
+    store, until = Path(STORE_FILE).resolve(), task.wrap_up_time()
 
     def show_place(number: int, frame: FrameType | None) -> None:
         if lines := own_frames(traceback.extract_stack(frame), store):
-            print("Shortly before the time limit, it was here:", *lines, sep="\n", file=sys.stderr, flush=True)
+            print_last("Shortly before the time limit, it was here:", *lines)
 
     signal.signal(signal.SIGALRM, show_place)
-    signal.setitimer(signal.ITIMER_REAL, max(task.seconds - 5, task.seconds / 2))
+    signal.setitimer(signal.ITIMER_REAL, max(until - time.monotonic(), 0.001))  # 0 would mean never
     try:
         loaded(store)  # an error is then reported without a run
-        failure = first_store_failure(store, test, task.seed)
+        failure = first_store_failure(store, test, task.seed, until)
     except (Exception, SystemExit) as error:
         sentence, lines = described(error, store)
-        return StageResult("failed", sentence, "\n".join([f"T{sentence[1:]}.", *lines]))
+        output = last_output(take_printed().encode())
+        return StageResult("failed", sentence, "\n".join([f"T{sentence[1:]}.", *lines, *output]))
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
     if failure is None:
         return PASSED
     (folder := task.folder).mkdir(parents=True, exist_ok=True)
-    for name, text in ((CALLS, failure.calls), (OUTPUT, failure.printed[-STDERR_BYTES_MAX:])):
+    for name, text in ((CALLS, failure.calls), (OUTPUT, failure.printed)):
         (folder / name).write_text(text, encoding="utf-8", errors="replace")
     (folder / TRACE).write_bytes(failure.trace)
     return StageResult("failed", failure.sentence, failure.details)

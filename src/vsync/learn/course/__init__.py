@@ -21,9 +21,10 @@ A submission is graded like this:
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading
 of the whole class; as it is, the worker is killed at its time or memory limit, and the next stage gets a new one.
+The worker knows its deadline, and stops shrinking a failing run in time to report it.
 Within the worker, `store_module` loads the student's module again for each simulated process. A store that kept its
 data in a global variable would otherwise share it among all servers, and seem perfectly replicated without sending a
-message.
+message. `printed_output` keeps what the store prints.
 
 The exercises inside the lessons are graded elsewhere, in `vsync.learn.grading`.
 """

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
@@ -32,8 +34,10 @@ class _PatientProcesses(Processes):
         super().end_run(keep=keep, broken=broken)
 
 
-def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult, str] | None:
-    """Return the first run that fails, if any, and perhaps a hint for its reader.
+def first_fixed_failure(
+    command: Sequence[str], test: Search, shrink_until: float = math.inf
+) -> tuple[RunResult, str] | None:
+    """Return the first run that fails, if any, and perhaps a hint. `shrink_until` is a `time.monotonic` value.
 
     An extreme run is abandoned if it has more traffic than the harness allows: a wasteful program is not a wrong one.
     But one that hangs, runs out of memory or violates a guarantee fails, as in any run.
@@ -44,7 +48,7 @@ def first_fixed_failure(command: Sequence[str], test: Search) -> tuple[RunResult
         for run in _ordinary_runs(nodes, test):
             if run.failure:
                 shrinks = test.runs and len(run.made) > FEW_MOVES
-                return sliced(_shrunk(nodes, run) if shrinks else run), ""
+                return sliced(_shrunk(nodes, run, shrink_until) if shrinks else run), ""
         for extreme in test.extreme:
             run = play(nodes, test.settings, extreme.scenario, busy_steps=EXTREME_STEPS_MAX)
             is_wasteful = nodes.was_only_wasteful or is_too_busy(run)
@@ -79,7 +83,7 @@ def _firing_times(run: RunResult, node: str, after_ms: int) -> list[int]:
     return [*dict.fromkeys((*(times[0] for times in by_name.values()), *lasts))][:TIMERS_MAX]
 
 
-def _shrunk(nodes: Processes, failed: RunResult) -> RunResult:
+def _shrunk(nodes: Processes, failed: RunResult, until: float) -> RunResult:
     from vsync.conform.batches import Batch
 
     steps = count()
@@ -88,6 +92,7 @@ def _shrunk(nodes: Processes, failed: RunResult) -> RunResult:
         failed,
         is_repeatable=True,
         on_run=lambda is_shrinking: None,
-        must_stop=lambda: next(steps) > SHRINK_STEPS_MAX,
+        must_stop=lambda: next(steps) > SHRINK_STEPS_MAX or time.monotonic() > until,
+        is_late=lambda: time.monotonic() > until,
     )
     return batch.shrink(failed).failed or failed

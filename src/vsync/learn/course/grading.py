@@ -34,20 +34,22 @@ from vsync.learn.course.submissions import (
 BUILD: Final = 0
 """In place of the number of a stage: build the program."""
 OUTPUT_LINES: Final = 30
+WRAP_UP_SECONDS: Final = 10
 _WORKER: Final = "worker"
 
 
 class Task(msgspec.Struct, frozen=True):
     """What a worker is to do in the folder of a submission. It writes the files of a failing run into `evidence`.
 
-    The command and the path are bytes, because names of files need not be UTF-8.
+    The command and the path are bytes, because names of files need not be UTF-8. The worker is killed at the
+    `deadline`, a value of `time.monotonic`, which is the same clock in all processes of a host.
     """
 
     assignment: str
     stage: int
     command: tuple[bytes, ...]
     seed: int
-    seconds: float
+    deadline: float
     memory_mib: int
     evidence: bytes
 
@@ -60,6 +62,10 @@ class Task(msgspec.Struct, frozen=True):
     def folder(self) -> Path:
         """The folder for the evidence."""
         return Path(os.fsdecode(self.evidence))
+
+    def wrap_up_time(self) -> float:
+        """Return when to stop shrinking a failing run, so that its report is ready before the deadline."""
+        return self.deadline - min(WRAP_UP_SECONDS, (self.deadline - time.monotonic()) / 4)
 
 
 @attrs.frozen(kw_only=True)
@@ -167,9 +173,9 @@ def _skipped(exam: Exam, number: int, results: dict[int, StageResult]) -> StageR
 
 def _carry_out(workers: Processes, exam: Exam, number: int, command: Sequence[str], report: Path) -> StageResult:
     words, evidence = tuple(map(os.fsencode, command)), os.fsencode(evidence_folder(report, number).absolute())
-    task = Task(exam.assignment.name, number, words, exam.seed, exam.seconds, exam.memory_mib, evidence)
     workers.start([_WORKER])
     worker, deadline = workers.running[_WORKER], time.monotonic() + exam.seconds
+    task = Task(exam.assignment.name, number, words, exam.seed, deadline, exam.memory_mib, evidence)
     what = "the build" if number == BUILD else "the test"
     try:
         worker.send(msgspec.json.encode(task) + b"\n")
@@ -181,7 +187,12 @@ def _carry_out(workers: Processes, exam: Exam, number: int, command: Sequence[st
         sentence = f"{what} {str(error).partition('. ')[0]}"
     except msgspec.DecodeError:
         sentence = "the program disturbs the process that tests it"
-    last_lines = [f"  {shown(line)}" for line in bytes(worker.stderr[-(1 << 14) :]).splitlines()[-OUTPUT_LINES:]]
+    details = [f"{sentence[0].upper()}{sentence[1:]}.", *last_output(bytes(worker.stderr))]
     workers.end_run(keep=False)
-    details = [f"{sentence[0].upper()}{sentence[1:]}.", *(["Its last output:", *last_lines] if last_lines else [])]
     return StageResult("failed", sentence, "\n".join(details))
+
+
+def last_output(printed: bytes) -> list[str]:
+    """Return the lines of a report that show the end of an output, if there is any."""
+    lines = [f"  {shown(line)}" for line in printed[-(1 << 14) :].splitlines()[-OUTPUT_LINES:]]
+    return ["Its last output:", *lines] if lines else []

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import io
 import json
 import logging
+import time
 from collections import deque
 from collections.abc import Iterator, Sequence
 from itertools import cycle
@@ -23,6 +23,7 @@ import attrs
 import msgspec
 
 from vsync import Excluded, Node
+from vsync.learn.course.printed_output import take_printed
 from vsync.learn.course.stages import StoreFault, StoreRuns
 from vsync.learn.course.store_module import StoreCopy, described
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
@@ -129,7 +130,7 @@ class _LastWarnings(logging.Handler):
 _LAST_WARNINGS: Final = _LastWarnings()
 
 
-def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure | None:
+def first_store_failure(store: Path, test: StoreRuns, seed: int, shrink_until: float) -> StoreFailure | None:
     """Make the runs of a stage, and return the first that fails; with only its last fault, if that is enough."""
     logging.getLogger("vsync").addHandler(_LAST_WARNINGS)
     runs = [(0, [*_scripted_faults(test)])]
@@ -137,8 +138,10 @@ def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure
         run_seed, kinds = chance.getrandbits(32), chance.sample(test.faults, len(test.faults) // 2)
         runs.append((run_seed, [_OUTAGES[kind].draw(chance) if kind in _OUTAGES else kind for kind in kinds]))
     for run_seed, faults in runs:
-        if failure := (run := _Run(store, test, run_seed)).failure_with(faults):
-            alone = _Run(store, test, run_seed).failure_with(run.faults[-1:]) if len(run.faults) > 1 else None
+        run, began = _Run(store, test, run_seed), time.monotonic()
+        if failure := run.failure_with(faults):
+            shrinks = len(run.faults) > 1 and time.monotonic() - began < shrink_until - time.monotonic()
+            alone = _Run(store, test, run_seed).failure_with(run.faults[-1:]) if shrinks else None
             return alone or failure
     return None
 
@@ -171,20 +174,20 @@ class _Run:
         self.faults: list[Fault] = []  # those that have struck
 
     def failure_with(self, faults: Sequence[Fault]) -> StoreFailure | None:
-        traces, printed = [b""], io.StringIO()
+        traces = [b""]
+        take_printed()  # of the run before
         _LAST_WARNINGS.lines.clear()
         try:
-            with contextlib.redirect_stdout(printed):
-                simulate(
-                    self._main,
-                    nodes=len(SERVERS + CLIENT_NODES),
-                    seed=self._seed,
-                    faults=lambda cluster: self._play(cluster, faults),
-                    seconds=1_000 * PATIENCE_SECONDS,  # a run has fewer calls than that
-                    directories=True,
-                    daemons=True,
-                    on_trace=traces.append,
-                )
+            simulate(
+                self._main,
+                nodes=len(SERVERS + CLIENT_NODES),
+                seed=self._seed,
+                faults=lambda cluster: self._play(cluster, faults),
+                seconds=1_000 * PATIENCE_SECONDS,  # a run has fewer calls than that
+                directories=True,
+                daemons=True,
+                on_trace=traces.append,
+            )
             self._check_history()
         except _Broken as broken:
             sentence, *evidence = broken.args
@@ -197,7 +200,7 @@ class _Run:
         calls = "".join(f"{operation}\n" for operation in self._history)
         steps = [*self._timeline, *filter(None, evidence)]
         trace = _with_failure(traces[-1], Failure(f"{sentence[0].upper()}{sentence[1:]}", steps, []))
-        return StoreFailure(sentence=sentence, details=details, calls=calls, printed=printed.getvalue(), trace=trace)
+        return StoreFailure(sentence=sentence, details=details, calls=calls, printed=take_printed(), trace=trace)
 
     async def _main(self, node: Node) -> None:
         if node.number in SERVERS:
