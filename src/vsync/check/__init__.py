@@ -16,8 +16,8 @@ A file takes a longer path, which `file_check` directs, because it may be large,
 promises less:
 
 1. `profiles` selects the guarantees that this kind of system promises.
-2. `gaps` finds where logs are missing, begin late or end early, and `normalized` sets aside what cannot be held against
-   the system because of its gaps and its profile.
+2. `lacks` finds where logs are missing, begin late or end early, and `gaps` which messages that affects. `normalized`
+   sets aside what cannot be held against the system because of its gaps and its profile.
 3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
 4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
 

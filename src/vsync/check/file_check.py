@@ -12,8 +12,8 @@ compares the complete logs on the messages that the others lack.
 
 A delivery without its multicast is first taken to be to the whole group. If something is violated then, the steps are
 repeated without that assumption. What is violated only with it is undecided. So is what would be legal with a gap at
-each skipped event that looks like a known one, unless the caller has allowed those; and what would be legal if a gap
-hid a leave.
+each skipped event that looks like a known one, unless the caller has allowed those; with a gap before the crash of a
+process whose log ends early; or if a gap hid a leave.
 
 Custom guarantees take neither step: their functions get the events as they were recorded. If logs end early, they get
 each log up to its first delivery whose multicast is missing.
@@ -33,10 +33,10 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check import gaps
 from vsync.check.checker import check_without, custom_finding
 from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import GUARANTEES
+from vsync.check.lacks import MINIMISED, Lacks, note_declared
 from vsync.check.normalized import MOVE_IN_DOUBT, NEED_ALL_INSTALLS, NormalizedTrace
 from vsync.check.origins import located, origin_of
 from vsync.check.prefilter import COVERED, find_suspects
@@ -79,7 +79,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import AboutMessage, MessageKey, key_of
 from vsync.traces.record import Record, causally_sorted, record_of
-from vsync.traces.rotated import late_starts
+from vsync.traces.rotated import as_declared, late_starts
 from vsync.traces.view_numbers import number_views
 
 UNFILTERED_MAX = 2_000
@@ -133,23 +133,24 @@ class FileCheck:
 
     def _check(self) -> None:
         with open_trace(self.path) as reader:
-            self.header = header = reader.header
+            self.header = header = as_declared(reader.header)
             plan = plan_for(header, self.options)
             compact = CompactTrace(reader)
-        if "minimised" not in header.configuration:  # a minimised trace says itself what gaps hide
-            gaps.note_declared(compact, header)
+        note_declared(compact, header)
         inferred = number_views(compact, partitionable=plan.profile != PRIMARY, queues=plan.queues)
         _exclude_unverifiable(plan, compact, views_are_numbered=not inferred)
         custom_names = _take_out_custom(plan)
         self.compact, self._plan, self._numbered = compact, plan, not inferred
-        self.ends = _early_ends(reader, self.options)
+        self.ends = _early_ends(reader, compact, self.options)
         first = self._normalized(compact)
         self._decisive = self._decide(first)
-        custom = self._check_custom(custom_names, first)
+        if cuts := first.lacks.cut_before_crashes():
+            self._decisive = self._with_gaps_at(cuts, "a process has lost its last lines before its crash")
+        custom, unseen = self._check_custom(custom_names, first.lacks)
         starts = late_starts(header, Path(self.path).name)
-        unused = unused_input(reader, compact, self.ends, starts)
+        unused = unused_input(reader, compact, first.lacks, self.ends, starts)
         if reader.lookalikes and UNKNOWN_EVENTS in unexcused(unused, self.options.allowed):
-            self._decisive = self._with_gaps_at(reader.lookalikes)
+            self._decisive = self._with_gaps_at(reader.lookalikes, MISNAMED)
             custom = [*only_unless(CheckResult(findings=(*custom,), counts=Counts()), MISNAMED).findings]
         self.spans, self.normalized, self.events = first.recorded, self._decisive.normalized, self._decisive.events
         notes = [*first.notes()]
@@ -157,6 +158,8 @@ class FileCheck:
             notes.insert(0, "The logs are said to end early, so later events may be missing.")
         elif note := ending_early(self.ends):
             notes.insert(0, note)
+        if unseen:
+            notes.append(f"Your own guarantees have not seen {unseen:,} of the events, whose causes may be missing.")
         if note := starting_late(starts):
             notes.append(note)
         if failure := failure_of(header):
@@ -193,9 +196,9 @@ class FileCheck:
     def _decide(self, first: NormalizedTrace) -> _Pass:
         """Returns the pass that decides: its events show the violations, if there are any."""
         assuming = self._passes(first, ())
-        if assuming.result.accepted or "minimised" in self.header.configuration:
+        if assuming.result.accepted or MINIMISED in self.header.configuration:
             return assuming
-        unaddressed = gaps.may_go_to_lists(self.compact, self.header, first.excused(), ends_early=bool(self.ends))
+        unaddressed = first.lacks.may_go_to_lists()
         if not unaddressed:
             return assuming
         careful = self._passes(self._normalized(self.compact, unaddressed), unaddressed)
@@ -203,15 +206,18 @@ class FileCheck:
             careful.result = only_unless(assuming.result, "a missing multicast was to a list of processes")
         return careful
 
-    def _with_gaps_at(self, skipped: Mapping[str, list[int]]) -> _Pass:
-        """Returns the pass that decides if each process may have had any event on its `skipped` lines."""
+    def _with_gaps_at(self, skipped: Mapping[str, Sequence[float]], unless: str) -> _Pass:
+        """Returns the pass that decides if each process may have had any event on its `skipped` lines.
+
+        A violation that this would explain is undecided, with `unless` as the reason.
+        """
         if self._decisive.result.accepted:
             return self._decisive
         for process, lines in skipped.items():
             self.compact.add_gaps(process, lines)
         careful = self._decide(self._normalized(self.compact))
         if careful.result.accepted:
-            careful.result = only_unless(self._decisive.result, MISNAMED)
+            careful.result = only_unless(self._decisive.result, unless)
         return careful
 
     def _passes(self, whole: NormalizedTrace, unaddressed: Collection[int]) -> _Pass:
@@ -241,15 +247,16 @@ class FileCheck:
         decisive.result = attrs.evolve(decisive.result, findings=tuple(findings))
         return decisive
 
-    def _check_custom(self, names: Sequence[str], normalized: NormalizedTrace) -> list[Finding]:
+    def _check_custom(self, names: Sequence[str], lacks: Lacks) -> tuple[list[Finding], int]:
+        """Returns the findings for these custom guarantees, and how many events their functions have not seen."""
         self._original = record_of(self.path)[1] if names else None
         if self._original is None:
-            return []
+            return [], 0
         events = causally_sorted(self._original.events)
-        if self.ends and gaps.records_multicasts(self.compact, self.header):
-            excused = set(normalized.excused())
+        if self.ends and lacks.records_multicasts():
+            excused = set(lacks.excused())
             events = _before_missing_causes(events, {line for line, m in self.compact.mentions() if m in excused})
-        return [custom_finding(name, events) for name in names]
+        return [custom_finding(name, events) for name in names], len(self._original.events) - len(events)
 
     def _fields(self, lines: Collection[int]) -> dict[int, dict[str, Any]]:
         with open_trace(self.path) as reader:
@@ -379,13 +386,13 @@ def _without_doubtful_moves(assuming: _Pass) -> _Pass:
     return careful
 
 
-def _early_ends(reader: TraceReader, options: CheckOptions) -> list[EarlyEnd]:
+def _early_ends(reader: TraceReader, compact: CompactTrace, options: CheckOptions) -> list[EarlyEnd]:
     """Returns the ends of the logs that end early, given a reader that has reached the end of their trace."""
     ends = [*listed_ends(reader.header, reader.name)]
     if own := end_of(reader):
         ends.append(own)
-    if options.ends_early:
-        ends.append(EarlyEnd())
+    if options.ends_early:  # this includes those that crash, since a supervisor may have logged the crash
+        ends.append(EarlyEnd(processes=tuple(compact.logs)))
     if options.complete:  # the caller knows that nothing followed, but cannot undo a known loss
         return [end for end in ends if end.lost]
     return ends

@@ -1,129 +1,15 @@
-"""Gaps in logs: where they are, and which messages they affect.
-
-The header or a mark may declare a gap, and the end of a file may show that it ends early (`vsync.traces.ends`). Three
-kinds are detected without that:
-
-- A log *ends early*, or is missing: its process is a member of a later view than it has installed, and has not crashed.
-- A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
-  has no view at all, they show the process in two views.
-- All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast.
-"""
+"""Works out which messages and views the gaps in logs affect. `vsync.check.lacks` finds the gaps."""
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Sequence
 from math import inf
 
-from vsync.traces.compact import NOBODY, CompactTrace, Log
-from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Left, Multicasted
-from vsync.traces.rotated import logs_with_gaps
+from vsync.traces.compact import CompactTrace, Log
+from vsync.traces.format import Installed
 from vsync.traces.spans import Span, by_view
-
-
-def note_declared(compact: CompactTrace, header: Header) -> None:
-    """Adds a gap at the beginning of each log that the header declares incomplete, unless it lacks only its end."""
-    names = logs_with_gaps(header) if header.incomplete is True else header.incomplete or ()
-    for name in compact.logs if names is None else names:
-        if name in compact.logs:
-            compact.logs[name].gaps.insert(0, 0)
-
-
-def cut_short(compact: CompactTrace, ends: Iterable[EarlyEnd]) -> set[str]:
-    """Returns the processes whose last events may be missing, because their logs have these ends."""
-    names = set[str]()
-    for end in ends:
-        running = (log.name for log in compact.logs.values() if not log.has_crashed)
-        names.update(running if end.processes is None else end.processes)
-    return names
-
-
-def may_go_to_lists(compact: CompactTrace, header: Header, unsent: Iterable[int], *, ends_early: bool) -> set[int]:
-    """Returns those of these messages without a multicast that may have been addressed to a list of destinations.
-
-    Only the multicast has the list. The delivery of such a message looks like one in the default group.
-    """
-    has_lost_lines = ends_early or header.incomplete or compact.with_gaps
-    if not records_multicasts(compact, header) and (not has_lost_lines or _omits_multicasts(compact, header)):
-        return set()
-    # If all recorded multicasts go to groups, the default one among them, the system is taken to have no lists;
-    # otherwise the messages of a member whose log is missing could never count as lost. But lines that are declared
-    # lost may be just those with the lists.
-    used = {compact.routes[route] for route, by in zip(compact.route, compact.sender, strict=True) if by != NOBODY}
-    uses_default_group = any(route.group == DEFAULT_GROUP for route in used)
-    if uses_default_group and not has_lost_lines and not any(route.to for route in used):
-        return set()
-    return {m for m in unsent if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
-
-
-def _omits_multicasts(compact: CompactTrace, header: Header) -> bool:
-    """Says whether a trace without multicasts shows that its system logs none, so that they were not merely lost."""
-    if header.records:
-        return Multicasted.kind not in header.records
-    whole = (log for log in compact.logs.values() if not log.gaps)
-    return any(compact.reported_sender[m] == log.name for log in whole for m in log.delivered.messages)
-
-
-def records_multicasts(compact: CompactTrace, header: Header) -> bool:
-    """Says whether a missing multicast is missing from a log, or the system records only deliveries."""
-    if compact.kinds[Multicasted.kind] or Multicasted.kind in (header.records or ()):
-        return True
-    # All multicasts may be in the missing parts, unless a sender has delivered its own message without logging one.
-    senders = compact.reported_sender
-    return all(senders[m] not in (None, log.name) for log in compact.logs.values() for m in log.delivered.messages)
-
-
-def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[EarlyEnd], *, numbered: bool) -> None:
-    """Adds a gap at the beginning of each log that begins late, going by the spans of one group."""
-    views = by_view(spans)
-    outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
-    numbers = [*views]
-    member_of: dict[str, list[int]] = defaultdict(list)
-    if outside:
-        for number, own in views.items():
-            for name in own[0].view.members:
-                member_of[name].append(number)
-    late = []
-    for span in outside:
-        its_views = member_of[span.log.name]
-        # The view at which its log seems to begin: the first that it installs, or else the last that names it.
-        shown = span.next.view.id if span.next else max(its_views, default=0)
-        if numbered:
-            has_earlier_view = min(its_views, default=shown) < shown
-        else:  # inferred numbers also order views that no log orders
-            has_earlier_view = not _from_view_on(views, shown).issuperset(its_views)
-        if shown and (has_earlier_view or shown == numbers[0] > 1):
-            late.append(span)
-    if numbers and numbers[0] > 1:
-        first = views[numbers[0]]
-        # The earlier views and the multicast may also be those of a member whose log ends before all of them.
-        is_explained = ends and not {*first[0].view.members} <= {span.log.name for span in spans}
-        if not is_explained and any(compact.sender[m] == NOBODY for span in first for m in span.delivered[:1]):
-            late += first
-    for span in late:
-        if 0 not in span.log.gaps:
-            span.log.gaps.insert(0, 0)
-
-
-def _from_view_on(views: dict[int, list[Span]], first: int) -> set[int]:
-    """Returns the numbers of a view and of those to which processes have moved from there."""
-    reached = {first}
-    for number, spans in views.items():
-        if number in reached:
-            reached.update(span.next.view.id for span in spans if span.next)
-    return reached
-
-
-def ending_early(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
-    """Yields the members of a group whose logs are missing, or end before one of their views."""
-    # By process: the view in which its log ends. One that has left the group is behind no view.
-    reached = {span.log.name: span.view.id or inf for span in spans}
-    for view in {span.view for span in spans}:
-        for name in view.members:
-            if reached.get(name, 0) < view.id and not (name in compact.logs and compact.logs[name].has_crashed):
-                yield name
 
 
 class Hidden:

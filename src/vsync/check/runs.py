@@ -21,13 +21,13 @@ from pathlib import Path
 
 import attrs
 
-from vsync.check.unused import members_without_log
+from vsync.check.lacks import members_without_log
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import end_of
 from vsync.traces.format import Delivered, Installed, Multicasted, open_trace
 from vsync.traces.groups import MessageKey, key_of
 from vsync.traces.joined import JOINED
-from vsync.traces.rotated import Part, part_of
+from vsync.traces.rotated import Part, as_declared, part_of
 
 
 @attrs.frozen(kw_only=True, eq=False, slots=False)
@@ -88,7 +88,7 @@ def surveyed(log: LogFile) -> LogFile:
         mentioned=mentioned.difference(compact.logs),
         groups=frozenset(change.group for change in changes if isinstance(change, Installed)),
         has_deliveries=bool(compact.kinds[Delivered.kind]),
-        may_lack_lines=bool(reader.header.incomplete or compact.with_gaps or end_of(reader)),
+        may_lack_lines=bool(as_declared(reader.header).incomplete or compact.with_gaps or end_of(reader)),
         has_unknown_senders=(NOBODY, None) in zip(compact.sender, compact.reported_sender, strict=True),
     )
 

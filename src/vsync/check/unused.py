@@ -3,12 +3,13 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
+from vsync.check.lacks import Lack, Lacks, members_without_log
 from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import CHECKED_KINDS, Installed, TraceReader
+from vsync.traces.format import CHECKED_KINDS, TraceReader
 from vsync.traces.joined import release_numbers
-from vsync.traces.rotated import WITH_GAPS, LateStart, is_rotated
+from vsync.traces.rotated import LateStart
 from vsync.version import __version__
 
 CUT_OFF: Final = "cut-off"
@@ -21,19 +22,15 @@ NAMED_MAX: Final = 3
 
 
 def unused_input(
-    reader: TraceReader, compact: CompactTrace, ends: Sequence[EarlyEnd], starts: Sequence[LateStart]
+    reader: TraceReader, compact: CompactTrace, lacks: Lacks, ends: Sequence[EarlyEnd], starts: Sequence[LateStart]
 ) -> dict[str, str]:
     """Returns a phrase for each cause that applies to a trace. Logs that the header calls incomplete do not count."""
-    header, found = reader.header, lost_events(ends, starts)
+    found = lost_events(ends, starts)
+    if names := [name for name, lack in lacks.by_process.items() if Lack.GAP in lack and Lack.DECLARED not in lack]:
+        found[GAPS] = f"lines of {_some(names)} are missing"
+    absent = (name for name in members_without_log(compact) if Lack.DECLARED not in lacks.of(name))
     # A node may be killed after others have installed a view with its process, and before that has its first event.
-    absent = {name for name in members_without_log(compact) if not any(end.would_have(name) for end in ends)}
-    if header.incomplete is not True:
-        declared = {*(header.incomplete or ())}
-        if names := compact.with_gaps - declared:
-            found[GAPS] = f"lines of {_some(names)} are missing"
-        found |= missing_logs(absent - declared)
-    elif is_rotated(header) or WITH_GAPS in header.configuration:
-        found |= missing_logs(absent)  # a rotated log lacks its beginning, which does not excuse those of other nodes
+    found |= missing_logs([name for name in absent if not any(end.would_have(name) for end in ends)])
     return found | unknown_events(reader)
 
 
@@ -71,12 +68,6 @@ def unexcused(unused: Mapping[str, str], allowed: Iterable[str] | None) -> dict[
 def undecided_because(unused: Mapping[str, str]) -> str:
     """Names the unused input, and the options that accept it."""
     return f"{'; '.join(unused.values())}; {' '.join(f'--allow {cause}' for cause in unused)} accepts that"
-
-
-def members_without_log(compact: CompactTrace) -> frozenset[str]:
-    """Returns the members of views that have no events."""
-    views = {change.view for log in compact.logs.values() for change in log.changes if isinstance(change, Installed)}
-    return frozenset(name for view in views for name in view.members).difference(compact.logs)
 
 
 def missing_logs(absent: Collection[str]) -> dict[str, str]:

@@ -35,13 +35,16 @@ from vsync.traces.format import (
 )
 from vsync.traces.rotated import (
     LATE_STARTS,
+    REMOVES,
     RESTATED,
     WITH_GAPS,
     Continuity,
     LateStart,
+    as_declared,
     in_order,
     is_rotated,
     late_starts,
+    may_lack_logs,
     part_of,
 )
 from vsync.traces.writer import encoded, header_fields
@@ -49,7 +52,7 @@ from vsync.traces.writer import encoded, header_fields
 JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
 ENDING_EARLY: Final = "logs ending early"
-"""The key for the number of logs that are declared incomplete, but have no event whose process the trace could name."""
+"""The key for the number of incomplete logs that may have processes which the trace cannot name."""
 
 
 @attrs.frozen(kw_only=True)
@@ -168,8 +171,10 @@ class _Joiner:
         """Returns the header of the trace, once all files are added."""
         ends = [*self.ends, *(log.end for log in self._logs.values() if log.end)]
         configuration = listing(ends)
-        if self._declared_and_empty:
-            configuration[ENDING_EARLY] = self._declared_and_empty
+        if count := self._declared_and_empty + self._continuity.logs_lacking_parts:
+            configuration[ENDING_EARLY] = count
+        if any(map(may_lack_logs, self._headers)):
+            configuration[REMOVES] = True
         if self._late_starts:
             configuration[LATE_STARTS] = msgspec.to_builtins(self._late_starts)
         return _common(self._headers, self._continuity.with_gaps(), configuration)
@@ -180,7 +185,7 @@ class _Joiner:
         if part and (header.run, part.log) not in self._logs:
             self._late_starts += late_starts(header, name)
         log = self._logs.setdefault((header.run, part.log) if part else len(self._headers), _Log())
-        self._headers.append(header)
+        self._headers.append(as_declared(header, is_joined=True))
         self.ends += listed_ends(header, name)
         end, log.end = log.end, None
         if log.promises_a_part and self._continuity.is_next(header):
@@ -255,6 +260,7 @@ def _common(headers: Sequence[Header], lacking_parts: Sequence[str], about_ends:
     if profiles[1:]:
         raise InputError(f"the logs have different profiles ({' and '.join(profiles)}): correct their headers")
     cut = [name for header in headers if isinstance(header.incomplete, tuple) for name in header.incomplete]
+    cut += lacking_parts
     claims = [header.guarantees for header in headers if header.guarantees is not None]
     promises = [header.promises or () for header in headers]
     known = [header.processes for header in headers if header.processes is not None]
@@ -265,7 +271,7 @@ def _common(headers: Sequence[Header], lacking_parts: Sequence[str], about_ends:
         configuration={
             JOINED: len(headers),
             **(first.configuration if all(h.configuration == first.configuration for h in headers) else {}),
-            **({WITH_GAPS: [*dict.fromkeys((*cut, *lacking_parts))]} if gaps_are_known else {}),
+            **({WITH_GAPS: [*dict.fromkeys(cut)]} if gaps_are_known else {}),
             **about_ends,
         },
         seed=first.seed if all(header.seed == first.seed for header in headers) else None,

@@ -5,7 +5,8 @@ views, and another gap. They stand in for the earlier parts, and are left out if
 If no earlier part is, only the views are kept: the header says that the beginning is missing.
 
 Every part is declared `incomplete`, because rotation removes the oldest ones. But a log that has its parts from the
-first on has no gap. A missing later part shows in the end mark of the one before it (`vsync.traces.ends`).
+first on has no gap, and a missing later part shows in the end mark of the one before it (`vsync.traces.ends`). So the
+declaration counts only for a log that lacks a part, or whose parts promise no end marks, as in early releases.
 A missing first part is known to be lost only if the header says that the node removes none.
 """
 
@@ -13,6 +14,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+import attrs
 import msgspec
 
 from vsync.errors import InputError
@@ -23,9 +25,11 @@ ROTATED: Final = "rotated"
 RESTATED: Final = "restated"
 """The field that marks a restated line."""
 WITH_GAPS: Final = "logs with gaps"
-"""In the configuration of a trace that is joined from parts: the processes whose logs may lack more than their end."""
+"""In the configuration of a trace that is joined from `incomplete` parts: the processes that lack more than an end."""
 LATE_STARTS: Final = "late starts"
 """In the configuration of a trace that is joined from parts: a `LateStart` for each log that lacks its first part."""
+REMOVES: Final = "removes old logs"
+"""In the configuration of a trace that is joined from parts: true if a node may have removed whole logs."""
 
 
 class Part(msgspec.Struct, frozen=True):
@@ -59,6 +63,28 @@ def late_starts(header: Header, name: str) -> tuple[LateStart, ...]:
 def is_rotated(header: Header) -> bool:
     """Says whether this is the header of a part."""
     return part_of(header) is not None
+
+
+def has_parts(header: Header) -> bool:
+    """Says whether an `incomplete` header is that of a part, or of a trace that is joined from parts."""
+    return is_rotated(header) or WITH_GAPS in header.configuration
+
+
+def may_lack_logs(header: Header) -> bool:
+    """Says whether rotation may have removed a whole log, which a node wrote before it was restarted."""
+    part = part_of(header)
+    return not part.keeps_all if part else REMOVES in header.configuration
+
+
+def as_declared(header: Header, *, is_joined: bool = False) -> Header:
+    """Returns a header without its `incomplete`, if it is that of a part whose losses show in another way.
+
+    The end marks show what follows a part. What precedes it is nothing for the first, and known if it `is_joined`.
+    """
+    part = part_of(header)
+    if part and header.incomplete is True and header.marks_end and (part.part == 1 or is_joined):
+        return attrs.evolve(header, incomplete=None)
+    return header
 
 
 def logs_with_gaps(header: Header) -> tuple[str, ...] | None:
@@ -134,6 +160,11 @@ class Continuity:
             self._views[event.process, event.group] = event.view.id
             return True
         return not (restated and self._begins)
+
+    @property
+    def logs_lacking_parts(self) -> int:
+        """How many logs lack a part before their last one."""
+        return len(self._lacking_parts)
 
     def with_gaps(self) -> list[str]:
         """Returns the processes of the logs that lack a part before their last one."""

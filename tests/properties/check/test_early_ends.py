@@ -20,6 +20,7 @@ from vsync.errors import InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.protocol import ProtocolResult
 from vsync.testing import History, simulate
+from vsync.traces.ends import end_mark
 from vsync.traces.recorder import Recorder
 
 CUTS = effort.seeds(8, 40)
@@ -181,6 +182,43 @@ def test_other_logs_keep_their_verdict_until_they_are_declared_cut(vsync) -> Non
         check_file("t.jsonl", complete=True, ends_early=True)
 
 
+def test_a_process_may_have_lost_its_last_lines_although_its_crash_is_logged() -> None:
+    """A supervisor logs the crash, while the process loses what it has buffered."""
+    lines = [
+        {"event": "deliver", "process": "q", "message": "m", "sender": "p"},
+        {"event": "safe", "process": "q", "message": "a"},
+    ]
+    for line, holds in zip(lines, (True, False), strict=True):
+        path = Path(trace("p 1:pq x | q 1:pq !a a"))
+        path.write_text(path.read_text() + json.dumps(line) + "\n")
+        assert not check_file(path).accepted
+        result = check_file(path, ends_early=True)
+        assert (result.accepted, result.holds) == (True, holds)
+
+
+@pytest.mark.parametrize(
+    ("sender", "part", "header", "holds"),
+    [
+        ("p", {}, {}, False),
+        ("earlier", {"keeps_all": True}, {}, False),
+        ("earlier", {}, {}, True),  # rotation may have removed the log of an earlier start
+        ("p", {"part": 2}, {}, True),
+        ("p", {}, {"marks_end": None}, True),  # nothing shows that the log is whole
+    ],
+)
+@pytest.mark.parametrize("is_joined", [False, True])
+def test_rotation_excuses_only_what_it_may_have_removed(tmp_path, sender, part, header, holds, is_joined) -> None:
+    """Each part is declared incomplete, but a log that has all its parts and its end mark lacks nothing."""
+    rotated = {"rotated": {"log": "p", "part": 1} | part}
+    header = {"run": "r", "marks_end": True, "incomplete": True, "configuration": rotated} | header
+    path = Path(trace("p 1:p !a a", "p.jsonl", **header))
+    lines = [{"event": "deliver", "process": "p", "message": "m", "sender": sender}, end_mark()]
+    path.write_text(path.read_text() + "".join(json.dumps(line) + "\n" for line in lines))
+    if is_joined:
+        trace("c !b>p", "c.jsonl", run="r")
+    assert check_file(tmp_path).holds == holds
+
+
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
@@ -241,8 +279,19 @@ def test_a_custom_guarantee_sees_no_effect_without_its_cause() -> None:
     )
     logs = "p m !a | q a | r !b b"
     assert not check_file(trace(logs), ["causes:known"]).accepted
-    assert check_file(trace(logs), ["causes:known"], ends_early=True).holds
+    result = check_file(trace(logs), ["causes:known"], ends_early=True)
+    assert result.holds
+    assert "have not seen 3 of the events" in result.notes[-1]
     assert not check_file(trace(f"{logs} !bad bad"), ["causes:known"], ends_early=True).accepted
+
+
+@patch.dict(GUARANTEES)
+def test_a_custom_guarantee_sees_all_deliveries_of_a_system_that_records_no_multicasts() -> None:
+    """No multicast is missing from such a log, however early it ends."""
+    Path("any_delivery.py").write_text("def rule(events):\n    return [('it delivers', each) for each in events[1:]]\n")
+    path = Path(trace("p 1:p", records=["install", "deliver"], marks_end=True))
+    path.write_text(path.read_text() + '{"event": "deliver", "process": "p", "message": "m", "sender": "c"}\n')
+    assert not check_file(path, ["any_delivery:rule"]).accepted
 
 
 # -- Recordings and histories

@@ -26,6 +26,7 @@ import attrs
 
 from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import GUARANTEES, Violation
+from vsync.check.lacks import MINIMISED
 from vsync.check.normalized import HIDDEN
 from vsync.check.results import CheckResult
 from vsync.check.wording import VIEW_UNKNOWN
@@ -264,7 +265,7 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
     The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
     other messages than in the whole. The same trace and lines give the same bytes.
     """
-    configuration = {**header.configuration, "minimised": guarantee}
+    configuration = {**header.configuration, MINIMISED: guarantee}
     count = 0
     with TraceWriter(path, attrs.evolve(header, configuration=configuration)) as writer:
         for event in record.only(set(lines)):

@@ -45,7 +45,7 @@ def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
         if last == NOBODY:
             continue
         if sender == NOBODY:
-            if not normalized.is_excused(m):
+            if not normalized.lacks.is_excused(m):
                 found.add("DeliveryIntegrity", [m])
             continue
         sent += 1
