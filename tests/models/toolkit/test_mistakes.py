@@ -56,6 +56,18 @@ MISTAKES = {
         'self._hand_over, "cbcast"',
         ["start(tools=['rpc'])", "migrate()"],
     ),
+    "a join overtakes the withdrawal of a successor": (
+        tools.Migration.__init__,
+        "before_joining.append(self._wait_for_withdrawal)",
+        "before_joining.extend([])",
+        ["start()", "fail_to_migrate(mishap='gives up', after=0.02)"],
+    ),
+    "a member without a sample answers for the time": (
+        tools.Clock._has_the_time,
+        "return self.error < math.inf or",
+        "return True or",
+        ["start(clocks=True)", "fail_to_migrate(mishap='predecessor dies', after=0.02, slow=True)"],
+    ),
 }
 
 

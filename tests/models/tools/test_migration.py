@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import random
+from types import SimpleNamespace
 
 import pytest
 
@@ -61,6 +62,37 @@ async def test_one_successor_takes_the_place_and_the_time(live: Live) -> None:
     (a,), _ = await services(live, build, 1)
     outcomes = await asyncio.gather(succeed(live.nodes[2]), succeed(live.nodes[3]), return_exceptions=True)
     assert [each for each in outcomes if not isinstance(each, vsync.Refused | tools.EntryFailed)] == [1]
+
+
+@pytest.mark.parametrize("others", [0, 1])
+@cluster_test(worlds=("virtual",))
+async def test_a_successor_that_becomes_the_oldest_while_it_loads_takes_the_time(live: Live, others: int) -> None:
+    """A client that asks meanwhile waits. Only if no other member is left does the time start from its own host."""
+    now, is_loading = asyncio.get_running_loop().time, asyncio.Event()
+
+    async def load(data: bytes) -> None:
+        if service_has_started:
+            is_loading.set()
+            await asyncio.sleep(0.3)
+
+    def build(service: Service) -> tools.Migration:
+        service.states["slow"] = SimpleNamespace(save=bytes, load=load)
+        service.clock = tools.Clock(service, local=lambda: 1000 * service.me.site + now())
+        return tools.Migration(service)
+
+    async def ask_when_loading() -> float:
+        await is_loading.wait()
+        old.node.abort()
+        await asyncio.sleep(0.1)
+        return await tools.Clock(client).now()
+
+    service_has_started = False
+    (old, *rest), client = await services(live, build, 1 + others)
+    service_has_started, asking = True, asyncio.create_task(ask_when_loading())
+    async with live.nodes[3].spawn() as node, build(Service(node, "s")).replacing(old.me) as new:
+        await asyncio.sleep(3)
+        times = [await asking, *[await each.clock.now() for each in (new, *rest)]]
+        assert {each // 1000 for each in times} == {1 if others else 3}
 
 
 def test_a_process_succeeds_one_member_only() -> None:
@@ -217,6 +249,7 @@ async def test_a_migration_that_is_given_up_is_undone(live: Live, has_joined: bo
         await migration.replacing(old.me).__aenter__()
     migration = with_locks(Service(client.node, "s"))
     async with migration.replacing(old.me) if tries_again else migration.service as new:
+        assert new.me in new.members
         await asyncio.sleep(1)
         assert new.members == ((new.me,) if tries_again else (old.me, new.me))
         old.stop()

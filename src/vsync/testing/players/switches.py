@@ -31,6 +31,8 @@ SWITCHES: Final = {
     "the calls in flight are limited": "0.8.0",
     "a session asks whether its service has got a log": "0.8.0",
     "a session visits its services in the background": "0.8.0",
+    "a join waits for the withdrawal of a successor": "0.9.0",
+    "a member takes the time from another before it answers for it": "0.9.0",
 }
 """For each change, the first release that has it."""
 

@@ -5,7 +5,8 @@ it in the place of the old one, which ends its tasks and leaves. If the old one 
 place from that view on. Whoever is in the group without a place runs the entries, and its replies are null replies.
 
 A successor that gives up before the hand-over withdraws its announcement. Otherwise its process would get no place when
-it joined again as an ordinary member. The announcement of one that fails stays until the next, and harms nobody.
+it joined again as an ordinary member, so any join of that process waits for the withdrawal. The announcement of one
+that fails stays until the next, and harms nobody.
 
 The old member passes on a deferred request by one multicast to its caller and the group. The caller then waits for the
 successor instead, which answers in the old member's name.
@@ -25,6 +26,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from vsync.node import Excluded, Refused, StateLost
+from vsync.node.client.inputs import replays_before
 from vsync.node.values.bodies import decoder_of
 from vsync.tools.members.service import H, Service
 from vsync.tools.members.states import AttributeState
@@ -105,6 +107,8 @@ class Migration:
         service.states["migration"] = AttributeState(self, "_roster", Roster)
         service._member.rollout.guard("migration", "migrate", WITHDRAW)
         service._member.hooks.ranked = self._ranked
+        if not replays_before("a join waits for the withdrawal of a successor"):
+            service._member.hooks.before_joining.append(self._wait_for_withdrawal)
         self._old: Address | None = None  # whom this process is to succeed, while it joins
         self._predecessor: Address | None = None  # the same member from then on, until it has left
         self._heir: Address | None = None  # who has taken this member's place
@@ -155,9 +159,7 @@ class Migration:
         """
         service = self.service
         caller = await service._caller()
-        withdrawal = caller.share(_Withdrawals).get(service.name)
-        if withdrawal:  # that of an earlier attempt would withdraw this one
-            await asyncio.wait([withdrawal])
+        await self._wait_for_withdrawal()  # that of an earlier attempt would withdraw this one
         with contextlib.ExitStack() as undo:
             undo.callback(self._give_up, caller)
             await service.ask("migrate", old)
@@ -194,6 +196,12 @@ class Migration:
         self._old = None
         if name not in withdrawals and not caller.process.ended:
             withdrawals[name] = caller.detached.start(withdraw())
+
+    async def _wait_for_withdrawal(self) -> None:
+        caller = Caller.of(await self.service.node._running())
+        withdrawal = caller.share(_Withdrawals).get(self.service.name)
+        if withdrawal:
+            await asyncio.wait([withdrawal])
 
     def _forget_membership(self) -> None:
         self._old = self._predecessor = self._heir = None
