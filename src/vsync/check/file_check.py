@@ -59,6 +59,7 @@ from vsync.check.unused import (
     MISNAMED,
     UNKNOWN_EVENTS,
     ending_early,
+    ignored_in_header,
     starting_late,
     unexcused,
     unrecorded_kinds,
@@ -105,6 +106,7 @@ class FileCheck:
         normalized: The trace as it was checked.
         events: The events that the `TraceChecker` got.
         ends: The logs that end early.
+        ignored: The note on what was ignored in the header, if anything was.
         spans: What each process did in each view, by group, with all recorded messages.
 
     Raises:
@@ -162,6 +164,9 @@ class FileCheck:
             notes.append(f"Your own guarantees have not seen {unseen:,} of the events, whose causes may be missing.")
         if note := starting_late(starts):
             notes.append(note)
+        self.ignored = ignored_in_header(reader, (*(self.options.guarantees or ()), *self.options.promises))
+        if self.ignored:
+            notes.append(self.ignored)
         if failure := failure_of(header):
             notes.append(f"The application has failed in this run: {failure.error}.")
         result = attrs.evolve(

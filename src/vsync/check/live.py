@@ -11,7 +11,7 @@ import attrs
 from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import Violation
 from vsync.check.results import CheckResult
-from vsync.check.unused import unknown_events
+from vsync.check.unused import ignored_in_header, unknown_events
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -65,4 +65,7 @@ class LiveChecker:
     def result(self) -> CheckResult:
         """Returns the result for the lines observed so far, which are complete if the header says so."""
         result = self._checker.result(complete=self._complete)
-        return attrs.evolve(result, unknown=dict(self._reader.unknown), unused=unknown_events(self._reader))
+        notes = tuple(filter(None, [ignored_in_header(self._reader)]))
+        return attrs.evolve(
+            result, notes=notes, unknown=dict(self._reader.unknown), unused=unknown_events(self._reader)
+        )

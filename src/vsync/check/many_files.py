@@ -18,7 +18,7 @@ import attrs
 from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
-from vsync.check.runs import LogFile, Run, folder_of, runs_among, surveyed, unconnected_note
+from vsync.check.runs import LogFile, Run, folder_of, name_of, runs_among, surveyed, unconnected_note
 from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.traces.concatenated import may_have_several, parted
@@ -54,6 +54,8 @@ class CheckedTrace:
     """In a merged trace, the line at which each log begins."""
     lacks_header: bool = False
     """Whether the file is empty, or ends within its first line."""
+    ignored: str = ""
+    """The note on what was ignored in its header, if anything was."""
 
     @property
     def is_file(self) -> bool:
@@ -79,9 +81,9 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
         results.append((each.file, each.check_result))
     ranks = [(result.accepted, result.holds) for _, result in results]
     file, result = results[ranks.index(min(ranks))]
-    if len(results) == 1:
-        return result
-    notes = (f"Of {len(results)} traces, this is the result for {file}.", *result.notes, unconnected_note(runs))
+    notes = [*result.notes, *(f"{each.file}: {each.ignored}" for each in checked if each.ignored and each.file != file)]
+    if len(results) > 1:
+        notes = [f"Of {len(results)} traces, this is the result for {file}.", *notes, unconnected_note(runs)]
     return attrs.evolve(result, notes=tuple(filter(None, notes)))
 
 
@@ -187,7 +189,7 @@ def check_runs(
         else:
             files = [(log.name, log.path) for log in run]
             merged = check_merged(files, options, Path(tempfile.mkdtemp(dir=scratch)), None)
-            title = f"{merged.file} ({first.run})" if first.run else merged.file
+            title = f"{merged.file} ({name_of(run)})" if name_of(run) else merged.file
             title += f" in {os.path.relpath(folder_of(run))}"
             if any(each.file == title for each in results):  # a folder may have several runs without names
                 title += f", with {first.name}"
@@ -227,7 +229,14 @@ def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: boo
     try:
         check = FileCheck(path, options)
         kept = check if keep_events else None
-        return CheckedTrace(file=name, path=path, options=options, check_result=check.check_result, file_check=kept)
+        return CheckedTrace(
+            file=name,
+            path=path,
+            options=options,
+            check_result=check.check_result,
+            file_check=kept,
+            ignored=check.ignored,
+        )
     except InputError as error:
         problem = str(error).replace(str(path), name)
         return CheckedTrace(file=name, path=path, error=problem, lacks_header=isinstance(error, NoHeader))

@@ -12,7 +12,7 @@ from typing import Final
 import attrs
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.check.results import refuse_unknown, selected
+from vsync.check.results import selected
 from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header
@@ -86,14 +86,16 @@ class CheckPlan:
 
 
 def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
-    """Combines what the header promises with what the caller requests. Raises InputError for an unknown name."""
+    """Combines what the header promises with what the caller requests.
+
+    Raises InputError for an unknown profile, and for an unknown guarantee that the caller names.
+    """
     profile = (options.profile or header.profile or PRIMARY).strip().lower()
     if profile not in PROFILES:
         raise InputError(
             f"unknown profile {profile!r}: choose from {', '.join(PROFILES)}, in the header or with --profile"
         )
     without = (*options.without, *(header.without or ()))
-    refuse_unknown(header.without or ())
     selected([*options.without, *options.promises], None)  # raises for an unknown name, and registers a custom one
     more = {*options.promises, *(header.promises or ())}
     promised = {*PROFILES[profile], *more, *(header.guarantees or ()), *(options.guarantees or ())}

@@ -154,7 +154,7 @@ class CheckResult:
         truncated: Whether a log is cut off in its last line, which was ignored, or in its compressed data.
         unknown: How many events of each unknown name were skipped.
         profile: The profile against which the trace was checked.
-        notes: Sentences about what could not be checked because of gaps in the logs.
+        notes: Sentences about what could not be checked because of gaps in the logs, and what was ignored.
         origins: The original file, line and time of each line that a violation names.
         unused: A phrase for each cause of unused input: `cut-off`, `gaps`, `missing-logs` or `unknown-events`. With
             any that is not `allowed`, a trace without a violation is undecided.
@@ -262,7 +262,7 @@ def selected(
 
     `promised` are the optional guarantees that the header promises. The caller may also request a custom guarantee,
     `module:function`, which the header need not claim. Raises InputError if a requested guarantee is unknown. An
-    unknown name in the header is accepted, because it may belong to a later version.
+    unknown name in the header is accepted, because it may belong to a later version; the report names it.
 
     The module of a custom guarantee is imported, so `asked` must come from the user, and never from a file.
     """

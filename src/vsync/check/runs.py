@@ -3,13 +3,14 @@
 A mistake in either direction gives a wrong verdict. Checked without the others, a log delivers messages that nobody
 has multicast. Checked together, two runs have two different views with the number 1.
 
-Logs whose headers name the same run belong together. Those that name none are put together in four steps:
+Logs whose headers name the same run belong together. Those that name none are put together in five steps:
 
 1. Logs that mention the same process are connected, as when a view in one has a member whose events are in another.
 2. A log that shares no view with the others, such as a client's, is found by the multicasts that they lack.
 3. A folder with connected logs is that of a cluster, so its other logs are those of nodes that never met these. Checked
    apart, the two sides of such a split brain would both pass.
-4. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
+4. Logs that are connected in one of the first two ways with a run that has a name belong to that run.
+5. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
 """
@@ -26,7 +27,7 @@ from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import end_of
 from vsync.traces.format import Delivered, Installed, Multicasted, open_trace
 from vsync.traces.groups import MessageKey, key_of
-from vsync.traces.joined import JOINED
+from vsync.traces.headers import JOINED
 from vsync.traces.rotated import Part, as_declared, part_of
 
 
@@ -105,7 +106,7 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
     for name, alike in by_name.items():
         found = list(_by_processes(alike))
         runs += found if name else _joined_by_folders(_joined_by_messages(found), _folders_of_clusters(found))
-    runs = _with_idle_logs(runs) + [[log] for log in logs if log.stands_alone]
+    runs = _with_idle_logs(_joined_to_named(runs)) + [[log] for log in logs if log.stands_alone]
     places = {log: place for place, log in enumerate(logs)}
     for run in runs:
         run.sort(key=lambda log: (log.lacks_header, places[log]))
@@ -113,14 +114,21 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
 
 
 def unconnected_note(runs: Sequence[Run]) -> str:
-    """Returns a note on the runs without a name that might also be a single one, or "" if there are none."""
-    unnamed = [run for run in runs if not run[0].run and not run[0].stands_alone and any(log.processes for log in run)]
-    if len(unnamed) < 2 or not _may_be_one_run([log for run in unnamed for log in run]):
-        return ""
-    return (
-        f"No view connects these {len(unnamed)} runs, so they were checked apart. "
-        "If they are one, whose nodes have never met, --merge checks them as one trace."
-    )
+    """Returns a note on the runs that might also be a single one, or "" if there are none."""
+    active = [run for run in runs if not run[0].stands_alone and any(log.processes for log in run)]
+    unnamed = [run for run in active if not name_of(run)]
+    for some in (active, unnamed) if len(active) == len(unnamed) + 1 else (unnamed,):
+        if len(some) > 1 and _may_be_one_run([log for run in some for log in run]):
+            return (
+                f"No view connects these {len(some)} runs, so they were checked apart. "
+                "If they are one, whose nodes have never met, --merge checks them as one trace."
+            )
+    return ""
+
+
+def name_of(run: Run) -> str | None:
+    """Returns the name of a run, if any of its headers has one."""
+    return next((log.run for log in run if log.run), None)
 
 
 def folder_of(logs: Iterable[LogFile]) -> Path:
@@ -214,6 +222,30 @@ def _has_multicasts_for(senders: Run, receivers: Run) -> bool:
     return is_needed
 
 
+def _joined_to_named(runs: list[Run]) -> list[Run]:
+    """Adds each run without a name to the nearest run with a name that refers to it, or to which it refers."""
+    named, kept = [run for run in runs if name_of(run)], list[Run]()
+    for logs in (run for run in runs if not name_of(run)):
+        processes = {process for log in logs for process in log.processes}
+        by_depth: dict[int, list[Run]] = {-1: []}
+        for run in (run for run in named if all(processes.isdisjoint(log.processes) for log in run)):
+            if (_refers_to(run, logs) or _refers_to(logs, run)) and _may_be_one_run(run + logs):
+                by_depth.setdefault(len(folder_of(run + logs).parts), []).append(run)
+        nearest = by_depth[max(by_depth)]
+        if len(nearest) == 1:
+            nearest[0].extend(logs)
+        else:
+            kept.append(logs)
+    return named + kept
+
+
+def _refers_to(run: Run, other: Run) -> bool:
+    """Says whether some logs mention a process of the others, or deliver what those multicast."""
+    if any(not log.mentioned.isdisjoint(each.processes) for log in run for each in other):
+        return True
+    return any(log.has_unknown_senders for log in run) and _has_multicasts_for(other, run)
+
+
 def _folders_of_clusters(connected: list[Run]) -> list[Path]:
     """Returns the folder of each run that has several logs."""
     return sorted({folder_of(run) for run in connected if len(run) > 1})
@@ -245,7 +277,8 @@ def _with_idle_logs(runs: list[Run]) -> list[Run]:
         for folder, is_of_nodes, run in active:
             if not is_of_nodes and not (logs[0].processes and _may_be_one_run(run + logs)):
                 continue
-            fits = lacks_header or (not run[0].run and have_distinct_processes(run + logs))
+            is_known = logs[0].processes or not name_of(run)  # a file of protocol steps alone joins no run with a name
+            fits = lacks_header or (is_known and have_distinct_processes(run + logs))
             if fits and folder_of(logs).is_relative_to(folder):
                 by_depth.setdefault((len(folder.parts), is_of_nodes), []).append(run)
         nearest = by_depth[max(by_depth)]

@@ -3,12 +3,13 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.lacks import Lack, Lacks, members_without_log
 from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import CHECKED_KINDS, TraceReader
-from vsync.traces.joined import release_numbers
+from vsync.traces.format import CHECKED_KINDS, KINDS, TraceReader
+from vsync.traces.headers import ignored_when_joined, release_numbers, unknown_phrases
 from vsync.traces.rotated import LateStart
 from vsync.version import __version__
 
@@ -80,6 +81,26 @@ def unknown_events(reader: TraceReader) -> dict[str, str]:
     if reader.unknown and release_numbers(reader.header.release) <= release_numbers(__version__):
         return {UNKNOWN_EVENTS: f"events named {_some(reader.unknown)} were skipped"}
     return {}
+
+
+def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
+    """Returns a note on what the header of a trace has in vain, or "" if there is nothing.
+
+    An unknown name may be misspelt, or be that of a later release. `asked` are the guarantees that the caller names.
+    """
+    header = reader.header
+    phrases = [*ignored_when_joined(header), *unknown_phrases(reader.unknown_fields)]
+    guarantees = [name for name, each in GUARANTEES.items() if not each.own or name in asked]
+    for field, known in {
+        "guarantees": guarantees,
+        "promises": guarantees,
+        "without": guarantees,
+        "records": KINDS,
+    }.items():
+        phrases += (
+            f'the unknown name {name} in "{field}"' for name in getattr(header, field) or () if name not in known
+        )
+    return f"Ignored in the header: {'; '.join(phrases)}." if phrases else ""
 
 
 def unrecorded_kinds(reader: TraceReader, compact: CompactTrace, allowed: Collection[str]) -> tuple[str, ...]:

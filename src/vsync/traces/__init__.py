@@ -18,8 +18,8 @@ From files to lines:
 - `jepsen_store` recognizes the output of Jepsen, and finds the client histories in its folders.
 - `decoding` decompresses a stream and converts UTF-16; `json_lines` parses it, and tolerates a truncated last line.
 - `ends` says whether a log is whole, ends early, or has lost events.
-- `joined` combines the log files of several nodes into one trace, and `rotated` puts the parts of a node's rotated
-  trace back in order for it. (Rotated text logs of other systems are ordered in `adapters/rotation`.)
+- `joined` combines the log files of several nodes into one trace, and `headers` their headers. `rotated` puts the parts
+  of a node's rotated trace back in order for it. (`adapters/rotation` orders the rotated text logs of other systems.)
 - `concatenated` does the opposite: it splits a file that contains several traces.
 
 From lines to something that can be checked:

@@ -13,7 +13,8 @@ later versions may add some. For anything else that it cannot use, it raises an 
 docs/reference/trace-format.md specifies the format for people, `traces/schema.json` for programs.
 
 Only vsync reads the keys that it puts into a header's `configuration`. They are described at their constants: here, and
-in `ends`, `rotated` and `joined`. A trace from `vsync explain --minimise` has the violated guarantee under `minimised`.
+in `ends`, `rotated`, `headers` and `joined`. A trace from `vsync explain --minimise` has the violated guarantee
+under `minimised`.
 In protocol events, a request for a new list of nodes is written as `["relist", SITE, LIST]`, and a part of a message on
 a link as its length and CRC-32, such as `"24:1c291ca3"`.
 
@@ -138,6 +139,10 @@ class Header:
     complete: bool | None = None
     records: tuple[str, ...] | None = None
     marks_end: bool | None = None
+
+
+_HEADER_FIELDS: Final = frozenset((*attrs.fields_dict(Header), "format", "forbidden"))
+"""`forbidden` is in the samples that TLC must reject, and names the line."""
 
 
 @attrs.frozen(kw_only=True)
@@ -410,6 +415,8 @@ class TraceReader(JsonLines):
     def __init__(self, stream: BinaryIO, name: str) -> None:
         super().__init__(stream, name)
         self.unknown: Counter[str] = Counter()
+        self.unknown_fields: set[str] = set()
+        """The fields of headers that this version does not know."""
         self.lookalikes: dict[str, list[int]] = {}
         """By process: the lines of those unknown events whose names or fields are like those of known ones."""
         self._crashed: dict[str, int] = {}
@@ -470,6 +477,7 @@ class TraceReader(JsonLines):
         version = self._take(fields, "version", int, "an integer")
         if not 1 <= version <= VERSION:
             self._refuse(f"unsupported format version {version}", f"use 1 to {VERSION}, or upgrade vsync")
+        self.unknown_fields |= fields.keys() - _HEADER_FIELDS
         seed = None if fields.get("seed") is None else self._take(fields, "seed", int, "an integer")
         return Header(
             source=self._take(fields, "source", str, "a string", default=""),

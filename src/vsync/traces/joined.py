@@ -6,7 +6,6 @@ The logs that end early are listed in the header, so the trace gets the same ver
 
 import contextlib
 import json
-import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -33,11 +32,12 @@ from vsync.traces.format import (
     TraceReader,
     open_trace,
 )
+from vsync.traces.headers import JOINED, common_header
+from vsync.traces.headers import release_numbers as release_numbers
 from vsync.traces.rotated import (
     LATE_STARTS,
     REMOVES,
     RESTATED,
-    WITH_GAPS,
     Continuity,
     LateStart,
     as_declared,
@@ -49,8 +49,6 @@ from vsync.traces.rotated import (
 )
 from vsync.traces.writer import encoded, header_fields
 
-JOINED: Final = "logs joined"
-"""The key in the configuration of a joined trace that holds the number of logs."""
 ENDING_EARLY: Final = "logs ending early"
 """The key for the number of incomplete logs that may have processes which the trace cannot name."""
 
@@ -123,6 +121,7 @@ class _Joiner:
         self.ends: list[EarlyEnd] = []
         self._body, self._origins = body, origins
         self._headers: list[Header] = []
+        self._unknown_fields: set[str] = set()
         self._continuity = Continuity()
         self._logs: dict[tuple[str | None, str] | int, _Log] = {}  # by run and name if rotated, else by number
         self._crashed: set[str] = set()
@@ -159,6 +158,7 @@ class _Joiner:
             self._write(before + line, fields)
         self._finish(name, log, reader, is_last=True)
         self._skip_to(before + reader.lines)
+        self._unknown_fields |= reader.unknown_fields
 
     def add_gaps_of_others(self) -> None:
         """Repeats the gaps that one log declares for a process of another. Their place in that one is unknown."""
@@ -177,7 +177,7 @@ class _Joiner:
             configuration[REMOVES] = True
         if self._late_starts:
             configuration[LATE_STARTS] = msgspec.to_builtins(self._late_starts)
-        return _common(self._headers, self._continuity.with_gaps(), configuration)
+        return common_header(self._headers, self._continuity.with_gaps(), configuration, self._unknown_fields)
 
     def _begin(self, name: str, header: Header, line: int) -> _Log:
         """Begins a log, or a further part of one, whose header stands on this line of the trace."""
@@ -235,54 +235,3 @@ def _of_a_node(name: str, header: Header) -> Header:
     if JOINED in header.configuration:
         raise InputError(f"{name}: this is a merged trace, not the log of a node: leave it out")
     return header
-
-
-def release_numbers(release: str | None) -> list[int]:
-    """Returns the numbers by which the releases in headers are ordered."""
-    return [int(number) for number in re.findall(r"\d{1,9}", release or "")[:3]]
-
-
-def _common(headers: Sequence[Header], lacking_parts: Sequence[str], about_ends: dict[str, Any]) -> Header:
-    """Returns one header for all: with what they have in common, and the guarantees that each of them claims.
-
-    It names no run, because the joined trace is not one of that run's logs. It has their latest release, whose
-    events a reader may not know. `lacking_parts` are the processes whose rotated logs have gaps. `about_ends`
-    is added to the configuration.
-    """
-    first = headers[0]
-    runs = {header.run for header in headers if header.run is not None}
-    if len(runs) > 1:
-        raise InputError(
-            f"the logs are from {len(runs)} different runs ({', '.join(sorted(runs))}): "
-            "leave out the files of the other runs"
-        )
-    profiles = sorted({header.profile for header in headers if header.profile})
-    if profiles[1:]:
-        raise InputError(f"the logs have different profiles ({' and '.join(profiles)}): correct their headers")
-    cut = [name for header in headers if isinstance(header.incomplete, tuple) for name in header.incomplete]
-    cut += lacking_parts
-    claims = [header.guarantees for header in headers if header.guarantees is not None]
-    promises = [header.promises or () for header in headers]
-    known = [header.processes for header in headers if header.processes is not None]
-    incomplete = [header for header in headers if header.incomplete is True]
-    gaps_are_known = incomplete and all(map(is_rotated, incomplete))
-    return Header(
-        source=", ".join(dict.fromkeys(header.source for header in headers if header.source)),
-        configuration={
-            JOINED: len(headers),
-            **(first.configuration if all(h.configuration == first.configuration for h in headers) else {}),
-            **({WITH_GAPS: [*dict.fromkeys(cut)]} if gaps_are_known else {}),
-            **about_ends,
-        },
-        seed=first.seed if all(header.seed == first.seed for header in headers) else None,
-        processes=tuple(dict.fromkeys(p for each in known for p in each)) if len(known) == len(headers) else None,
-        guarantees=tuple(name for name in claims[0] if all(name in each for each in claims)) if claims else None,
-        promises=tuple(name for name in promises[0] if all(name in each for each in promises)) or None,
-        profile=next(iter(profiles), None),
-        without=tuple(dict.fromkeys(name for header in headers for name in header.without or ())) or None,
-        incomplete=bool(incomplete) or tuple(dict.fromkeys(cut)) or None,
-        complete=all(header.complete for header in headers) or None,
-        records=tuple(dict.fromkeys(kind for header in headers for kind in header.records or ())) or None,
-        protocols=min(header.protocols for header in headers),
-        release=max((header.release for header in headers), key=release_numbers),
-    )

@@ -188,6 +188,43 @@ def test_files_that_may_be_one_run_or_two_are_said_to_be_checked_apart(vsync, in
     assert "checked apart" in check_file(".").notes[-1]
 
 
+@pytest.mark.parametrize("client", ["c !m>pq", "c !unheard>pq", "c 1:pqc"])
+def test_a_log_that_names_no_run_belongs_to_the_run_beside_it(vsync, in_a_folder, client) -> None:
+    """Of two runs that may lack it, the nearer one gets it."""
+    view, message = "1:pqc" if ":" in client else "1:pq", "m" * ("!m" in client)
+    for run in "12":
+        filed({f"{run}/p": f"p {view} !a a {message}", f"{run}/q": f"q {view} a {message}"}, run=f"run {run}")
+        filed({f"{run}/c": client})
+    assert vsync("check", ".") == 0
+    assert vsync("check", ".", "--json") == 0
+    assert [each["file"] for each in vsync.json["files"]] == [f"3 logs of one run (run {n}) in {n}" for n in "12"]
+
+
+@pytest.mark.parametrize("field", ["promises", "guarantees"])
+def test_a_header_without_a_field_cancels_no_promise(in_a_folder, field) -> None:
+    """One with another list does, and the report says so."""
+    filed({"p": "p 1:pq a b", "q": "q 1:pq b a"}, profile="fifo", **{field: ["StrongTotalOrder", "NoDuplication"]})
+    assert check_file(filed({"c": "c ^a | d ^b"})).verdict == "violated: StrongTotalOrder"
+    result = check_file(filed({"c": "c ^a | d ^b"}, complete=True, **{field: ["NoDuplication"]}))
+    assert result.holds
+    assert f'StrongTotalOrder in "{field}", which only some of these lists have; "complete"' in result.notes[-1]
+
+
+@pytest.mark.parametrize("field", ["promises", "guarantees", "without", "records", "Casual"])
+def test_what_is_unknown_in_a_header_is_named(vsync, in_a_folder, field) -> None:
+    """Alone, as one log of a run, and among other traces, by the commands and by the function."""
+    header = {field: ["Casual", "deliver" if field == "records" else "SelfInclusion"]}
+    filed({"a/t": "p 1:p !m m", "run/q": "q 1:pq m"})
+    filed({"alone": "p 1:p !m m", "run/p": "p 1:pq !m m"}, **header)
+    for path in "alone.jsonl", "run", ".":
+        assert vsync("check", path) == 0
+        assert "Casual" in vsync.out
+        assert "Casual" in " ".join(check_file(path).notes)
+    for command in "explain", "show":
+        assert vsync(command, "alone.jsonl") == 0
+        assert "Casual" in vsync.out
+
+
 def test_a_linked_folder_is_checked_once(vsync, in_a_folder) -> None:
     filed({"runs/1/t": "p 1:p", "elsewhere/t": "p 1:q", "unrelated/t": "p 1:p"})
     for name, target in {"0": "1", "2": "../elsewhere", "loop": ".", "up": ".."}.items():

@@ -23,7 +23,7 @@ from vsync.check.show.steps import Exclusion, Stopped
 from vsync.errors import InputError
 from vsync.traces.format import SHUT_DOWN, Crashed, Header, Installed, JoinAsked, Left, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
-from vsync.traces.joined import JOINED
+from vsync.traces.headers import JOINED
 from vsync.traces.record import Record, causally_sorted
 
 STEPS_AROUND: Final = 12

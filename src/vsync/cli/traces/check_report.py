@@ -281,6 +281,13 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
     for note, files in notes.items():
         more = f", like {len(files) - 1} more," if files[1:] else ""
         yield Text(f"{files[0]}{more} {note}.", style="yellow")
+    ignored: dict[str, list[str]] = defaultdict(list)
+    for each in results:
+        if each.ignored:
+            ignored[each.ignored].append(each.file)
+    for note, files in ignored.items():
+        more = f" and {len(files) - 1} more" if files[1:] else ""
+        yield Text(f"{files[0]}{more}: {note}", style="yellow")
     errors = (each.error for each in results if each.error and each.check_result is not None)
     yield from (Text(error, style="yellow") for error in dict.fromkeys(errors))
 

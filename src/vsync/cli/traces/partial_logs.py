@@ -11,7 +11,7 @@ from vsync.cli.traces.file_result import FileResult
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.node_steps import may_depend_on
 from vsync.traces.format import open_trace
-from vsync.traces.joined import JOINED
+from vsync.traces.headers import JOINED
 
 
 def with_spec(each: FileResult, spec: SpecCheckResult) -> FileResult:

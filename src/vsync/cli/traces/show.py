@@ -178,6 +178,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     total = len(first.model.step_of if timeline else record.events)
     terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
+    if loaded.ignored:
+        terminal.show(Text(loaded.ignored, style="yellow"))
     if holds:
         show_unused(check_result.unused, terminal)
     if (found and not is_itf) or (failure and failure.divergence):

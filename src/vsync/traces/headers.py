@@ -1,0 +1,106 @@
+"""Makes one header of those of the logs of a run.
+
+A header that lacks a field says nothing about it, so a client needs only the shortest one. Where those that have a
+field differ, the run promises only what all of them promise, and the report names the rest. The fields `processes`,
+`incomplete` and `complete` speak for their own log alone.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.traces.format import Header
+from vsync.traces.rotated import WITH_GAPS, is_rotated
+
+JOINED: Final = "logs joined"
+"""The key in the configuration of a joined trace that holds the number of logs."""
+IGNORED: Final = "ignored in headers"
+"""The key for the phrases that name what the headers of the logs have, and the joined one has not."""
+
+
+def release_numbers(release: str | None) -> list[int]:
+    """Returns the numbers by which the releases in headers are ordered."""
+    return [int(number) for number in re.findall(r"\d{1,9}", release or "")[:3]]
+
+
+def common_header(
+    headers: Sequence[Header], lacking_parts: Sequence[str], about_ends: dict[str, Any], unknown_fields: Iterable[str]
+) -> Header:
+    """Returns one header for all. Raises InputError if they name different runs or profiles.
+
+    It names no run, because the joined trace is not one of that run's logs. It has their latest release, whose
+    events a reader may not know. `lacking_parts` are the processes whose rotated logs have gaps. `about_ends`
+    is added to the configuration.
+    """
+    first = headers[0]
+    runs = sorted({*_given(headers, "run")})
+    if runs[1:]:
+        raise InputError(
+            f"the logs are from {len(runs)} different runs ({', '.join(runs)}): leave out the files of the other runs"
+        )
+    profiles = sorted({*_given(headers, "profile")})
+    if profiles[1:]:
+        raise InputError(f"the logs have different profiles ({' and '.join(profiles)}): correct their headers")
+    cut = _in_any([*(each for each in _given(headers, "incomplete") if isinstance(each, tuple)), lacking_parts])
+    known = _given(headers, "processes")
+    incomplete = [header for header in headers if header.incomplete is True]
+    gaps_are_known = incomplete and all(map(is_rotated, incomplete))
+    ignored = [*unknown_phrases(unknown_fields), *_not_shared(headers)]
+    return Header(
+        source=", ".join(dict.fromkeys(header.source for header in headers if header.source)),
+        configuration={
+            JOINED: len(headers),
+            **(first.configuration if all(h.configuration == first.configuration for h in headers) else {}),
+            **({WITH_GAPS: [*cut]} if gaps_are_known else {}),
+            **({IGNORED: ignored} if ignored else {}),
+            **about_ends,
+        },
+        seed=first.seed if all(header.seed == first.seed for header in headers) else None,
+        guarantees=_in_all(_given(headers, "guarantees")),
+        promises=_in_all(_given(headers, "promises")) or None,
+        without=_in_any(_given(headers, "without")) or None,
+        profile=next(iter(profiles), None),
+        records=_in_any(_given(headers, "records")) or None,
+        processes=_in_any(known) if len(known) == len(headers) else None,
+        incomplete=bool(incomplete) or cut or None,
+        complete=all(header.complete for header in headers) or None,
+        protocols=min(header.protocols for header in headers),
+        release=max((header.release for header in headers), key=release_numbers),
+    )
+
+
+def unknown_phrases(fields: Iterable[str]) -> list[str]:
+    """Returns a phrase for each of these fields of a header, which the format does not have."""
+    return [f'the unknown field "{name}"' for name in sorted(fields)]
+
+
+def ignored_when_joined(header: Header) -> list[str]:
+    """Returns the phrases that the header of a joined trace lists."""
+    phrases = header.configuration.get(IGNORED)
+    return [*map(str, phrases)] if isinstance(phrases, list) else []
+
+
+def _not_shared(headers: Sequence[Header]) -> Iterator[str]:
+    """Yields a phrase for each claim that the run does not make, because only some of its headers do."""
+    for field in ("guarantees", "promises"):
+        lists = _given(headers, field)
+        for name in _in_any(lists):
+            if not all(name in each for each in lists):
+                yield f'{name} in "{field}", which only some of these lists have'
+    if len({bool(header.complete) for header in headers}) > 1:
+        yield '"complete", which only some logs have'
+
+
+def _given(headers: Iterable[Header], field: str) -> list[Any]:
+    """Returns the values of a field in the headers that have it."""
+    values = (getattr(header, field) for header in headers)
+    return [value for value in values if value is not None]
+
+
+def _in_any(lists: Iterable[Sequence[str]]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(name for each in lists for name in each))
+
+
+def _in_all(lists: Sequence[Sequence[str]]) -> tuple[str, ...] | None:
+    return tuple(name for name in lists[0] if all(name in each for each in lists)) if lists else None
