@@ -297,3 +297,21 @@ def test_an_exported_configuration_is_checked_by_its_model_until_they_differ(vsy
     exported = spec / "plain/CounterSmall.cfg"
     exported.write_text(f"{exported.read_text()}INVARIANT More")
     assert unlisted_configurations(load_models(spec), spec) == [exported]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("unused", ["Spare == Missing", "Spare == (1"])
+def test_a_module_that_does_not_parse_does_not_pass_as_unchanged(vsync: CommandLine, spec: Path, unused: str) -> None:
+    """The digests do not cover a definition that no model uses. Of two modules, the second is broken."""
+    text = (spec / "Counter.tla").read_text().replace("Counter", "Other")
+    (spec / "Other.tla").write_text(text)
+    listed = spec / "models.toml"
+    listed.write_text(listed.read_text().replace('Endless]\nmodule = "Counter"', 'Endless]\nmodule = "Other"'))
+    (spec / "results.toml").touch()
+    digests = model_digests(including_twins(load_models(spec)), ())
+    update_results(spec / "results.toml", MODELS, {name: {"digest": each} for name, each in digests.items()})
+    (spec / "Other.tla").write_text(text.replace("====", f"{unused}\n===="))
+    assert model_digests(including_twins(load_models(spec)), ()) == digests
+    assert vsync("models", "--changed", "--spec-directory", spec) == 2
+    assert "does not parse" in " ".join(vsync.err.split())
+    assert "Other" in vsync.err

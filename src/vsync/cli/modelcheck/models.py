@@ -154,7 +154,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     models = including_twins(selected) if has_twins else selected
     if arguments.pin and not arguments.export and not arguments.list:
         forget_removed(path)
-    if arguments.changed and not (models := CheckedModels(path, models, module_folders()).changed()):
+    if arguments.changed:
+        models = _changed(path, models, arguments, terminal)
+    if arguments.changed and not models:
         which = f"No model of {' or '.join(arguments.name)}" if arguments.name and selection.affected else "No model"
         terminal.show(Text(f"{which} has changed since TLC checked it."))
         outcome = _with_unread(Outcome(exit=Exit.HOLDS, fields={"models": []}), known, (), arguments, terminal)
@@ -181,6 +183,16 @@ def _selected(known: Sequence[Model], selection: Selection, arguments: argparse.
     else:
         others = selection.quick(names)
     return [*(model for model in others if model.name not in twins), *twins.values()]
+
+
+def _changed(path: Path, models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Sequence[Model]:
+    """Return the models that have changed. A check also looks at what the digests of the others do not cover."""
+    changed = CheckedModels(path, models, module_folders()).changed()
+    if not arguments.list and not arguments.export:
+        names = {model.name for model in changed}
+        for warning in unread_files.of_unchanged([model for model in models if model.name not in names]):
+            terminal.say(warning, "yellow")
+    return changed
 
 
 def _check(

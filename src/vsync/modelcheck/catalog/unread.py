@@ -6,6 +6,7 @@ has no table would never be checked.
 
 import os
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import cache
@@ -13,14 +14,16 @@ from pathlib import Path
 
 from vsync.errors import InputError
 from vsync.folders import files_below
-from vsync.locate import module_folders, spec_directory
+from vsync.locate import PACKAGE, module_folders, spec_directory
 from vsync.modelcheck.catalog.export import exported_config
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
 from vsync.modelcheck.tla.configurations import Configuration, text_of
 from vsync.modelcheck.tla.older_copies import digest_of, is_released
-from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module, reading_once
+from vsync.modelcheck.tlc.reached import watched_modules
+from vsync.modelcheck.tlc.tlc import sany
 
 
 def edited(files: Iterable[Path]) -> list[Path]:
@@ -89,6 +92,31 @@ def _files_below(directory: Path, pattern: str) -> list[Path]:
         return not any(name.endswith(".toolbox") for name in path.relative_to(directory).parts)
 
     return [path for path in files_below(directory, pattern) if is_written(path) and path.is_file()]
+
+
+@reading_once()
+def refuse_malformed(models: Sequence[Model]) -> None:
+    """Parses the modules of models that are not run, if the author has edited any that they use.
+
+    A digest covers neither the order of the definitions nor the unused ones, so it stays the same after some edits
+    that break a module. Raises InputError for those, and EngineError if the parser cannot be run.
+    """
+    library = module_folders()
+    files: dict[tuple[Path, Sources], set[Path]] = {}
+    for model in {(model.module, model.reaches): model for model in models}.values():
+        for root in watched_modules(model.module, model.reaches, model.sources.search_path(library)):
+            files[root, model.sources] = {each.path for each in model.sources.modules(root, library).values()}
+    new = [path for path in set().union(*files.values()) if not is_released(path)]
+    # In a checkout, the bundled specification is the one that is edited.
+    written = set(edited(new) if spec_directory().is_relative_to(PACKAGE) else new)
+    by_folder: dict[tuple[Path, Sources], list[Path]] = defaultdict(list)
+    for (root, sources), used in files.items():
+        if used & written:
+            by_folder[root.parent, sources].append(root)
+    for (folder, sources), roots in by_folder.items():
+        parsed = sany(*roots, library=sources.search_path(library), timeout_seconds=None)
+        if not parsed.ok:
+            raise InputError(f"a module in {folder}, or one that it uses, does not parse: {parsed.message}")
 
 
 def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:

@@ -246,8 +246,8 @@ def check_start(run: "TlcRun") -> TlcResult:
         return _identify_property(start, _check(start, 1, None))
 
 
-def sany(module: Path, *, library: Sequence[Path] = (), timeout_seconds: float | None = 120) -> SanyResult:
-    """Parses `module` and everything that it extends, and returns whether all of it is well-formed TLA+.
+def sany(module: Path, *beside: Path, library: Sequence[Path] = (), timeout_seconds: float | None = 120) -> SanyResult:
+    """Parses modules of one folder and everything that they extend, and returns whether all is well-formed TLA+.
 
     SANY 2.1 ends with exit code 0 even if semantic analysis fails, so its output decides. Raises InputError if the file
     is missing, and EngineError if SANY itself fails.
@@ -263,11 +263,11 @@ def sany(module: Path, *, library: Sequence[Path] = (), timeout_seconds: float |
         brief=True,
     )
     with exit_on_signals(), scratch_for(run) as scratch:
-        done = run_class(run, scratch, ("tla2sany.SANY", f"{run.module.stem}.tla"), lambda _: None)
+        done = run_class(run, scratch, ("tla2sany.SANY", *(f"{path.stem}.tla" for path in (module, *beside))))
     complaint = sany_complaint(done.stdout)
     if complaint:
         return SanyResult(ok=False, message=complaint, output=done.stdout)
-    if done.exit_code != 0 or f"Semantic processing of module {run.module.stem}" not in done.stdout:
+    if done.exit_code or any(f"processing of module {path.stem}" not in done.stdout for path in (module, *beside)):
         raise EngineError(
             not_understood("SANY", done, "it reported neither an error nor the end of semantic processing")
         )
