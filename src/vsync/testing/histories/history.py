@@ -11,6 +11,7 @@ writer promises an end mark all the same, so that a report can say that the run 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
 import os
 import tempfile
@@ -20,7 +21,7 @@ from collections.abc import Hashable, Iterator
 from contextvars import ContextVar
 from pathlib import Path
 from typing import Any, Final, Literal, Self
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, ref
 
 import msgspec
 from attrs import define, field
@@ -109,6 +110,7 @@ class Operation:
             self.ok()
         elif self.outcome == "unknown" and isinstance(error, vsync.Refused):  # only this loads the node
             self.fail()
+        _SIMULATIONS.pop(self, None)
 
     def __str__(self) -> str:
         target = "" if self.key is None else f"{self.key}."
@@ -131,6 +133,16 @@ class Substep(Operation):
     """
 
     follows: int
+
+
+_SIMULATIONS: Final[WeakKeyDictionary[Operation, ref[asyncio.AbstractEventLoop]]] = WeakKeyDictionary()
+"""The event loop of each simulated operation, until that ends, or its ``with`` block does."""
+
+
+def is_in_flight(operation: Operation) -> bool:
+    """Whether an operation has not ended, and belongs to a simulation that is still running."""
+    loop = _SIMULATIONS[operation]() if operation in _SIMULATIONS else None
+    return loop is not None and not loop.is_closed()
 
 
 class SearchRun:
@@ -246,7 +258,11 @@ class History:
             self._write(record)
             if run := _SEARCH_RUN.get():
                 run.note(self, _as_key(key))
-            return self._begin(record)
+            operation = self._begin(record)
+            with contextlib.suppress(RuntimeError):  # no loop is running
+                if getattr(loop := asyncio.get_running_loop(), "is_virtual", False):
+                    _SIMULATIONS[operation] = ref(loop)
+            return operation
 
     def record(
         self, process: object, action: str, argument: Any = None, *, key: Hashable = None, result: Any = None
@@ -373,6 +389,7 @@ class History:
             record = _Complete(operation._id, _now(), outcome, recorded(result))
             self._write(record)
             self._end(operation, record)
+            _SIMULATIONS.pop(operation, None)
 
     def _end(self, operation: Operation, record: _Complete) -> None:
         operation.outcome, operation.result = record.outcome, record.result

@@ -9,7 +9,7 @@ from typing import Final, Literal
 
 from attrs import frozen
 
-from vsync.testing.histories.history import Operation
+from vsync.testing.histories.history import Operation, is_in_flight
 
 _OUTCOMES_SEEN: Final[ContextVar[set[str] | None]] = ContextVar("outcomes seen", default=None)
 """The value of the enclosing ``evidence_optional``, if there is one."""
@@ -71,12 +71,16 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
 
 
 def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
-    """Return undecided in place of "holds" if operations, with these actions if any, were tried and none succeeded."""
-    outcomes = {each.outcome for each in operations if not actions or each.action in actions}
+    """Return undecided in place of "holds" if operations, with these actions if any, were tried and none succeeded.
+
+    While one is in flight in a simulation, it is too early to say that.
+    """
+    tried = [each for each in operations if not actions or each.action in actions]
+    outcomes = {each.outcome for each in tried}
     seen = _OUTCOMES_SEEN.get()
     if seen is not None:
         seen.update(outcomes)
-    elif verdict and outcomes and "ok" not in outcomes:
+    elif verdict and outcomes and "ok" not in outcomes and not any(map(is_in_flight, tried)):
         reason = "the history has no operation that succeeded"
         return Verdict(property=verdict.property, status="undecided", reason=reason)
     return verdict
@@ -86,8 +90,8 @@ def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: 
 def evidence_optional() -> Iterator[set[str]]:
     """Let a history hold in which nothing has succeeded, for a caller to whom that is normal.
 
-    A ``NodesMachine``, for instance, checks its invariants while the first call is in flight, and it draws runs in
-    which the majority crashes before any call. Neither is a failure of the application.
+    A ``NodesMachine``, for instance, draws runs in which the majority crashes before any call. That is no failure of
+    the application.
 
     The block's value collects the outcomes of the operations that are checked, so that a caller can look for a success
     in all of its runs together.
