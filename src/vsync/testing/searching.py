@@ -62,10 +62,10 @@ def search(
     """Run an application many times under random faults, and raise the error of the first run that fails.
 
     In each run, nodes crash, lose power or are partitioned, one at a time. The ``state`` that members pass to ``join``
-    is compared at each view, and at the end among the members that have read the same events. An exception of ``main``
-    or ``at_end``, such as a failed ``assert``, fails the run too, except that ``Excluded`` restarts ``main``. If there
-    was nothing to check, a warning says so. A run does not wait for ``main`` to return. If none ever has, a line on
-    standard error says where they were waiting.
+    is compared at each view, and at the end where each two members had last read the same events. An exception of
+    ``main`` or ``at_end``, such as a failed ``assert``, fails the run too, except that ``Excluded`` restarts ``main``.
+    If there was nothing to check, a warning says so. A run does not wait for ``main`` to return. If none ever has, a
+    line on standard error says where they were waiting.
 
     A failing run is shrunk until no single fault can be left out, or for about 30 seconds of CPU time. It is saved in
     ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. The error has a timeline of its
@@ -124,6 +124,8 @@ def search(
     if not application.has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
+    if application.doubt:
+        warnings.warn(application.doubt, stacklevel=2)
     if application.outcomes and "ok" not in application.outcomes:
         remedy = "record each result with ok(), or raise seconds= if the calls need more time"
         warnings.warn(f"no operation has succeeded in any history that search checked: {remedy}", stacklevel=2)
@@ -232,6 +234,7 @@ class _Application:
     ) -> None:
         self.nodes = nodes
         self.has_compared = False
+        self.doubt = ""  # about the first two members that may differ
         self.outcomes: set[str] = set()  # of the operations in the histories that have passed
         self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
@@ -283,6 +286,7 @@ class _Application:
             self._longest_seconds = max(self._longest_seconds, cluster._timeline.seconds)
             comparison.at_rest()
             self.has_compared |= comparison.has_compared
+            self.doubt = self.doubt or comparison.doubt()
             cluster.crash(*cluster.numbers)
 
         scheduled = sum(outage.after + outage.duration for outage in schedule)

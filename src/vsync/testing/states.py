@@ -30,6 +30,7 @@ class Cause:
         update: The caller and the number of the request, if only its results are known to differ.
         joiner: The member that differs as soon as it has joined, if one does.
         changed_between: The names of the members that have changed what differs between two events.
+        shows_changes_between: Whether such a change would have been seen.
         is_only_order: Whether the states differ only in the order of their keys.
         fields: The first fields that differ after those events, each with its value at both members.
     """
@@ -44,12 +45,13 @@ class Cause:
     update: tuple[Address, int] | None = None
     joiner: Address | None = None
     changed_between: tuple[str, ...] = ()
+    shows_changes_between: bool = False
     is_only_order: bool = False
     fields: tuple[tuple[str, str, str], ...] = ()
 
 
 class ReplicasDiffer(AssertionError):
-    """Two members have different states at the same view, or after all messages were delivered.
+    """Two members have different states at the same view, or where they had last read the same events.
 
     Also raised if an update of a ``tools.Replicated`` item gives different results at two members.
 

@@ -53,7 +53,8 @@ def test_only_the_harmful_crossing_is_blamed(one, other, expected, save):
 def test_a_race_is_found_among_states_that_were_not_kept(monkeypatch):
     monkeypatch.setattr(trails, "KEPT_BYTES_MAX", 0)
     start = "n+=1 " * (trails.KEPT_MIN + 10)
-    assert blamed(f"{start} x=1 x=2 n+=1", f"{start} x=2 x=1 n+=1") == {"x=1", "x=2"}
+    end = "n+=1 " * trails.KEPT_LAST
+    assert blamed(f"{start} x=1 x=2 {end}", f"{start} x=2 x=1 {end}") == {"x=1", "x=2"}
 
 
 @pytest.mark.parametrize("wrap", [list, deque, lambda words: OrderedDict(enumerate(words))])

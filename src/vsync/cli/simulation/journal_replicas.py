@@ -10,7 +10,7 @@ from vsync.check.narration.steps import ToldStep
 from vsync.cli.simulation.journal_contents import Contents
 from vsync.node.node import Node
 from vsync.node.running import Main
-from vsync.testing.divergence.comparing import AT_REST
+from vsync.testing.divergence.comparing import AT_LAST_MEETING, AT_REST
 from vsync.testing.divergence.telling import divergence_of
 from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failures import summary_of
@@ -80,7 +80,8 @@ class ReplayedReplicas:
             self._comparison.trace_back(self.error)
             self.result, self.divergence = "failed", divergence_of(self.error, [*steps], with_values=with_bodies)
             return [*self._report(self.error, again)]
-        if AT_REST in recorded and not any(trails[1:] for trails in self._comparison.resting()):
+        compared = {meeting.when for meeting in self._comparison.last_meetings()}
+        if (AT_REST in recorded and AT_REST not in compared) or (AT_LAST_MEETING in recorded and not compared):
             self.result = "differs"
             return [Text("The replicas cannot be compared: no two have read the same events.", "yellow"), again]
         return [Text("The replicas agree in this replay.", "green")]

@@ -17,6 +17,7 @@ from vsync.testing.states import SHOWN_BYTES, Cause, ReplicasDiffer
 ROWS_MAX: Final = 8
 FIELDS_MAX: Final = 3
 AT_REST: Final = "after all messages were delivered,"
+AT_LAST_MEETING: Final = "where they had last read the same events,"
 
 
 class States:
@@ -72,6 +73,9 @@ def cause_at(location: Location, one: Trail, other: Trail) -> Cause | None:
     steps = [one.steps[place] for place, _ in location.culprits]
     if newer.view and not steps:
         return None
+    changed_between = location.changed_between
+    if not newer.view:  # the joiner may have a true copy of a state that has changed since its last event
+        changed_between = (older.process,) if older.after and are_equal(older.after, newer.state) else ()
     return Cause(
         members=(one.address, other.address),
         group=one.group,
@@ -81,7 +85,8 @@ def cause_at(location: Location, one: Trail, other: Trail) -> Cause | None:
         partners=tuple(read for place, _ in location.partners for read in one.steps[place].reads[:1]),
         event=steps[0].what if steps else "",
         joiner=None if newer.view else newer.address,
-        changed_between=location.changed_between,
+        changed_between=changed_between,
+        shows_changes_between=one.shows_changes_between and other.shows_changes_between,
         is_only_order=fields_of(one.state) == fields_of(other.state),
         fields=tuple(_first_fields(one.steps[location.differs[0]].state, other.steps[location.differs[1]].state)),
     )

@@ -1,4 +1,4 @@
-"""Tells when an application takes an event from a stream, which may be long after its delivery.
+"""Tells when an application takes an event from a stream, which may be long after its delivery, and when that fails.
 
 A stream has no hook for that, because each real message would pay for it. But all its readers pop their events from
 one list, which is replaced here.
@@ -29,6 +29,18 @@ def watch_reads(stream: Stream[Any], on_read: OnRead) -> None:
         events.watchers.append(on_read)
 
     vars(stream)["_take"] = take_and_watch
+
+
+def watch_failure(stream: Stream[Any], on_failure: Callable[[], None]) -> None:
+    """Call a function when the process of a stream fails, whether or not anybody still reads it."""
+    end = stream.end
+
+    def watch_and_end(failure: str = "") -> None:
+        if failure:
+            on_failure()
+        end(failure)
+
+    vars(stream)["end"] = watch_and_end
 
 
 class _Events(list[Any]):

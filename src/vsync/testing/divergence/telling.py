@@ -22,6 +22,8 @@ HIDDEN_INPUTS: Final = "on the time, on chance, on the member at which it runs, 
 NOT_DETERMINISTIC: Final = f"Look at the code that handles it. It may depend {HIDDEN_INPUTS}"
 QUERY: Final = "If a message is meant only to read, check that its handler does not change the state by accident."
 NOT_COPIED: Final = "Check that load() or restore() brings back all that was saved, and replaces what was there."
+LATE_WRITE: Final = "a handler leaves its write to another task, which makes it after an await"
+EARLY_WRITE: Final = "a sender applies its own update early"
 ONLY_ORDER: Final = "The states have the same values in another order. If that means nothing, sort them when you save."
 
 
@@ -39,7 +41,7 @@ def divergence_of(error: BaseException, steps: Sequence[ToldStep], *, with_value
     if cause.joiner:
         sentence = f"{name_of(cause.joiner)} joins, and then has another state than the others."
         places = [step for step in _views(cause.joiner, cause.group, steps) if step.source.view[1] > cause.view][:1]
-        advice = [NOT_COPIED]
+        advice = [] if cause.is_only_order else [NOT_COPIED]
     elif cause.have_crossed:
         sentence, advice = f"{both} deliver these messages in different orders.", [CROSSED, _remedy(places), QUERY]
     elif places and (partners := _messages(cause.partners, cause, steps)):
@@ -62,10 +64,13 @@ def divergence_of(error: BaseException, steps: Sequence[ToldStep], *, with_value
         places = [step for step in views if cause.event == f"installs view {step.source.view[1]}"]
     if cause.changed_between:
         advice = advice if cause.have_crossed else []
+        ways = f"{LATE_WRITE}, or {EARLY_WRITE}" if _has_changer_sent(cause, steps) else LATE_WRITE
         advice.append(
-            f"At {listed(sorted(cause.changed_between))}, the state also changes between two events, as when a sender "
-            "applies its own update early. Change it only where an event is read."
+            f"At {listed(sorted(cause.changed_between))}, the state changes between two events, as when {ways}. "
+            "Change it only where an event is read, before you ask for the next."
         )
+    elif not (cause.shows_changes_between or cause.have_crossed or cause.is_only_order or cause.update):
+        advice.append(f"Or the state changes between two events, as when {LATE_WRITE}.")
     if cause.is_only_order:
         advice.append(ONLY_ORDER)
     shown = [*places, *(step for deliveries in messages for step in (*_call_of(deliveries, steps), *deliveries))]
@@ -97,6 +102,12 @@ def _remedy(deliveries: Sequence[ToldStep]) -> str:
     if any(envelope_in(step.source.message.body) for step in deliveries):
         return 'Choose "abcast" where the item or the entry is declared or called, or make the updates commute.'
     return "Send them with abcast, or make their updates commute."
+
+
+def _has_changer_sent(cause: Cause, steps: Sequence[ToldStep]) -> bool:
+    """Whether a member whose state changes between events has sent anything to the group."""
+    calls = (step.source for step in steps if step.source.kind == "call" and step.source.process in cause.members)
+    return any(name_of(call.process) in cause.changed_between and cause.group in call.message.groups for call in calls)
 
 
 def _late_join(cause: Cause, places: Sequence[ToldStep], steps: Sequence[ToldStep]) -> Iterator[str]:

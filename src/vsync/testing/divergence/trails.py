@@ -13,7 +13,9 @@ from vsync.types import Address
 
 KEPT_MIN: Final = 500
 KEPT_BYTES_MAX: Final = 20_000_000
-"""A trail keeps its first states, and further ones up to this size. Of the rest it has digests, except for the last."""
+"""A trail keeps its first states, and further ones up to this size. Of the rest it has digests."""
+KEPT_LAST: Final = 50
+"""It keeps its last states too, since two busy members are compared a little before their ends."""
 
 
 class Digest(bytes):
@@ -40,6 +42,8 @@ class Trail:
 
     If the state has parts, ``differing_part`` takes two states, and returns the name of a part in which they differ and
     a function that shows that part of a state.
+
+    If it ``shows_changes_between`` events, ``after`` is the state at the next view, unless that is the last state.
     """
 
     process: str
@@ -48,13 +52,16 @@ class Trail:
     address: Address | None = None
     group: str = ""
     view: int = 0
+    shows_changes_between: bool = False
+    after: bytes | None = None
     _kept_bytes: int = field(default=0, init=False)
 
     def add(self, step: Step) -> None:
         """Record a step."""
         self._kept_bytes += len(step.state)
         if len(self.steps) > KEPT_MIN and self._kept_bytes > KEPT_BYTES_MAX:
-            self.steps[-1] = self.steps[-1]._replace(state=digest_of(self.state), before=None)
+            older = self.steps[-KEPT_LAST]
+            self.steps[-KEPT_LAST] = older._replace(state=digest_of(older.state), before=None)
         self.steps.append(step)
 
     @property

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import inspect
 from collections import Counter, defaultdict
@@ -15,12 +16,14 @@ from vsync.node.client.group import Group
 from vsync.node.client.state import transferable
 from vsync.node.node import Node
 from vsync.node.values.events import Event, State, View
-from vsync.testing.divergence.comparing import AT_REST, before_view, cause_at, compare, difference
+from vsync.testing.divergence.at_end import STOPPED_SECONDS, Ending, Meeting, doubts, last_meetings
+from vsync.testing.divergence.comparing import before_view, cause_at, compare, difference
 from vsync.testing.divergence.locating import locate
-from vsync.testing.divergence.reading import watch_reads
+from vsync.testing.divergence.reading import watch_failure, watch_reads
 from vsync.testing.divergence.trails import Step, Trail
 from vsync.testing.service_states import comparable, different_results, differing_part, name_of
 from vsync.testing.states import SHOWN_BYTES, Read, ReplicasDiffer, brief
+from vsync.testing.virtual_loop import PROCESS
 from vsync.tools.members.states import ServiceState, ToolStates
 from vsync.tools.request_text import body_text, value_text
 from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS, DifferentResults
@@ -35,7 +38,7 @@ class Comparison:
         self._arrivals: defaultdict[tuple[int, Address], list[Trail]] = defaultdict(list)  # by view and group
         self.members: dict[_WatchedGroup, None] = {}
         self.left: list[_WatchedGroup] = []  # those that have ended their ``join`` block without an error
-        self.has_compared = False
+        self.has_compared = False  # whether the states of two members have been
 
     def attach(self, node: Node, is_over: Callable[[], bool] = lambda: False) -> Node:
         """Watch the members of a process, and of all that it spawns. Call this in the task of its application.
@@ -51,12 +54,12 @@ class Comparison:
                 if state is None:
                     yield group
                     return
-                watched[group] = member = _WatchedGroup(group, state, self)
+                watched[group] = member = _WatchedGroup(group, state, self, is_over)
                 self.members[member] = None
                 try:
                     yield member
                     if not is_over():
-                        await member.note()
+                        await member.note_leaving()
                         self.left.append(member)
                 finally:
                     del watched[group]
@@ -75,35 +78,46 @@ class Comparison:
         ON_DIFFERENT_RESULTS.set(self._compare_results)
 
     def at_view(self, group: Address, view: int, trail: Trail) -> None:
-        """Compare a member that reaches a view with the first that did."""
+        """Compare a member that reaches a view with the first that did, or with the one whose state it has copied."""
         trails = self._arrivals[view, group]
         trails.append(trail)
-        if error := difference(trails[0], trail, before_view(view)):
+        self.has_compared |= len(trails) > 1
+        first = next((each for each in trails if each.after == trail.state), trails[0])
+        if error := difference(first, trail, before_view(view)):
             self.on_difference(error)
 
     def at_rest(self) -> None:
-        """Raise ``ReplicasDiffer`` unless the members that have read the same events agree."""
-        for first, *others in self.resting():
-            for other in others:
-                compare(first, other)
+        """Raise ``ReplicasDiffer`` unless each two members agree where they had last read the same events."""
+        for meeting in self.last_meetings():
+            self.has_compared = True
+            compare(*meeting)
 
-    def resting(self) -> list[list[Trail]]:
-        """Return the trails of each set of members that have read the same events in their last view, in any order."""
-        trails: defaultdict[object, list[Trail]] = defaultdict(list)
-        for member in (*self.members, *self.left):
-            if not member.current_event and member.has_read:
-                events = frozenset(member.read_in_view.items())
-                trails[member.address, member.view.number, events, member in self.members].append(member.trail)
-        return [*trails.values()]
+    def last_meetings(self) -> list[Meeting]:
+        """Return the points at which ``at_rest`` compares."""
+        return [*last_meetings(member.ending() for member in self._survivors())]
+
+    def doubt(self) -> str:
+        """Describe two members that differ after an event that is unfinished, if there are any."""
+        for one, other in doubts(member.ending(may_save=True) for member in self._survivors()):
+            return (
+                f"{one.process} and {other.process} have read the same events in {one.group!r} and have different "
+                "states, but search cannot tell whether both have applied their last event: to have that compared, "
+                "let both go on reading, or end their join blocks there"
+            )
+        return ""
 
     def differences(self) -> Iterator[ReplicasDiffer]:
         """Yield the error for each two members that differ, from the earliest view on."""
         points = [(before_view(view), trails) for (view, _), trails in sorted(self._arrivals.items())]
-        for when, trails in (*points, *((AT_REST, trails) for trails in self.resting())):
+        for when, trails in (*points, *((when, [one, other]) for one, other, when in self.last_meetings())):
             # A joiner may only have been given the state of a member that differs, so it comes last.
             for one, other in sorted(permutations(trails, 2), key=lambda pair: not (pair[0].view and pair[1].view)):
                 if error := difference(one, other, when):
                     yield error
+
+    def _survivors(self) -> list[_WatchedGroup]:
+        """A member that has failed may rightly have delivered its last ABCASTs in another order."""
+        return [member for member in dict.fromkeys((*self.members, *self.left)) if not member.has_failed]
 
     def trace_back(self, error: ReplicasDiffer) -> None:
         """If the members that have given different results have different states, blame what has caused those."""
@@ -145,16 +159,21 @@ class _WatchedEvents:
 class _WatchedGroup(Group):
     """A member whose state is recorded whenever it asks for the next event, as a joiner would get it."""
 
-    def __init__(self, group: Group, state: State, comparison: Comparison) -> None:
+    def __init__(self, group: Group, state: State, comparison: Comparison, is_over: Callable[[], bool]) -> None:
         vars(self).update(vars(group))
         self._state, self._comparison = transferable(state, group.name), comparison
         has_parts = isinstance(self._state, ServiceState)  # not if the service has its own ``save``
         self._service = state.member if isinstance(state, ToolStates) and has_parts else None
         self.trail = Trail(name_of(self.me), [], differing_part if self._service else None, self.me, self.name)
         self.current_event = f"calls join({value_text(self.name)})"
-        self.has_read = False
         self.is_merged = False  # whether its last event was read through ``Node.events``
-        self.read_in_view: Counter[object] = Counter()
+        self._is_over = is_over
+        self._trails: dict[int, Trail] = {}  # by view
+        self._has_left = self._was_excluded = False
+        self._simulated = PROCESS.get()  # None in a replay
+        self._last_step: Step | None = None  # the unfinished one with which it has left
+        self._read_at = 0.0  # when it got the current event
+        self._copies: Counter[object] = Counter()  # of each message in this view
         self._has_own_state = self._membership.brought_state
         self._reads: list[Read] = []  # the messages of the current event
         self._before: bytes | None = None
@@ -163,19 +182,52 @@ class _WatchedGroup(Group):
             isinstance(state, ToolStates) or self._state.has_chunks or inspect.iscoroutinefunction(state.save)
         )
         self._save_at_once = state.save if is_plain else None
+        self.trail.shows_changes_between = is_plain
         watch_reads(self._membership, self._count_message)
+        watch_failure(self._membership, self._note_failure)
 
     def __aiter__(self) -> _WatchedGroup:
         return self
 
+    @property
+    def has_failed(self) -> bool:
+        """Whether its process was excluded or killed while it was a member. Its task may outlast that."""
+        return self._was_excluded or bool(self._simulated and self._simulated.is_killed and not self._has_left)
+
     async def note(self) -> None:
         """Record the state after the last event."""
         if self.current_event:
-            saved = await self._state.save_whole()
-            state = comparable(self._service, saved) if self._service else saved
-            more = f" and {len(self._reads) - 1} more" if self._reads[1:] else ""
-            self.trail.add(Step(self.current_event + more, state, tuple(self._reads), self._before))
-            self.current_event, self._reads, self._before = "", [], None
+            self.trail.add(await self._end_step())
+
+    async def note_leaving(self) -> None:
+        """Record the state with which the member ends its ``join`` block."""
+        self._last_step = await self._end_step() if self.current_event else None
+        self._has_left = not self.has_failed
+
+    def ending(self, *, may_save: bool = False) -> Ending:
+        """Return what it has read. If this ``may_save``, that includes an event that it has held for a long time."""
+        last = self._last_step
+        if may_save and self.current_event and self._save_at_once and _now() - self._read_at >= STOPPED_SECONDS:
+            with contextlib.suppress(Exception):  # ``save`` need not work in the middle of an event
+                saved = self._save_at_once()
+                last = self._step(saved) if isinstance(saved, bytes) else None
+        is_resting = not (last or self.current_event)
+        return Ending(
+            group=self.address, trails=self._trails, last=last, has_left=self._has_left, is_resting=is_resting
+        )
+
+    async def _end_step(self) -> Step:
+        saved = await self._state.save_whole()
+        step = self._step(comparable(self._service, saved) if self._service else saved)
+        self.current_event, self._reads, self._before = "", [], None
+        return step
+
+    def _step(self, state: bytes) -> Step:
+        more = f" and {len(self._reads) - 1} more" if self._reads[1:] else ""
+        return Step(self.current_event + more, state, tuple(self._reads), self._before)
+
+    def _note_failure(self) -> None:
+        self._was_excluded |= not self._is_over()
 
     async def __anext__(self) -> Event:
         await self.note()
@@ -186,15 +238,16 @@ class _WatchedGroup(Group):
 
     def observe(self, event: Event) -> None:
         """Note the event that the application is about to get. At a view, compare the state that it has reached."""
-        self.has_read = self._comparison.has_compared = True
+        self._read_at = _now()
         if self._save_at_once and self.trail.steps:
             saved = self._save_at_once()
             self._before = saved if isinstance(saved, bytes) and saved != self.trail.state else None
         if isinstance(event, View):
+            self.trail.after = self._before
             if not self._has_own_state and self.trail.steps:  # ``Node.events`` notes none before the first view
                 self._comparison.at_view(self.address, event.number, self.trail)
-            self.trail = evolve(self.trail, steps=[], view=event.number)
-            self.read_in_view, self.current_event = Counter(), f"installs view {event.number}"
+            self._trails[event.number] = self.trail = evolve(self.trail, steps=[], view=event.number, after=None)
+            self._copies, self.current_event = Counter(), f"installs view {event.number}"
             self._has_own_state &= event.rank > 0
         elif self._reads:
             # These are the words of the timeline, so that a user can search for them there.
@@ -204,10 +257,15 @@ class _WatchedGroup(Group):
             )
         else:
             self.current_event = brief(event)
-            self.read_in_view[self.current_event] += 1
 
     def _count_message(self, event: Any, body: bytes | None) -> None:
         if body is not None:
             key = event.sender, body_text(body)
-            self.read_in_view[key] += 1
-            self._reads.append(Read(*key, self.read_in_view[key]))
+            self._copies[key] += 1
+            self._reads.append(Read(*key, self._copies[key]))
+
+
+def _now() -> float:
+    """Read the clock past the hooks of a journal, which would record the reading as one of the application."""
+    loop = asyncio.get_running_loop()
+    return type(loop).time(loop)
