@@ -33,6 +33,9 @@ GOOD = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
         ("\N{NO-BREAK SPACE}Other", "TLC would skip all that follows '\\xa0'"),
         ('CONSTANT Name = "open\nINVARIANT Other', "TLC would skip all that follows '\"'"),
         ("CONSTANT Limit = 5", "both Limit = 2 and Limit = 5"),
+        ("ALIAS Shown\nINVARIENT Other", "line 5: INVARIENT belongs to no section of the configuration: did you mean"),
+        ("CHECK_DEADLOCK", "nothing follows CHECK_DEADLOCK"),
+        ("CONSTANT Spare = 1 + 2", "+ belongs to no section"),
         ("TYPE Small", "a section TYPE, which TLC ignores"),
     ],
 )

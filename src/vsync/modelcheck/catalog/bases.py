@@ -17,7 +17,6 @@ Spec: each `models.toml` below `spec/`.
 
 import atexit
 import difflib
-import re
 import shutil
 import tempfile
 import threading
@@ -141,7 +140,7 @@ def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Config
     own = {key: value for key, value in table.items() if key in SECTIONS}
     replacing = list(_entries(name, own, ""))
     stated = [*replacing, *_entries(name, table.get("add", {}), "add.")]
-    refuse_ignored_in("\n".join(line for section, entries in stated for line in (section, *entries)), name)
+    refuse_ignored_in("\n".join(line for section, entries in stated if entries for line in (section, *entries)), name)
     sections |= {section: () for section, _ in replacing}
     for section, entries in stated:
         if section == CONSTANTS:
@@ -169,8 +168,8 @@ def _entries(name: str, keys: object, prefix: str) -> Iterator[tuple[str, list[s
 
 
 def _assignments(name: str, entry: str) -> dict[str, str]:
-    found = assignments_in(without_comments(entry))
-    if not found or not re.match(r"\s*\w+(\(.*\))?\s*(=|<-)", entry) or {"= ", "<- "} & {*found.values()}:
+    found = assignments_in(entry)
+    if not found:
         raise InputError(f"{name}: cannot read {entry!r} in CONSTANTS: write `Name = value` or `Name <- Definition`")
     return found
 

@@ -65,7 +65,7 @@ from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
-from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
+from vsync.modelcheck.tla.configurations import Configuration, Listed, names_a_module, text_of
 from vsync.modelcheck.tla.settable import declared_in, settable_names
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used, resolve
@@ -259,7 +259,8 @@ def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
     replaced = [key for key in given if given[key].startswith("<-") and "!" not in key and resolve(modules, root, key)]
     for key in (*model.new_constants, *replaced):
         scope, _, name = key.partition("(")[0].rpartition("!")
-        if name in settable(scope or root):
+        is_of_instance = scope and not names_a_module(given[key]) and resolve(modules, root, f"{scope}!{name}")
+        if is_of_instance or name in settable(scope or root):
             continue
         owner = next((each for each, module in modules.items() if name in declared_in(module.plain)), None)
         if owner is None:

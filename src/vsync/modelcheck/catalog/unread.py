@@ -61,7 +61,7 @@ def unlisted_configurations(models: Sequence[Model], directory: Path | None = No
     listed = {path.resolve() for path in {model.configured_in for model in models}}
     beside = {path for folder in {model.folder for model in models} for path in folder.glob("*.cfg")}
     elsewhere = set(_files_below(directory, "*.cfg")) - beside if directory else set()
-    for_tlc = {path for path in elsewhere if Configuration.read(path).sections}  # unlike a setup.cfg
+    for_tlc = {path for path in elsewhere if Configuration.read(path).text()}  # unlike a setup.cfg
     unlisted = (path for path in sorted(beside | for_tlc) if path.resolve() not in listed)
     return edited(path for path in unlisted if not _is_export(path, models))
 

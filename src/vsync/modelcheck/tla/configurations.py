@@ -1,7 +1,8 @@
 """Reads and writes TLC configurations (`.cfg`): the values of the constants, and the properties to check.
 
-A configuration has sections, each opened by a word such as INVARIANTS. Values are kept as text. TLC reports what is
-wrong with a configuration, except for the parts that it skips in silence, which `refuse_ignored` looks for.
+A configuration has sections, each opened by a word such as INVARIANTS. It is divided into them by TLC's grammar, in
+which such a word may also be a name or a value, as in `Kinds = {DATA, VIEW}`. Values are kept as text, and TLC reports
+what is wrong within them. `refuse_ignored` looks for the parts that TLC or vsync would skip in silence.
 
 Order is preserved, because it can change the result of a run. Of several invariants that are false in a state, TLC
 names the first. It also sorts strings and model values by their first mention, which decides each CHOOSE and each
@@ -10,10 +11,11 @@ random run.
 The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 """
 
+import difflib
 import re
 import textwrap
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, Self
 
@@ -34,9 +36,16 @@ SECTIONS: Final = {
 }
 """For each word that opens a section, the name of that section. TLC treats singular and plural alike."""
 
+_OF_ONE_NAME: Final = frozenset(
+    ("INIT", "NEXT", "SPECIFICATION", "SYMMETRY", "VIEW", "ALIAS", "CHECK_DEADLOCK", "_PERIODIC", "_RL_REWARD")
+)
+"""The sections that consist of the next word, whatever that is. The others end before a word that opens a section."""
+_STRAY: Final = ""
+"""In place of the name of a section, for words that belong to none."""
+
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
-_WORD: Final = re.compile(rf'{_STRING}|[^\s,"]+')
-_ASSIGNMENT: Final = re.compile(rf"{_STRING}|\b(?P<name>\w+(?:\([^()]*\))?)\s*(?P<sign>=|<-)")
+_OPERATOR: Final = r"\((?:[-+./]|\\X)\)|(?:(?!<-)[-+*/\\<>=~&|^%$#@:.])+"
+_TOKEN: Final = re.compile(rf"{_STRING}|<-|\\?\w+|{_OPERATOR}|\S")
 _END_FOR_TLC: Final = re.compile(r'"(?:[^"\\\n]|\\[ntrf"\\])*"|(?P<stray>[";?`]|[^ -~\t\r\n])')
 """A string, or a character that TLC takes for the end of the file."""
 
@@ -63,14 +72,13 @@ class Configuration:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Returns the configuration that a text states."""
+        """Returns the configuration that a text states, without words that belong to no section."""
         constants: dict[str, str] = {}
         sections: dict[str, tuple[str, ...]] = {}
-        for section, body, _ in _sections(text):
-            if section == CONSTANTS:
-                constants |= assignments_in(body)
-            elif names := _WORD.findall(body):
-                sections[section] = (*sections.get(section, ()), *names)
+        for section in _sections(text):
+            constants.update(section.assignments)
+            if section.name != _STRAY and section.names:
+                sections[section.name] = (*sections.get(section.name, ()), *section.names)
         return cls(constants=constants, sections=sections)
 
     @classmethod
@@ -105,7 +113,7 @@ class Configuration:
     def replacements(self) -> dict[str, str]:
         """The definitions that are replaced, each with the name of its replacement."""
         replaced = {name: given for name, given in self.constants.items() if given.startswith("<-")}
-        return {_unqualified(name): re.split(r"\W", given)[-1] for name, given in replaced.items()}
+        return {name.rpartition("!")[2]: re.split(r"\W", given)[-1] for name, given in replaced.items()}
 
     @property
     def valued(self) -> tuple[str, ...]:
@@ -122,36 +130,57 @@ class Configuration:
     def text(self) -> str:
         """Returns the text of a `.cfg` file with this content."""
         lines = [CONSTANTS] if self.constants else []
-        lines += [f"    {_unqualified(name)} {given}" for name, given in self.constants.items()]
+        for key, given in self.constants.items():
+            lines.append(f"    {key.partition('!')[2] if names_a_module(given) else key} {given}")
         for section, names in self.sections.items():
             lines += textwrap.wrap(" ".join((section, *names)), 100, subsequent_indent="    ", break_long_words=False)
         return "".join(f"{line}\n" for line in lines)
 
 
 def assignments_in(text: str) -> dict[str, str]:
-    """Returns what a text such as `Limit = 3  Send <- Drop` gives to each name: `= 3` and `<- Drop`."""
-    return dict(_assignments(text))
+    """Returns what a text such as `Limit = 3  Send <- Drop` gives to each name: `= 3` and `<- Drop`.
+
+    It returns nothing if the text has anything else.
+    """
+    first, *others = _sections(f"{CONSTANTS} {text}")
+    return {} if others else dict(first.assignments)
+
+
+def names_a_module(given: str) -> bool:
+    """Whether what is given to a name applies in one module, as `<- [Lease] Reported` does."""
+    return re.match(r"\S+ \[ ?\w+ ?\]", given) is not None
 
 
 def refuse_ignored(config: Path) -> None:
-    """Raises InputError if TLC would skip a part of a configuration, and give a verdict on the rest."""
+    """Raises InputError if a part of a configuration would be skipped, and the verdict be on the rest."""
     refuse_ignored_in(text_of(config), config)
 
 
 def refuse_ignored_in(text: str, config: Path | str) -> None:
     """Like `refuse_ignored`, for a text. `config` is its file, or the name of the model whose table states it."""
+
+    def place(offset: int) -> str:
+        line = text.count("\n", 0, offset) + 1
+        return f"{config}, line {line}" if isinstance(config, Path) else config
+
     plain = without_comments(f"{text}\n*)")
     if not plain.endswith("*)"):
         raise InputError(f"{config} has a comment that never ends, so TLC would skip the rest: close it with *)")
     if stray := next((each for each in _END_FOR_TLC.finditer(plain) if each["stray"]), None):
-        line = plain.count("\n", 0, stray.start()) + 1
-        place = f"{config}, line {line}" if isinstance(config, Path) else config
-        raise InputError(f"{place}: TLC would skip all that follows {stray[0]!r}: remove the character")
+        raise InputError(f"{place(stray.start())}: TLC would skip all that follows {stray[0]!r}: remove the character")
     given: dict[str, str] = {}
-    for section, body, _ in _sections(text):
-        if section in ("TYPE", "TYPE_CONSTRAINT"):
-            raise InputError(f"{config} has a section {section}, which TLC ignores: use INVARIANT or CONSTRAINT")
-        for name, value in _assignments(body) if section == CONSTANTS else ():
+    for section in _sections(text):
+        if section.name == _STRAY:
+            word = section.text.split()[0]
+            near = difflib.get_close_matches(word.upper(), SECTIONS, n=1, cutoff=0.75)
+            usual = "open a section here, or under CONSTANTS write `Name = value` or `Name <- Definition`"
+            hint = f"did you mean {near[0]}?" if near else usual
+            raise InputError(f"{place(section.start)}: {word} belongs to no section of the configuration: {hint}")
+        if section.name in ("TYPE", "TYPE_CONSTRAINT"):
+            raise InputError(f"{config} has a section {section.name}, which TLC ignores: use INVARIANT or CONSTRAINT")
+        if section.name in _OF_ONE_NAME and not section.names:
+            raise InputError(f"{place(section.start)}: nothing follows {section.name}: complete or remove it")
+        for name, value in section.assignments:
             if given.setdefault(name, value) != value:
                 raise InputError(f"{config} has both {name} {given[name]} and {name} {value}: remove one of them")
 
@@ -186,7 +215,7 @@ def specified_by(config: Path) -> str:
 
 def constants_of(config: Path) -> str:
     """Returns the text of the sections of `config` with the values of the constants."""
-    return "".join(f"{CONSTANTS}{body}\n" for section, body, _ in _sections(text_of(config)) if section == CONSTANTS)
+    return "".join(f"{section.text}\n" for section in _sections(text_of(config)) if section.name == CONSTANTS)
 
 
 def with_only_property(text: str, name: str) -> str:
@@ -196,34 +225,86 @@ def with_only_property(text: str, name: str) -> str:
 
 def without_sections(text: str, *names: str) -> str:
     """Returns the text of a configuration without these sections. All else stays on its line."""
-    for section, _, (start, end) in reversed(list(_sections(text))):
-        if section in names:
-            text = text[:start] + "\n" * text.count("\n", start, end) + text[end:]
+    for section in reversed(list(_sections(text))):
+        if section.name in names:
+            text = text[: section.start] + "\n" * section.text.count("\n") + text[section.start + len(section.text) :]
     return text
 
 
-def _assignments(text: str) -> Iterator[tuple[str, str]]:
-    found = [each for each in _ASSIGNMENT.finditer(text) if each["name"]]
-    ends = [*(each.start() for each in found), len(text)][1:]
-    for each, end in zip(found, ends, strict=True):
-        value = _on_one_line(text[each.end() : end])
-        module = re.match(r"\[ ?(\w+) ?\]", value)
-        yield f"{module[1]}!{each['name']}" if module else each["name"], f"{each['sign']} {value}"
+# ------------------------------------------------------------------------------------------------------ the grammar
 
 
-def _unqualified(name: str) -> str:
-    return name.rpartition("!")[2]
+@attrs.frozen(kw_only=True)
+class _Section:
+    """A section. Its `text` has no comments, and runs from the offset `start` to the next section."""
+
+    name: str
+    start: int
+    text: str
+    names: tuple[str, ...]
+    assignments: tuple[tuple[str, str], ...]
+
+
+def _sections(text: str) -> Iterator[_Section]:
+    """Yields the sections of a configuration, which together have all of its words."""
+    plain = without_comments(text)
+    tokens = list(_TOKEN.finditer(plain))
+    words, offsets = [token[0] for token in tokens], [*(token.start() for token in tokens), len(plain)]
+    first = 0
+    while first < len(words):
+        name, end = SECTIONS.get(words[first], _STRAY), first + 1
+        assignments = []
+        if name in _OF_ONE_NAME:
+            end = min(first + 2, len(words))
+        elif name == CONSTANTS:
+            while found := _assignment(words, end):
+                sign, after = found
+                key = plain[offsets[end] : offsets[sign]].strip()
+                given = f"{words[sign]} {_on_one_line(plain[offsets[sign + 1] : offsets[after]])}"
+                assignments.append((f"{words[sign + 2]}!{key}" if names_a_module(given) else key, given))
+                end = after
+        else:
+            while end < len(words) and words[end] not in SECTIONS:
+                end += 1
+        names = () if name == CONSTANTS else tuple(word for word in words[first + 1 : end] if word != ",")
+        start = offsets[first]
+        yield _Section(
+            name=name, start=start, text=plain[start : offsets[end]], names=names, assignments=tuple(assignments)
+        )
+        first = end
+
+
+def _assignment(words: Sequence[str], first: int) -> tuple[int, int] | None:
+    """Returns the index of the sign of the assignment that begins at `first`, and that of the next word after it.
+
+    An assignment is `Name {! Name} [(arguments)]`, then `=` or `<-`, then perhaps `[Module]`, and one value.
+    """
+
+    def word(index: int) -> str:
+        return words[index] if index < len(words) else ""
+
+    sign = first + 1
+    while word(sign) == "!":
+        sign += 2
+    if word(sign) == "(":
+        sign = _after_value(words, sign)
+    if word(first) in SECTIONS or word(sign) not in ("=", "<-"):
+        return None
+    has_module = (word(sign + 1), word(sign + 3)) == ("[", "]")
+    after = _after_value(words, sign + 4 if has_module else sign + 1)
+    return (sign, after) if after <= len(words) else None
+
+
+def _after_value(words: Sequence[str], first: int) -> int:
+    """Returns the index after one word, or after all within its brackets. If the words end before, it is too large."""
+    depth = 0
+    for index in range(first, len(words)):
+        depth += (words[index] in ("{", "(", "[")) - (words[index] in ("}", ")", "]"))
+        if depth <= 0:
+            return index + 1
+    return len(words) + 1
 
 
 def _on_one_line(value: str) -> str:
     """Returns a value with single spaces between its words. Strings stay as they are."""
     return re.sub(rf"({_STRING})|\s+", lambda found: found[1] or " ", value).strip()
-
-
-def _sections(text: str) -> Iterator[tuple[str, str, tuple[int, int]]]:
-    """Yields each section of a configuration: its name, its body without comments, and its position in the text."""
-    plain = without_comments(text)
-    openers = [word for word in _WORD.finditer(plain) if word[0] in SECTIONS]
-    ends = [*(word.start() for word in openers), len(plain)][1:]
-    for word, end in zip(openers, ends, strict=True):
-        yield SECTIONS[word[0]], plain[word.end() : end], (word.start(), end)
