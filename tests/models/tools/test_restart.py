@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from support.node_clusters import until
-from vsync import tools
+from vsync import Refused, tools
 from vsync.node.durability.joins import Fate, fate_of, replacing
 from vsync.node.durability.marks import Known, Mark, restarted
 from vsync.node.net.peers import Peers
@@ -195,3 +195,40 @@ def test_a_member_reports_the_updates_that_a_rolled_back_disk_has_lost():
 
     with pytest.raises(tools.StorageError, match="lost the updates that were acknowledged since that copy"):
         run(script)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("copy_comes_after", [0, 0.1])
+def test_only_the_best_log_at_a_node_restarts_the_service(nodes, copy_comes_after, tmp_path):
+    """A second copy of the application has an empty directory, and comes to the lobby before or after the member."""
+    outages, totals = [], {}
+
+    async def member(node, name, directory=""):
+        total = tools.Replicated(service := tools.Service(node, "till"), "total", Total)
+        tools.Recovery(service, directory)
+        with contextlib.suppress(Refused):
+            async with service:
+                totals[name] = await total.update(7 if name == 1 and not outages else 0)
+                await service.serve()
+
+    async def copy(node):
+        await asyncio.sleep(copy_comes_after)
+        async with node.spawn() as other:
+            await member(other, "copy", tmp_path)
+
+    async def main(node):
+        await node.ready()
+        async with asyncio.TaskGroup() as tasks:
+            if outages and node.number == 1:
+                tasks.create_task(copy(node))
+            await asyncio.sleep(0.05 if node.number == 1 else 0.5)
+            await member(node, node.number)
+
+    async def faults(cluster):
+        await asyncio.sleep(3)
+        cluster.crash(*cluster.nodes, power=False)
+        outages.append(totals.clear())
+        cluster.start(*range(1, nodes + 1))
+
+    simulate(main, nodes=nodes, faults=faults, directories=True, seconds=10)
+    assert totals == dict.fromkeys(range(1, nodes + 1), 7)

@@ -166,11 +166,17 @@ def is_new(marks: Marks, known: Known) -> bool:
 
 def usable(survey: Survey) -> Marks:
     """Take the logs from before a restore for empty ones. They belong to another history, however long they are."""
-    marks = dict(survey.marks)
-    for node, mark in survey.marks.items():
-        if mark.starts < survey.known.era and not mark.is_restored:
-            marks[node] = Mark()
-    return marks
+    return {node: Mark() if is_foreign(mark, survey.known) else mark for node, mark in survey.marks.items()}
+
+
+def is_foreign(mark: Mark, known: Known) -> bool:
+    """Whether a log is from before a restore."""
+    return mark.starts < known.era and not mark.is_restored
+
+
+def worth(mark: Mark, known: Known) -> tuple[object, ...]:
+    """What is compared to choose among the logs at one node. An empty log that replaces a damaged one has its say."""
+    return not is_foreign(mark, known), mark.reach, not mark.may_be_short, mark.replaces_damaged
 
 
 def undamaged_of(marks: Marks) -> list[str]:

@@ -33,6 +33,7 @@ SWITCHES: Final = {
     "a session visits its services in the background": "0.8.0",
     "a join waits for the withdrawal of a successor": "0.9.0",
     "a member takes the time from another before it answers for it": "0.9.0",
+    "a service restarts only from the log that was surveyed": "0.9.0",
 }
 """For each change, the first release that has it."""
 
