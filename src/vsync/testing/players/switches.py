@@ -34,6 +34,7 @@ SWITCHES: Final = {
     "a join waits for the withdrawal of a successor": "0.9.0",
     "a member takes the time from another before it answers for it": "0.9.0",
     "a service restarts only from the log that was surveyed": "0.9.0",
+    "the blocks that show one status share its group": "0.9.0",
 }
 """For each change, the first release that has it."""
 

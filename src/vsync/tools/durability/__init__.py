@@ -14,6 +14,7 @@ writes updates in batches, and lets its replies go only after the write. Begin w
   damaged, or is ahead of the group.
 - ``health``: a member that is slow, hung or flapping leaves and returns, by ``vsync.node.durability.sickness``.
 - ``waiting_clients``: the clients at a flapping node share its probation.
+- ``status_groups``: the groups by which the nodes' status shows a sick member, a full disk or too few members.
 - ``driver``: gives the state machine the list of nodes and the watermarks, and carries out its effects.
 - ``lobby``: the wait for a restart.
 - ``coverage``: asks whether all members have logged a view, so that updates can be acknowledged in it.
