@@ -248,6 +248,29 @@ async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_le
                 pass
 
 
+@pytest.mark.parametrize("before", ["", "sesame"])
+@cluster_test(worlds=("virtual",))
+async def test_a_check_is_added_member_by_member(live: Live, before: str) -> None:
+    """The service may have had the credentials, or have been open. Afterwards only the check lets anybody in."""
+
+    def build(service: Service) -> None:
+        tools.check_joins(service, lambda process, credentials: credentials == "sesame")
+
+    nodes, members = await live.start(), []
+    for node in nodes:
+        members.append(serving(await node.spawn().__aenter__(), lambda service: None, credentials=before))
+        await until(lambda: members[-1].is_open)
+    for old in members:
+        old.stop()
+        await old.task
+        new = serving(old.node, build, credentials="sesame")
+        await until(lambda new=new: new.is_open)
+    assert len(new.members) == 3
+    for tool, credentials in (build, ""), (build, "guess"), (lambda service: None, before):
+        with pytest.raises(vsync.WrongCredentials):
+            await serving(nodes[0], tool, credentials=credentials).task
+
+
 @cluster_test(1, worlds=("virtual",))
 async def test_an_admission_is_for_one_join(live: Live) -> None:
     """The group is older than the check, so its credentials keep nobody out."""

@@ -35,6 +35,7 @@ SWITCHES: Final = {
     "a member takes the time from another before it answers for it": "0.9.0",
     "a service restarts only from the log that was surveyed": "0.9.0",
     "the blocks that show one status share its group": "0.9.0",
+    "a joiner tries the empty credentials": "0.9.0",
 }
 """For each change, the first release that has it."""
 
