@@ -314,3 +314,31 @@ async def test_a_member_can_change_the_setting_by_which_its_filter_refuses_every
         await remote.set("open")
     await a.tool.set("open")
     assert await remote.get() == "open"
+
+
+@pytest.mark.parametrize(
+    ("use", "nodes", "logged"),
+    [("scan", 1, False), ("scan", 3, False), ("read", 1, True), ("read", 3, True), ("lock in a session", 3, False)],
+)
+def test_a_member_takes_its_own_locks_right_after_the_start(use: str, nodes: int, logged: bool) -> None:
+    """The members start together, so none has announced itself, and the filter refuses everything from the outset."""
+
+    async def main(node):
+        tool = tools_of(service := Service(node, "s"))
+        service.filter(lambda request: False)
+        if logged:
+            tools.Recovery(service)
+        async with service:
+            if use == "lock in a session":
+                async with tools.Session(node) as session, tool.locks.hold("x", session=session):
+                    pass
+            else:
+                async with tool.store.transaction() as transaction:
+                    await (transaction.scan() if use == "scan" else transaction.get("k"))
+            done.add(node.number)
+            await service.serve()
+
+    for seed in range(2):
+        done = set()
+        simulate(main, nodes=nodes, seed=seed, directories=logged, seconds=3)
+        assert len(done) == nodes

@@ -36,6 +36,7 @@ SWITCHES: Final = {
     "a service restarts only from the log that was surveyed": "0.9.0",
     "the blocks that show one status share its group": "0.9.0",
     "a joiner tries the empty credentials": "0.9.0",
+    "a member repeats its request once the new rules are confirmed": "0.9.0",
 }
 """For each change, the first release that has it."""
 
