@@ -6,6 +6,7 @@ import os
 
 import pytest
 
+from vsync.node.storage.atomic import new_directory
 from vsync.node.storage.database import Database
 from vsync.testing.virtual_loop import VirtualLoop
 
@@ -30,3 +31,17 @@ def test_a_database_syncs_unless_time_is_virtual(tmp_path, monkeypatch, new_loop
     else:
         check()
     assert bool(synced) == (mode == FULL)
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows cannot sync a directory")
+@pytest.mark.parametrize("maker", ["database", "restore"])
+def test_each_new_directory_is_synced_into_its_parent(tmp_path, monkeypatch, maker):
+    """Otherwise a power failure could take it away, with all that was synced in it."""
+    synced, directory = set(), tmp_path / "a" / "b" / "c"
+    monkeypatch.setattr(os, "fsync", lambda descriptor: synced.add(os.fstat(descriptor).st_ino))
+    if maker == "database":
+        Database(directory / "file.sqlite", "test", 1).close()
+    else:
+        with new_directory(directory):
+            pass
+    assert synced >= {each.stat().st_ino for each in directory.parents[:3]}

@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from vsync.folders import OF_THE_VOLUME
-from vsync.node.storage.database import RESTORING, StorageError, sync_directory
+from vsync.node.storage.database import RESTORING, StorageError, make_directories, sync_directory
 from vsync.node.storage.file_locks import InUseError, directory_lock
 
 
@@ -47,7 +47,7 @@ def new_directory(path: Path) -> Iterator[Path]:
     with _failures(path):
         if not (real := Path(os.path.realpath(path))).exists():
             with contextlib.suppress(FileExistsError):  # if that is a file, the next step says so
-                real.parent.mkdir(parents=True, exist_ok=True)
+                make_directories(real.parent)
             with replacing(path) as partial:
                 partial.mkdir(mode=0o700)
                 yield partial

@@ -217,6 +217,14 @@ def check_restore_finished(directory: Path) -> None:
         )
 
 
+def make_directories(directory: Path) -> None:
+    """Make a directory and those above it, as far as they are missing, so that they survive a power failure."""
+    missing = [each for each in (directory, *directory.parents) if not each.exists()]
+    directory.mkdir(parents=True, exist_ok=True)
+    for each in missing:
+        sync_directory(each.parent)
+
+
 def sync_directory(directory: Path) -> None:
     """Make the entries of a directory durable, where that is possible.
 
@@ -307,7 +315,7 @@ def _suffixes_at(path: Path) -> list[str]:
 
 def _create(path: Path) -> None:
     """Make an empty file if there is none. SQLite gives its other files the mode of this one."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_directories(path.parent)
     if integrity.has_remains(path) and not path.exists():
         remains = " and ".join(path.name + suffix for suffix in _suffixes_at(path))
         raise DamagedError(f"{path} is missing: put it back, or if it was removed on purpose, remove {remains} too")
