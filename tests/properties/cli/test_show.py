@@ -53,3 +53,12 @@ def test_a_notebook_marks_the_same_events(screen, tmp_path, name) -> None:
 def test_the_current_folder_is_refused_like_any_other(screen) -> None:
     assert screen("show", ".") == 2
     assert "internal error" not in screen.err
+
+
+@pytest.mark.parametrize(("status", "is_counterexample"), [(None, True), ("violation", True), ("passed", False)])
+def test_a_run_of_a_model_that_has_passed_is_no_counterexample(vsync, tmp_path, status, is_counterexample) -> None:
+    """Quint writes the runs of its tests in the format of Apalache's counterexamples."""
+    path = tmp_path / "run.itf.json"
+    path.write_text(json.dumps({"#meta": {"status": status}, "vars": ["x"], "states": [{"x": 0}, {"x": 1}]}))
+    assert vsync("show", path, "-o", tmp_path / "run.svg") == 0
+    assert ("A counterexample" in vsync.out + (tmp_path / "run.svg").read_text(encoding="utf-8")) == is_counterexample

@@ -12,6 +12,7 @@ Spec: VSProperties, VSGroups.
 
 import argparse
 import contextlib
+import json
 import sys
 import tempfile
 from bisect import bisect
@@ -69,6 +70,8 @@ DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "
     "violation are marked and explained. The page is a single file that works offline, and can play the run."
 )
+ITF_FAILURES = (None, "violation", "failed")
+"""The statuses of a counterexample. Apalache writes none, but Quint also writes runs that have passed."""
 ITF_BYTES_MAX = 64 << 20
 EXIT_CODES = {
     0: "the diagram was written, and no guarantee is violated",
@@ -131,7 +134,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.results_to_messages()
     requested = [] if arguments.guarantee is None else [arguments.guarantee]
     is_itf = arguments.file.lower().endswith(".itf.json")
-    with (_from_itf if is_itf else rereadable)(arguments.file) as path:
+    with _as_trace(arguments.file, is_itf=is_itf) as (path, status):
         loaded = FileCheck(path, check_options(arguments, None, requested))
         record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
@@ -158,12 +161,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
     is_clean = check_result.accepted and not check_result.conflicts  # a part of a run is worth drawing, too
-    holds = is_clean and not (failure or rule) and not is_itf
+    is_counterexample = is_itf and status in ITF_FAILURES
+    holds = is_clean and not (failure or rule or is_counterexample)
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if rule and check_result.accepted:
         verdict = rule
     if is_itf and check_result.accepted:
-        verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
+        what = "A counterexample of a model" if is_counterexample else f"A run of a model, with the status {status}"
+        verdict = f"{what}: the variables in its first state, and what each step changes."
     name, first = Path(arguments.file).name, sheets[0]
     steps: Collection[int] = first.steps or ()
     if is_still:
@@ -201,15 +206,20 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 @contextlib.contextmanager
-def _from_itf(file: Path | str) -> Iterator[Path]:
-    """Convert a counterexample of Apalache to a temporary trace."""
+def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, object]]:
+    """Yield a trace that can be read twice. A run of a model is converted, and comes with its status if it has one."""
+    if not is_itf:
+        with rereadable(file) as path:
+            yield path, None
+        return
     from vsync.modelcheck.apalache.itf import read_itf
     from vsync.modelcheck.tla.behaviours import write_drawing
 
     text = whole_text(file, ITF_BYTES_MAX, "counterexample")
     with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
         write_drawing(read_itf(text.encode(), name=str(file)), path := Path(folder) / "run.jsonl", source=str(file))
-        yield path
+        meta = json.loads(text).get("#meta")
+        yield path, meta.get("status") if isinstance(meta, dict) else None
 
 
 def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:
