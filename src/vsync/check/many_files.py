@@ -10,8 +10,9 @@ import glob
 import os
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Final
 
 import attrs
 
@@ -19,6 +20,7 @@ from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
 from vsync.check.runs import LogFile, Run, folder_of, name_of, runs_among, surveyed, unconnected_note
+from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.traces.concatenated import may_have_several, parted
@@ -35,6 +37,9 @@ from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
 from vsync.traces.writer import whole_file
+
+UNREAD_MAX: Final = 2
+"""How many of the files that were not read a report names."""
 
 
 @attrs.frozen(kw_only=True)
@@ -84,6 +89,7 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
     notes = [*result.notes, *(f"{each.file}: {each.ignored}" for each in checked if each.ignored and each.file != file)]
     if len(results) > 1:
         notes = [f"Of {len(results)} traces, this is the result for {file}.", *notes, unconnected_note(runs)]
+    notes.append(unread_note([name], (path for _, path in files)))
     return attrs.evolve(result, notes=tuple(filter(None, notes)))
 
 
@@ -143,6 +149,15 @@ def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[Check
     for path in sorted({path for word in filter(os.path.isdir, words) for path in candidates_in(Path(word))}):
         if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
             yield CheckedTrace(file=str(path), path=path, error=error)
+
+
+def unread_note(words: Sequence[str], named: Iterable[Path | str]) -> str:
+    """Return a note on the visible files in these directories that are neither traces nor `named` elsewhere, or ""."""
+    files = {path for word in filter(os.path.isdir, words) for path in files_below(Path(word)) if not is_trace(path)}
+    names = [*map(str, sorted(files.difference(map(Path, named))))]
+    if names[UNREAD_MAX:]:
+        names[UNREAD_MAX:] = [f"{len(names) - UNREAD_MAX:,} more"]
+    return f"Not read, because only files named *.jsonl count: {listed(names)}." if names else ""
 
 
 # ---------------------------------------------------------------------------------------------- checking

@@ -225,6 +225,16 @@ def test_what_is_unknown_in_a_header_is_named(vsync, in_a_folder, field) -> None
         assert "Casual" in vsync.out
 
 
+def test_the_other_files_of_a_folder_are_mentioned(vsync, in_a_folder) -> None:
+    """One may be a log that has not been imported, or a broken link to a folder."""
+    filed({"t": "p 1:p"})
+    Path("q.log").write_text("view 1 q")
+    Path("run").symlink_to("gone")
+    assert vsync("check", ".") == 0
+    assert "q.log and run" in vsync.out
+    assert "q.log and run" in check_file(".").notes[-1]
+
+
 def test_a_linked_folder_is_checked_once(vsync, in_a_folder) -> None:
     filed({"runs/1/t": "p 1:p", "elsewhere/t": "p 1:q", "unrelated/t": "p 1:p"})
     for name, target in {"0": "1", "2": "../elsewhere", "loop": ".", "up": ".."}.items():

@@ -46,7 +46,15 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.many_files import CheckedTrace, check_merged, check_runs, find_logs, open_files, skipped_traces
+from vsync.check.many_files import (
+    CheckedTrace,
+    check_merged,
+    check_runs,
+    find_logs,
+    open_files,
+    skipped_traces,
+    unread_note,
+)
 from vsync.check.profiles import CheckOptions
 from vsync.check.runs import LogFile, Run, runs_among, unconnected_note
 from vsync.check.summary import summary_of
@@ -190,6 +198,7 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             runs = runs_among(found)
             checked = _check_with_progress(runs, options, scratch, terminal)
         checked += skipped_traces(arguments.file, traces)
+        unread = unread_note(arguments.file, (*traces, *(each.path for each in checked)))
         results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
         if arguments.spec:
             results += node_steps(of_nodes, checked, scratch, options)
@@ -201,9 +210,13 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         if arguments.junit:
             write_whole(arguments.junit, junit(deciding))
         if not terminal.json:
-            _report(deciding, terminal, [*coverage(results), *_unreplayed(arguments, logs)], tables=arguments.all)
+            notes = [*coverage(results), *_unreplayed(arguments, logs)]
+            notes += [Text(unread, style="dim")] if unread else []
+            _report(deciding, terminal, notes, tables=arguments.all)
             for advice in _merge_advice(results, runs):
                 terminal.show(Text(), advice)
+        elif unread:
+            terminal.say(unread)
     fields = {"files": [each.as_json() for each in results], "runs": _logs_by_run(found)}
     return Outcome(exit=Exit.worst(each.exit for each in deciding), fields=fields)
 
