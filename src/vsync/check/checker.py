@@ -24,7 +24,7 @@ import vsync.hooks as hooks
 from vsync.check.guarantees.custom import custom_violation
 from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
-from vsync.check.profiles import CheckOptions
+from vsync.check.profiles import NEED_NUMBERS, CheckOptions
 from vsync.check.results import (
     CheckResult,
     Counts,
@@ -52,6 +52,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import Groups, Placed
 from vsync.traces.merge import merge
+from vsync.traces.view_numbers import with_view_numbers
 
 
 class GuaranteeViolated(AssertionError):
@@ -158,6 +159,7 @@ def check_events(
 
     Args:
         events: The events. Those of each process must be in order; the processes may be interleaved in any way.
+            Views without numbers are matched as in a file.
         guarantees: The names of the only guarantees to check.
         complete: Whether the events include every crash and leave. Then a conflict at their end is a violation.
 
@@ -167,7 +169,10 @@ def check_events(
     Raises:
         InputError: If a guarantee is unknown.
     """
-    return _having_observed(events, guarantees).result(complete=complete)
+    recorded = [event for event in events if not isinstance(event, Stepped | Moved)]
+    if numbered := with_view_numbers(recorded):
+        return check_without(numbered, NEED_NUMBERS | selected(guarantees, None), Ending(complete=complete))
+    return _having_observed(recorded, guarantees).result(complete=complete)
 
 
 def custom_finding(name: str, events: Sequence[ServiceEvent]) -> Finding:
@@ -207,7 +212,7 @@ def checker_for(
 class TraceChecker:
     """Checks events one at a time, in any order in which each multicast precedes its deliveries.
 
-    It keeps about a kilobyte for each event. For long traces, use `check_file`.
+    It keeps about a kilobyte for each event. For long traces, and for views without numbers, use `check_file`.
 
     Args:
         guarantees: The names of the only guarantees to check.

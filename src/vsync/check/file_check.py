@@ -37,12 +37,12 @@ from vsync.check.checker import check_without, custom_finding
 from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.lacks import MINIMISED, Lacks, note_declared
-from vsync.check.normalized import MOVE_IN_DOUBT, NEED_ALL_INSTALLS, NormalizedTrace
+from vsync.check.normalized import MOVE_IN_DOUBT, NormalizedTrace
 from vsync.check.origins import located, origin_of
 from vsync.check.prefilter import COVERED, find_suspects
 from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
 from vsync.check.prefilter.suspects import KEPT_MAX, Suspects
-from vsync.check.profiles import PRIMARY, CheckOptions, CheckPlan, plan_for
+from vsync.check.profiles import NEED_NUMBERS, PRIMARY, CheckOptions, CheckPlan, plan_for, with_options
 from vsync.check.results import (
     NOT_REQUESTED,
     CheckResult,
@@ -70,6 +70,7 @@ from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd, end_of, listed_ends
 from vsync.traces.format import (
     DEFAULT_GROUP,
+    Header,
     JoinAsked,
     Marked,
     Multicasted,
@@ -132,6 +133,10 @@ class FileCheck:
             events |= {event.line: event for event in self.normalized.events_of(original)}
             return Record(events.values(), original.fields, self._original, has_steps=original.has_steps)
         return Record(self.events, self._fields([event.line for event in self.events]), self._original)
+
+    def header_for_part(self) -> Header:
+        """Returns the header with which a part of the trace is checked as the whole was, without any option."""
+        return self.normalized.header_for_part(with_options(self.header, self.options))
 
     def _check(self) -> None:
         with open_trace(self.path) as reader:
@@ -426,8 +431,8 @@ def _before_missing_causes(events: Sequence[ServiceEvent], lines: Collection[int
 def _exclude_unverifiable(plan: CheckPlan, compact: CompactTrace, *, views_are_numbered: bool) -> None:
     """Excludes the guarantees that need view numbers or distinct message names, if the trace lacks those."""
     if not views_are_numbered:
-        for name in (*NEED_ALL_INSTALLS[:2], "RankByAge", "StateAtJoin", "TransitionalSet"):
-            plan.excluded.setdefault(name, "the views have no numbers")
+        for name, reason in NEED_NUMBERS.items():
+            plan.excluded.setdefault(name, reason)
     if _has_too_many_of_one_name(compact):
         for name, checker in GUARANTEES.items():
             if not checker.own and name not in (*MEMBERSHIP, "NoDuplication"):

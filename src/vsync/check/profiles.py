@@ -38,6 +38,11 @@ PROFILES: Final = {
     "fifo": _FIFO,
 }
 """The guarantees of each profile."""
+NEED_NUMBERS: Final = dict.fromkeys(
+    ("PrimaryComponentMembership", "AgreementOnSuccessors", "RankByAge", "StateAtJoin", "TransitionalSet"),
+    "the views have no numbers",
+)
+"""The guarantees that cannot be checked with inferred numbers of views, each with that reason."""
 
 
 @attrs.frozen(kw_only=True)
@@ -113,6 +118,19 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
         queues="SendingViewDelivery" not in promised,
         complete=bool(options.complete or header.complete),
         unpromised=frozenset(GUARANTEES.keys() - claimed).union(without),
+    )
+
+
+def with_options(header: Header, options: CheckOptions) -> Header:
+    """Returns a header that promises what this one does together with the options."""
+    profile = options.profile or header.profile
+    usual = PROFILES[plan_for(header, options).profile]
+    more = (name for name in options.guarantees or () if name not in usual)
+    return attrs.evolve(
+        header,
+        profile=profile,
+        promises=tuple(dict.fromkeys((*(header.promises or ()), *more, *options.promises))) or None,
+        without=tuple(dict.fromkeys((*(header.without or ()), *options.without))) or None,
     )
 
 

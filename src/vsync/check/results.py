@@ -270,7 +270,7 @@ def selected(
     promised = tuple(promised or ())
     asked = None if asked is None else tuple(asked)
     for name in asked or ():
-        if ":" in name and name not in GUARANTEES:
+        if ":" in name:  # each time, because the function may have been defined again
             from vsync.check.guarantees.custom import register
 
             register(name)

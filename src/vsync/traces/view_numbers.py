@@ -10,9 +10,10 @@ Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994.
 
 from __future__ import annotations
 
+import io
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from graphlib import CycleError, TopologicalSorter
 from itertools import chain, pairwise
@@ -22,8 +23,9 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.traces.compact import CompactTrace
-from vsync.traces.format import Installed, View
+from vsync.traces.format import Header, Installed, ServiceEvent, TraceReader, View
 from vsync.traces.spans import Span, spans_of
+from vsync.traces.writer import encoded, event_fields, header_fields
 
 
 class Renumbered(int):
@@ -66,6 +68,25 @@ def number_views(compact: CompactTrace, *, partitionable: bool, queues: bool = T
         ]
         _set_numbers(compact, numbers)
     return bool(unnumbered)
+
+
+def with_view_numbers(events: Sequence[ServiceEvent]) -> list[ServiceEvent] | None:
+    """Returns the events with the numbers that their views would get in a file; None if each group has numbers."""
+    installs = [event for event in events if isinstance(event, Installed)]
+    if {each.group for each in installs} == {each.group for each in installs if each.view.id}:
+        return None
+    lines = [encoded(header_fields(Header()))]
+    for event in events:  # a payload or a label need not be JSON, and identifies no view
+        lines.append(encoded(event_fields(event) | {"payload": None, "label": None}))
+    compact = CompactTrace(TraceReader(io.BytesIO(b"".join(lines)), "the events"))
+    number_views(compact, partitionable=False, queues=False)
+    views = {
+        each.line: each.view for log in compact.logs.values() for each in log.changes if isinstance(each, Installed)
+    }
+    return [
+        attrs.evolve(event, view=views[line]) if isinstance(event, Installed) else event
+        for line, event in enumerate(events, start=2)
+    ]
 
 
 def _set_numbers(compact: CompactTrace, numbers: dict[int, int]) -> None:

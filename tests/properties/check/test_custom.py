@@ -140,3 +140,10 @@ def test_a_function_hides_no_other_violation() -> None:
     """The logs without gaps are still compared with each other."""
     path = short_trace("p 1:pqr !a a 2:pqr | q 1:pqr gap 2:pqr | r 1:pqr 2:pqr")
     assert not check_file(path, ["VirtualSynchrony", "cluster:remembers"]).accepted
+
+
+def test_a_function_that_is_defined_again_is_checked_in_its_new_form(trace: Path, monkeypatch) -> None:
+    """That is how it is corrected in a notebook."""
+    assert not check_file(trace, ["cluster:one_leader"]).accepted
+    monkeypatch.setattr(sys.modules["cluster"], "one_leader", lambda events: [])
+    assert check_file(trace, ["cluster:one_leader"]).holds

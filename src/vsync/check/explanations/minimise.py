@@ -263,7 +263,8 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
     """Writes the events on these lines as a trace, each with its original line number; returns how many there are.
 
     The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
-    other messages than in the whole. The same trace and lines give the same bytes.
+    other messages than in the whole. For the same reason, views without numbers get those that were inferred.
+    The same trace and lines give the same bytes.
     """
     configuration = {**header.configuration, MINIMISED: guarantee}
     count = 0
@@ -272,6 +273,8 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
             fields = {**record.fields.get(event.line, event_fields(event)), "line": event.line}
             if isinstance(event, AboutMessage) and event.group.endswith(VIEW_UNKNOWN):
                 fields[HIDDEN] = True
+            elif isinstance(event, Installed) and event.view.id and fields["view"].get("id") is None:
+                fields["view"] = {**fields["view"], "id": event.view.id}
             writer.write(fields)
             count += 1
     return count

@@ -103,8 +103,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     failure = failure_of(loaded.header)
     if failure and not (check_result.violations or requested or arguments.minimise):
         return _explain_failure(failure, check_result, arguments.file, terminal)
-    header = attrs.evolve(loaded.header, profile=options.profile or loaded.header.profile)
-    header = loaded.normalized.header_for_part(header)
+    header = loaded.header_for_part()
     with terminal.progress("checking", None) as meter:
         found = explanations(record, check_result, _progress(meter, "explaining"))
     _show_explanations(found, terminal, complete=arguments.all)
