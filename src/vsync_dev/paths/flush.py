@@ -45,6 +45,7 @@ class FlushHarness(Harness):
     decisions: ClassVar[frozenset[str]] = frozenset(
         {"Disseminate", "DeliverHeld", "Advance", "Confirm", "Receive", "ReceiveFlush", "ReceiveReady", "Discard"}
     )
+    choices: ClassVar[frozenset[str]] = frozenset({"Confirm"})
     machine_type: type[FlushMachine] = FlushMachine
 
     def __init__(self, bounds: Bounds) -> None:
@@ -198,12 +199,9 @@ class FlushHarness(Harness):
         return {Data: "Receive", Flush: "ReceiveFlush", Ready: "ReceiveReady"}[type(packet)]
 
     def due(self, p: str) -> Iterator[Step]:
-        machine = self.machines[p]
-        owed = [k for k in machine.views if k > machine.current and machine.who in machine.continuing(k)]
-        may = [k for k in owed if (machine.who, k) not in machine.readies and machine.has_flushes(k)]
-        if machine.to_confirm() != max(may, default=None):  # the machine confirms the latest first
-            yield ("Confirm", p, machine.to_confirm())
-        yield from (("Confirm", p, k) for k in may)
+        k = self.machines[p].to_confirm()
+        if k is not None:
+            yield ("Confirm", p, k)
 
     def due_above(self, p: str) -> Iterator[Step]:
         machine = self.machines[p]
