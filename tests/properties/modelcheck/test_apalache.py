@@ -6,15 +6,19 @@ output for two mistakes in the definition `Adopted`.
 
 import json
 import re
+import shutil
 from pathlib import Path
 
+import attrs
 import pytest
 
 from support.command_line import is_running, needs_proc
 from vsync.check.checker import check_file
 from vsync.cli import main
+from vsync.cli.modelcheck import apalache_models
 from vsync.errors import EngineError, InputError
 from vsync.locate import spec_directory, spec_file
+from vsync.modelcheck.apalache import listing
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 from vsync.modelcheck.apalache.itf import ItfMap, read_itf, service_events
 from vsync.modelcheck.apalache.symbolic_models import (
@@ -25,6 +29,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
     write_counterexample,
 )
 from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.results import APALACHE, update_results
 from vsync.modelcheck.tla.pruned import definitions_in
 from vsync.modelcheck.tlc.tlc import find_java
 
@@ -231,6 +236,35 @@ def test_where_it_is_not_installed_nothing_is_checked(
     )
 
 
+def test_its_absence_is_reported_before_any_model_is_made(vsync, tmp_path: Path, monkeypatch) -> None:
+    """Making the models of the proofs takes long."""
+    monkeypatch.delenv("VSYNC_APALACHE", raising=False)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(apalache_models, "all_models", lambda _: pytest.fail("the models were made"))
+    assert vsync("models", "--engine", "apalache", "flush") == 2
+    assert "Apalache is not installed" in vsync.err
+
+
+def test_the_stored_list_counts_only_for_the_files_that_it_was_made_from(tmp_path: Path) -> None:
+    """A verdict that the record does not have for the listed digest is not current."""
+    path = Path(shutil.copytree(spec_file("apalache.toml").parent, tmp_path / "checks" / "apalache"), "apalache.toml")
+    (tmp_path / "checks" / "proofs").mkdir()
+    (system := tmp_path / "checks" / "proofs" / "PRMulticasts.tla").write_text("first")
+    model = attrs.evolve(models("Bounded")[0], name="APProveFlush", proof="flush")
+    path.with_name(listing.FILE).write_bytes(listing.listing_of(path, [model]))
+    results = tmp_path / "results.toml"
+    results.touch()
+    for digest, version in ((model.digest(), "0.62.1"), ("another", None)):
+        update_results(results, APALACHE, {model.name: {"verdict": "holds", "apalache": "0.62.1", "digest": digest}})
+        (listed,) = listing.listed_models(path)
+        assert (listed.questions, listed.confirmed_by()) == (model.questions, version)
+    for edited in (path, system):
+        text = edited.read_text()
+        edited.write_text(f"{text}\n")
+        assert listing.listed_models(path) is None
+        edited.write_text(text)
+
+
 @pytest.mark.java
 def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
     """If some models are not checked, the exit code is 2, and the table shows the others."""
@@ -244,8 +278,9 @@ def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFi
 
 
 @pytest.mark.parametrize(("words", "limit"), [([], None), (["--time-limit", "5"], 5)])
-def test_there_is_no_time_limit_unless_one_is_given(words, limit, monkeypatch: pytest.MonkeyPatch) -> None:  # type: ignore[no-untyped-def]
+def test_there_is_no_time_limit_unless_one_is_given(words, limit, fake, monkeypatch: pytest.MonkeyPatch) -> None:
     """On a busy host, the slowest proof would outlast any default."""
+    fake(HOLDS)
     limits = []
 
     def run(models, *, timeout_seconds, on_result):  # type: ignore[no-untyped-def]

@@ -2,8 +2,8 @@
 
 The name of a model selects that model, and the name of a proof or a module all models that check it. `--pin` records
 each expected verdict at once. A model counts as violated if its result is not the expected one. It is not checked if
-Apalache gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do.
-If any model is not checked, the exit code is 2, even if another one is violated.
+Apalache gives no verdict or is not installed. If any model is not checked, the exit code is 2, even if another one is
+violated.
 
 JSON with `--engine apalache`: a model has `model`, `checks`, `kind`, `note`, `expected`, `expected_by`, `proof`,
 `planted`, `fails`, `tlc` and `recorded` (the version of Apalache that gave that result on the present modules, or
@@ -24,7 +24,6 @@ import attrs
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.layout import counted
 from vsync.cli.modelcheck import exported_models
 from vsync.cli.modelcheck.model_report import files_read, models_as_expected
 from vsync.cli.outcome import Exit, Outcome
@@ -33,6 +32,8 @@ from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
+from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
+from vsync.modelcheck.apalache.listing import listed_models
 from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicModel,
     SymbolicResult,
@@ -56,12 +57,27 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     own = directory / "apalache.toml"
     path = next(iter(sorted(files_below(directory, own.name), key=lambda each: len(each.parts))), own)
     sources = Sources.below(directory)
-    models = [attrs.evolve(model, sources=sources) for model in _select(all_models(path), arguments.name)]
+
+    def selected(models: Sequence[SymbolicModel]) -> list[SymbolicModel]:
+        return [attrs.evolve(model, sources=sources) for model in _select(models, arguments.name)]
+
     if arguments.export:
-        return _export(models, arguments, terminal)
+        return _export(selected(all_models(path)), arguments, terminal)
     if arguments.list:
+        models = selected(_to_list(path))
         terminal.show(_list(models))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
+    try:
+        find_apalache()
+    except EngineMissing as missing:
+        terminal.say(f"{missing}.", "yellow")
+        models = selected(_to_list(path)) if arguments.json else []
+        results = [SymbolicResult(model=model, not_run=str(missing)) for model in models]
+        return Outcome(exit=Exit.NOT_CHECKED, fields=_fields(results, [], arguments), error=str(missing))
+    return _check(selected(all_models(path)), path, arguments, terminal)
+
+
+def _check(models: Sequence[SymbolicModel], path: Path, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     pinned: list[str] = []
     with terminal.progress("models", len(models)) as meter:
 
@@ -71,17 +87,25 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 pinned.append(result.model.name)
 
         results = run_symbolic_models(models, timeout_seconds=arguments.time_limit, on_result=on_result)
-    terminal.show(symbolic_table(results), *files_read(each.files for each in results), Text(_summary(results)))
+    expectation = models_as_expected([result.model.name for result in results if result.reasons], len(results))
+    terminal.show(symbolic_table(results), *files_read(each.files for each in results), Text(expectation))
+    fields = _fields(results, pinned, arguments)
+    if arguments.pin:
+        terminal.say(f"pinned in {find_results(path.parent) or path}: {', '.join(pinned) or 'nothing new'}")
+    if arguments.counterexamples is not None:
+        terminal.say(f"counterexamples: {', '.join(fields['counterexamples']) or 'none'}")
+    return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
+
+
+def _fields(results: Sequence[SymbolicResult], pinned: list[str], arguments: argparse.Namespace) -> dict[str, Any]:
+    """Write the counterexamples if they are wanted, and return the JSON."""
     fields: dict[str, Any] = {"models": symbolic_json(results)}
     if arguments.pin:
         fields["pinned"] = pinned
-        terminal.say(f"pinned in {find_results(path.parent) or path}: {', '.join(pinned) or 'nothing new'}")
     if arguments.counterexamples is not None:
         paths = [write_counterexample(result, arguments.counterexamples) for result in results]
         fields["counterexamples"] = [str(path) for path in paths if path is not None]
-        terminal.say(f"counterexamples: {', '.join(fields['counterexamples']) or 'none'}")
-    error = next((result.not_run for result in results if result.not_run is not None), None)
-    return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=error)
+    return fields
 
 
 def all_models(path: Path) -> tuple[SymbolicModel, ...]:
@@ -90,6 +114,12 @@ def all_models(path: Path) -> tuple[SymbolicModel, ...]:
     with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
         proofs: tuple[SymbolicModel, ...] = import_module("vsync.modelcheck.proofs.wrappers").proof_models(path)
     return (*proofs, *written)
+
+
+def _to_list(path: Path) -> tuple[SymbolicModel, ...]:
+    """Return the same models as `all_models`, but quickly if their list is stored. They may then lack their input."""
+    proofs = listed_models(path)
+    return all_models(path) if proofs is None else (*proofs, *load_symbolic_models(path))
 
 
 def _export(models: Sequence[SymbolicModel], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -124,18 +154,6 @@ def _exit(result: SymbolicResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
     return Exit.VIOLATED if result.has_verdict else Exit.NOT_CHECKED
-
-
-def _summary(results: Sequence[SymbolicResult]) -> str:
-    """Sum up the results in a sentence or two."""
-    missing = [result for result in results if result.not_run is not None]
-    wrong = [result.model.name for result in results if result.reasons]
-    sentences = []
-    if missing:
-        sentences.append(f"Not run: {len(missing)} of {counted(len(results), 'model')}. {missing[0].not_run}.")
-    if wrong or not missing:
-        sentences.append(models_as_expected(wrong, len(results)))
-    return " ".join(sentences)
 
 
 def _list(models: Iterable[SymbolicModel]) -> Table:

@@ -6,7 +6,7 @@ satisfies an invariant, and show that one step preserves it. The invariant then 
 Begin with `symbolic_models`. It reads `apalache.toml`, turns each model into a few questions, compares the answers with
 the expected verdict, and records that verdict. For a model, `apalache_input` collects copies of the modules.
 `apalache` runs the program once for each question, and `itf` reads its counterexamples. The models of the proofs are
-made by `vsync.modelcheck.proofs.wrappers`, and run in the same way.
+made by `vsync.modelcheck.proofs.wrappers`, and run in the same way. `listing` stores their list.
 
 Two rules keep a verdict honest. An inductive step does not count as holding if one of its transitions is never enabled:
 with too few processes an action cannot be taken, and so preserves any invariant. And a recorded verdict counts only

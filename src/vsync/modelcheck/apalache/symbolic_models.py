@@ -12,7 +12,7 @@
     start = "AgreedInit"             # the invariant in a form that first assigns every variable
     implies = "AgreementInv"         # the property that follows from the invariant; optional
     verdict = "holds"                # holds, violated
-    tlc = "MCAPAgreementStep"        # the model in models.toml that has TLC check the same
+    tlc = "MCAPAgreementStep"        # the model in models.toml that has TLC check the same; optional
     note = "3 sites, 2 ballots"
 
 If a violation is expected, `fails` names the question that finds it: "at first", "step" or "implies". A bounded model
@@ -76,7 +76,7 @@ class SymbolicModel:
     The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. If the proof is about
     a part of that module, `projection` writes the module of this part, which takes its place. A model with `planted`
     mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict, version and
-    digest of the last run that was pinned.
+    digest of the last run that was pinned. A model that is only listed has its `known_digest` in place of any input.
     """
 
     name: str
@@ -95,6 +95,7 @@ class SymbolicModel:
     planted: tuple[str, ...] = ()
     recorded: Recorded | None = None
     sources: Sources | None = None
+    known_digest: str | None = None
 
     @property
     def verdict(self) -> str:
@@ -110,6 +111,8 @@ class SymbolicModel:
 
     def digest(self) -> str:
         """Returns a digest of the modules, the questions, and which of them finds a violation."""
+        if self.known_digest:
+            return self.known_digest
         return self.input().digest(self.constants, self.next, [tuple(each) for each in self.questions], self.fails)
 
     def confirmed_by(self) -> str | None:
@@ -153,8 +156,8 @@ class SymbolicResult:
 
 # ----------------------------------------------------------------------------------------- reading the models
 
-_REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "tlc", "note")
-_OPTIONAL = ("module", "apalache", "digest", "start", "implies", "fails")
+_REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "note")
+_OPTIONAL = ("module", "tlc", "apalache", "digest", "start", "implies", "fails")
 _KEYS = TableKeys(
     types={**dict.fromkeys((*_REQUIRED, *_OPTIONAL), (str,)), "length": (int,)},
     required=_REQUIRED,
@@ -224,7 +227,7 @@ def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
         next=table["next"],
         questions=questions,
         fails=fails if table["verdict"] == "violated" else None,
-        tlc=table["tlc"],
+        tlc=table.get("tlc", ""),
         note=table["note"],
         recorded=recorded_in(table),
     )
