@@ -2,6 +2,7 @@
 
 `spec/checks/behaviours.toml` only says where to look. What is found there comes from the lists of models, the trace
 modules, `spec/checks/traces/coverage.toml`, the proofs, and for the core modules the steps that TLC has recorded.
+A model counts only while `results.toml` has its result for its present text.
 """
 
 import re
@@ -15,6 +16,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import PROOFS
@@ -74,9 +76,9 @@ class Evidence:
     def overview(self) -> Iterator[Row]:
         """Yields for each behaviour: its name, module, refinements, composition, traces and proofs."""
         for each in self.specified:
-            holding = [model for model in self._models_of(each, each.module) if model.verdict == "holds"]
+            holding = self._holding(each, each.module)
             refining = [model for model in holding if model.kind == "refinement"]
-            composed = [model for model in self._models_of(each, COMPOSED) if model.verdict == "holds"]
+            composed = self._holding(each, COMPOSED)
             if each.module in NEXT:
                 takers = self._taking(each, each.module)
                 refining = [*refining, *takers] if takers else []
@@ -94,7 +96,21 @@ class Evidence:
                 ", ".join(f"**`{proof.name}`**" for proof in self._proofs(each)) or "no",
             )
 
+    @cached_property
+    def outdated(self) -> dict[str, Model]:
+        """The models for whose present text no result is recorded, or not that they reach their premises."""
+        texts, claims = model_digests(self.models, self._library), premise_digests(self.models, self._library)
+        return {
+            model.name: model
+            for model in self.models
+            if model.recorded != texts[model.name] or (model.claimed and model.witnessed != claims[model.name])
+        }
+
     # ------------------------------------------------------------------------------------------- the columns
+
+    def _holding(self, behaviour: Behaviour, checks: str) -> list[Model]:
+        models = self._models_of(behaviour, checks)
+        return [model for model in models if model.verdict == "holds" and model.name not in self.outdated]
 
     def _file_of(self, behaviour: Behaviour) -> Path:
         return next(self._directory.glob(f"*/{behaviour.module}.tla"), self._directory / f"{behaviour.module}.tla")
@@ -123,7 +139,7 @@ class Evidence:
 
     @cached_property
     def _taken(self) -> dict[tuple[str, str], list[Model]]:
-        return taken_steps(self._directory, self.models)
+        return taken_steps(model for model in self.models if model.name not in self.outdated)
 
     def _refined_by(self, model: Model) -> Iterator[str]:
         """Yields the modules of whose instances the properties of a model speak."""

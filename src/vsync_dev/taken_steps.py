@@ -1,17 +1,15 @@
-"""Which actions of the core modules TLC has seen in a model of the refinement.
+"""Which actions of the core modules a model of the refinement takes.
 
 A model explores only the steps that its environment offers. If none offers an enrolment, all of them hold whatever
 `Enrol` does. So the actions are read from each module's own next-state relation, and compared with the steps that
-models claim in `spec/checks/premises/steps.toml`. A claim counts only while `results.toml` has a record of it, and of
-the model's verdict, for the present text.
+models claim in `spec/checks/premises/steps.toml`. TLC confirms the claims of a model whenever it checks that model.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
 from vsync.locate import module_folders
-from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.actions import Actions
 from vsync.modelcheck.tla.tla_source import Definition, modules_used
@@ -48,18 +46,11 @@ def actions_of(directory: Path, module: str, relation: str = "") -> set[str]:
     return {name for each in actions.outermost(relation) for name in offered(each)}
 
 
-def taken_steps(directory: Path, models: Sequence[Model]) -> dict[tuple[str, str], list[Model]]:
-    """Returns, by module and action, the holding models of a refinement in which TLC has seen that step."""
-    claiming = [
-        model
-        for model in models
-        if REFINEMENT in model.configuration.listed.properties and any(not each.guarantees for each in model.claimed)
-    ]
-    library = module_folders(directory)
-    texts, claims = model_digests(claiming, library), premise_digests(claiming, library)
+def taken_steps(models: Iterable[Model]) -> dict[tuple[str, str], list[Model]]:
+    """Returns, by module and action, those of these models that check a refinement, and must take that step."""
     taken: dict[tuple[str, str], list[Model]] = {}
-    for model in claiming:
-        if (model.recorded, model.witnessed) == (texts[model.name], claims[model.name]):
+    for model in models:
+        if REFINEMENT in model.configuration.listed.properties:
             for step in (each for each in model.claimed if not each.guarantees):
                 module, _, action = step.name.partition("_")
                 taken.setdefault((module, action), []).append(model)

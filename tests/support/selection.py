@@ -2,7 +2,8 @@
 
 - *main*, which plain `pytest` runs: the tests with the marker `main`, such as the three large models; and of those that
   need only Python, each Hypothesis property and each example that is quick or has not been measured yet.
-- *rest*, for `pytest --rest`: all others of the gate, `.ci/run`.
+- *rest*, for `pytest --rest`: all others of the gate, `.ci/run`. Among them are the tests with the marker `record`,
+  which fail after any edit of a protocol until `.ci/renew` has run.
 - *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case, and
   for the examples of releases before the last.
 
@@ -42,7 +43,7 @@ def tier(item: pytest.Item, seconds: float | None) -> str:
         return "long"
     if "main" in markers:
         return "main"
-    if markers & NEEDS:
+    if markers & NEEDS or "record" in markers:
         return "rest"
     return "main" if is_hypothesis_test(item.obj) or (seconds or 0) < QUICK_SECONDS else "rest"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
+from vsync.cli.layout import counted
 from vsync.locate import spec_directory
 from vsync_dev.evidence import Evidence
 from vsync_dev.manual.markdown import table
@@ -11,8 +12,21 @@ from vsync_dev.manual.markdown import table
 
 def evidence() -> str:
     """The table of what is specified, checked and proved for each behaviour."""
-    rows = Evidence(spec_directory()).overview()
-    return table(["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"], rows)
+    return table_of(Evidence(spec_directory()))
+
+
+def table_of(found: Evidence) -> str:
+    """The table, after a warning if some models have no current result."""
+    text = table(["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"], found.overview())
+    if not found.outdated:
+        return text
+    modules = ", ".join(sorted({f"`{model.checks}`" for model in found.outdated.values()}))
+    warning = (
+        f"**Since an edit, TLC has not checked {counted(len(found.outdated), 'model')} of {modules}.** They do not "
+        "count in this table. What the rest of this page says of these modules, and of their ties to the proofs, "
+        "is about the text before the edit."
+    )
+    return f"{textwrap.fill(warning, 120)}\n\n{text}"
 
 
 def unspecified() -> str:

@@ -14,7 +14,7 @@ def main() -> int:
         description="Renew the stored records that a change has outdated.",
         epilog="The exit code is 0 if all are then current, 1 if something is left to you, and 2 after Ctrl-C.",
     )
-    parser.add_argument("--release", action="store_true", help="also Apalache's verdicts and the mutants' results")
+    parser.add_argument("--release", action="store_true", help="also the deferred models, Apalache and the mutants")
     records = (*FOR_THE_GATE, *FOR_A_RELEASE) if parser.parse_args().release else FOR_THE_GATE
     try:
         return 0 if renew(records) else 1

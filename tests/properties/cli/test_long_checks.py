@@ -180,7 +180,7 @@ def test_a_configuration_may_have_any_extension(vsync, spec, monkeypatch, name) 
 
 @pytest.mark.parametrize(
     ("limit", "rejection", "words"),
-    [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "only counts")],
+    [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "counts have")],
 )
 def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limit, rejection, words) -> None:
     run_and_check = campaigns.run_and_check
@@ -196,7 +196,8 @@ def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limi
     edit(spec / "CounterSmall.cfg", "= 2", f"= {limit}")
     assert vsync("verify", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec) == 1
     assert words in vsync.out.splitlines()[-1]
-    assert ("The code was not compared with Counter." in vsync.out.splitlines()[-1]) == (words == "only counts")
+    assert ("The code was not compared with Counter." in vsync.out.splitlines()[-1]) == (words == "counts have")
+    assert ("NOT AS EXPECTED" in vsync.out + vsync.err) == (limit == 3)
     assert ("Deadlocks were not checked" in vsync.out) == (limit == 1)
 
 
@@ -227,3 +228,17 @@ def test_the_results_that_verify_saves_say_what_was_never_reached(
     vsync("verify", "--resume", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec)
     assert vsync("models", "CounterSmall", "--resume", "--spec-directory", spec, "--json") == 0
     assert [(each["resumed"], each["never_reached"]) for each in vsync.json["models"]] == [(True, ["a crash"])]
+
+
+@pytest.mark.parametrize(("limit", "answer"), [(1, "No model has refuted the edit."), (3, "so the edit is refuted.")])
+def test_models_answers_whether_an_edit_is_refuted(vsync, spec, limit, answer) -> None:
+    """New counts are told once, after the answer, and are no alarm."""
+    (spec / "results.toml").touch()
+    assert vsync("models", "CounterSmall", "--pin", "--spec-directory", spec) == 0
+    assert "the edit" not in vsync.out
+    edit(spec / "CounterSmall.cfg", "= 2", f"= {limit}")
+    assert vsync("models", "CounterSmall", "--spec-directory", spec) == 1
+    report = " ".join((vsync.err + vsync.out).split())
+    assert answer in report
+    assert report.count("are pinned") == report.partition(answer)[2].count("are pinned") == (limit == 1)
+    assert ("not as expected" in report.lower()) == (limit == 3)

@@ -62,7 +62,7 @@ def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     assert "states = 3" in text
     (spec / "models.toml").write_text(text.replace("states = 3", "states = 4"))
     assert vsync("models", *where) == 1
-    assert "TLC found 3 distinct states, but 4 are pinned" in " ".join(vsync.err.split())
+    assert "TLC found 3 distinct states, but 4 are pinned" in " ".join(vsync.out.split())
 
 
 @pytest.mark.java

@@ -18,6 +18,7 @@ from vsync_dev.renewal import RENEW
 OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 
 
+@pytest.mark.record
 def test_the_files_are_what_the_recipes_make() -> None:
     """Each recorded trace in the tree is, byte for byte, what its recipe gives."""
     states = {file: state_of(traces_directory(), recipe) for file, recipe in recipes().items()}

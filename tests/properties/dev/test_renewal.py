@@ -9,9 +9,13 @@ import pytest
 from support.releases import for_a_release
 from vsync.errors import InputError
 from vsync.learn.lesson import LESSONS
+from vsync.locate import spec_directory
+from vsync.modelcheck.catalog import ranking
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.selection import Selection
 from vsync.sim.replaying.golden import golden_path
 from vsync.sim.scenario import bundled_scenarios
-from vsync_dev.renewal import RENEW_FOR_RELEASE, generated, lessons, specification
+from vsync_dev.renewal import RENEW, RENEW_FOR_RELEASE, generated, lessons, model_results, specification
 from vsync_dev.renewal.records import FOR_THE_GATE
 from vsync_dev.renewal.schedule import Record, Work, renew, rewriting
 
@@ -110,7 +114,7 @@ def test_a_model_gets_new_counts_but_no_new_verdict(tmp_path: Path, capsys) -> N
     def renews_with(modulus: int) -> bool:
         rules = f"Init == x = 0\nNext == x' = (x + 1) % {modulus}\nSmall == x < 3"
         (tmp_path / "Clock.tla").write_text(f"---- MODULE Clock ----\nEXTENDS Naturals\nVARIABLE x\n{rules}\n====\n")
-        return renew([Record(name="results", examine=lambda: specification.model_results(tmp_path))])
+        return renew([Record(name="results", examine=lambda: model_results.for_the_gate(tmp_path))])
 
     keys = {"module": "Clock", "checks": "Clock", "kind": "safety", "tier": "quick", "verdict": "holds", "note": "x"}
     (tmp_path / "models.toml").write_text("[Clock]\n" + "".join(f'{key} = "{keys[key]}"\n' for key in keys))
@@ -124,19 +128,61 @@ def test_a_model_gets_new_counts_but_no_new_verdict(tmp_path: Path, capsys) -> N
     assert ("states = 3" in pinned, "Gone" in pinned) == (True, False)
     assert not renews_with(4)
     assert results.read_text() == pinned
-    assert "`vsync models Clock` shows" in capsys.readouterr().out
+    assert "Not renewed: Clock." in capsys.readouterr().out
 
 
-def test_the_advice_names_a_model_that_should_hold_before_a_planted_bug(tmp_path: Path) -> None:
-    (tmp_path / "Clock.tla").write_text("---- MODULE Clock ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====\n")
-    common = 'module = "Clock"\nchecks = "Clock"\ntier = "quick"\nnote = "x"\n'
-    bug = f'[Bug]\n{common}kind = "planted bug"\nverdict = "violated"\nby = "Init"\n'
-    (tmp_path / "models.toml").write_text(f'{bug}[Clock]\n{common}kind = "safety"\nverdict = "holds"\n')
-    for name in ("Bug", "Clock"):
-        (tmp_path / f"{name}.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Init\n")
-    (tmp_path / "results.toml").touch()
-    [work] = specification.model_results(tmp_path)
-    assert (work.parts, work.advice.partition(" shows")[0]) == (("Bug", "Clock"), "`vsync models Clock`")
+def clocks(folder: Path, modulus: int, seconds: float = 1000) -> None:
+    """Two models of one clock. Only the quick one notices a modulus above 4, and the slow one takes so long."""
+    rules = f"Init == x = 0\nNext == x' = (x + 1) % {modulus}\nSmall == x < 4\nAny == x >= 0"
+    (folder / "Clock.tla").write_text(f"---- MODULE Clock ----\nEXTENDS Naturals\nVARIABLE x\n{rules}\n====\n")
+    common = 'module = "Clock"\nchecks = "Clock"\nkind = "safety"\nverdict = "holds"\nnote = "x"\nlength = "brief"\n'
+    (folder / "models.toml").write_text(f'[Quick]\n{common}tier = "quick"\n[Slow]\n{common}tier = "full"\n')
+    for name, invariant in (("Quick", "Small"), ("Slow", "Any")):
+        (folder / f"{name}.cfg").write_text(f"INIT Init\nNEXT Next\nINVARIANT {invariant}\n")
+    (folder / "results.toml").touch()
+    (folder / ranking.FILE).touch()
+    ranking.write_record(folder / ranking.FILE, ranking.Record(seconds={"Quick": 1, "Slow": seconds}))
+
+
+@pytest.mark.java
+def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path: Path, vsync) -> None:
+    """A wrong edit stays refuted however often the script runs, and an edit that is undone needs no slow model."""
+    gate = Record(name="gate", examine=lambda: model_results.for_the_gate(tmp_path))
+    release = Record(name="release", examine=lambda: model_results.for_a_release(tmp_path), sources=(gate,))
+
+    def states() -> list[int | None]:
+        return [model.states for model in load_models(tmp_path)]
+
+    clocks(tmp_path, 2, seconds=1)
+    assert renew([gate])
+    assert states() == [2, 2]
+    clocks(tmp_path, 5)
+    assert not renew([gate])
+    assert not renew([gate, release])
+    clocks(tmp_path, 2)
+    assert renew([gate])
+    assert (states(), [*release.examine()]) == ([2, 2], [])
+    clocks(tmp_path, 3)
+    assert renew([gate])
+    assert (states(), [work.parts for work in release.examine()]) == ([3, None], [("Slow",)])
+    assert vsync("models", "--spec-directory", tmp_path, "--json") == 0
+    assert vsync.json["affected_not_run"] == ["Slow"]
+    assert renew([gate, release])
+    assert states() == [3, 3]
+
+
+def test_a_second_run_defers_no_model_that_the_first_has_chosen() -> None:
+    """Otherwise a slow model that has refuted an edit would be deferred when the script is simply repeated."""
+    known = load_models(spec_directory())
+    selection = Selection(spec_directory(), known)
+    selection.edits = {"Flush": {"Forwarded"}}
+    selection.affected = [model for model in known if model.checks in ("Flush", "Abcast", "Gbcast", "System")]
+    chosen = selection.before_deferring()
+    assert {model.name for model in selection.affected if model.tier == "quick"} < {model.name for model in chosen}
+    assert len(chosen) < len(selection.affected)
+    for passed in range(0, len(chosen), 5):
+        selection.affected = chosen[passed:]
+        assert len(selection.before_deferring()) == len(chosen) - passed
 
 
 @pytest.mark.long
@@ -148,3 +194,9 @@ def test_the_script_finds_nothing_in_a_checkout_that_passes_the_gate() -> None:
 @for_a_release
 def test_a_release_has_a_current_verdict_for_each_model_of_apalache() -> None:
     assert [work.parts for work in specification.apalache_verdicts()] == [], RENEW_FOR_RELEASE
+
+
+@pytest.mark.record
+@for_a_release
+def test_a_release_lists_the_models_of_apalache_quickly() -> None:
+    assert [work.parts for work in specification.apalache_listing()] == [], RENEW

@@ -20,6 +20,7 @@ from vsync_dev.manual.filling import PART, PARTS
 from vsync_dev.renewal import RENEW
 
 
+@pytest.mark.record
 def test_the_generated_parts_are_up_to_date(monkeypatch: pytest.MonkeyPatch) -> None:
     """What a reader of the repository sees is what the source says."""
     monkeypatch.chdir(DOCS.parent)  # where an installed vsync looks for the tests

@@ -39,7 +39,7 @@ def test_the_diffs_apply() -> None:
     ("steps", "command", "exit_code", "phrases"),
     [
         ([0], "vsync verify --spec-directory spec", 1, ["the edit is refuted"]),
-        ([0, 1], "vsync models MCAbcastServiceExcluded --spec-directory spec", 1, ["holds", "changes the counts"]),
+        ([0, 1], "vsync models MCAbcastServiceExcluded --spec-directory spec", 1, ["No model has refuted"]),
         ([0, 1], TRACES, 1, FAILURE),
         ([2], TRACES, 1, [FAILURE[0], FAILURE[-1]]),
         ([0, 1, 2], TRACES, 0, ["passed"]),

@@ -24,6 +24,8 @@ from vsync.modelcheck.tla.configurations import Configuration
 from vsync_dev.renewal import RENEW
 from vsync_dev.renewal.lessons import recorded_runs
 
+pytestmark = pytest.mark.record
+
 RULES = {lesson.folder.name: (lesson, step) for lesson in ALL for step in lesson.steps if "model" in step.keys}
 
 

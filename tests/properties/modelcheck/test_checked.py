@@ -1,12 +1,12 @@
-"""No change of the specification lands before TLC has checked all models that it can affect."""
+"""No change of the specification is released before TLC has checked all models that it can affect."""
 
 import shutil
-import tomllib
 import zipfile
 from pathlib import Path
 
 import pytest
 
+from support.releases import for_a_release
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels
 from vsync.modelcheck.catalog.models import load_models
@@ -14,7 +14,7 @@ from vsync.modelcheck.catalog.results import FILE
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tlc.tlc import find_jar
-from vsync_dev.renewal import RENEW
+from vsync_dev.renewal import RENEW, RENEW_FOR_RELEASE, model_results
 
 FILES = {
     "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"
@@ -38,13 +38,18 @@ def record_in(folder: Path, old: str = "", new: str = "") -> CheckedModels:
     return CheckedModels(folder, load_models(folder), ())
 
 
-def test_tlc_has_checked_each_model_as_it_is_now() -> None:
+@pytest.mark.record
+def test_each_model_is_checked_or_deferred_as_it_is_now() -> None:
     """And the record has no model that is gone."""
+    assert [work.parts for work in model_results.for_the_gate()] == [], RENEW
+
+
+@pytest.mark.record
+@for_a_release
+def test_a_release_has_a_result_for_the_present_text_of_each_model() -> None:
     models = including_twins(load_models(spec_directory()))
     changed = [model.name for model in CheckedModels(spec_directory(), models, module_folders()).changed()]
-    assert not changed, RENEW
-    recorded = tomllib.loads((spec_directory() / FILE).read_text())["models"]
-    assert recorded.keys() == {model.name for model in models}, RENEW
+    assert not changed, RENEW_FOR_RELEASE
 
 
 @pytest.mark.parametrize("used", ["== 3", "== 5", "<<x>>", "6>>", "7 > 0", "x # 2", "INVARIANT Inv"])

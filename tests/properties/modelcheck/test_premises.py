@@ -12,6 +12,7 @@ from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
+from vsync.modelcheck.catalog.results import DEFERRED, FILE, read_results
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.renewal import RENEW
 
@@ -106,9 +107,11 @@ def test_each_guarantee_of_each_model_has_a_premise(holding: tuple[Model, ...]) 
     assert [model.name for model in holding if set(model.unreached) != model.unclaimed.keys()] == []
 
 
+@pytest.mark.record
 def test_each_model_has_reached_the_premises_that_it_claims(holding: tuple[Model, ...]) -> None:
-    """The record is of its present text."""
-    assert not unrecorded(holding), RENEW
+    """The record is of its present text. A deferred model gets it when it is checked."""
+    deferred = read_results(spec_directory() / FILE)[DEFERRED]
+    assert not unrecorded(tuple(model for model in holding if model.name not in deferred)), RENEW
 
 
 def test_the_readme_lists_what_no_model_of_a_module_reaches(holding: tuple[Model, ...]) -> None:

@@ -54,7 +54,7 @@ def test_pinning_writes_the_results_and_no_other_file(vsync: CommandLine, spec: 
     assert CheckedModels(spec, load_models(spec), ()).changed() == ()
     results.write_text(results.read_text().replace("states = 5", "states = 6"))
     assert vsync("models", "--spec-directory", spec / "more") == 1
-    assert "TLC found 5 distinct states, but 6 are pinned" in " ".join(vsync.err.split())
+    assert "TLC found 5 distinct states, but 6 are pinned" in " ".join(vsync.out.split())
 
 
 def test_a_change_of_the_base_counts_only_where_it_is_inherited(spec: Path) -> None:

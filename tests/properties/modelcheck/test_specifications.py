@@ -83,6 +83,7 @@ def test_a_model_takes_only_steps_of_its_module(name: str) -> None:
     check_tie(TIED[name])
 
 
+@pytest.mark.record
 def test_tlc_has_checked_the_steps_of_each_model_as_it_is_now() -> None:
     """And the record has no module that is gone."""
     assert [work.parts for work in checked_ties()] == [], RENEW

@@ -1,4 +1,4 @@
-"""No step is left out unseen: TLC has recorded each action of the core modules in a holding model of the refinement."""
+"""No step is left out unseen: a holding model of the refinement must take each action of the core modules."""
 
 import re
 import shutil
@@ -14,6 +14,7 @@ from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.tla_source import modules_used, resolve
 from vsync_dev.evidence import Evidence
+from vsync_dev.manual.evidence import table_of
 from vsync_dev.taken_steps import NEXT, actions_of, taken_steps
 
 NOT_TAKEN = {
@@ -25,7 +26,7 @@ CARELESS = "EnrolsFailed MessageToFailed EnrolsFormerMember EnrolsJoiner KillsJo
 
 @pytest.fixture(scope="module")
 def taken():
-    return taken_steps(spec_directory(), load_models(spec_directory()))
+    return taken_steps(load_models(spec_directory()))
 
 
 @pytest.mark.parametrize("module", NEXT)
@@ -44,7 +45,7 @@ def test_each_call_is_made_in_the_composed_system_and_careless_ones_in_the_group
 
 
 def test_each_guarantee_is_checked_as_written_on_the_protocols(taken) -> None:
-    """Its model has a record of all premises. StateAtJoin has its own formula, since the logs hold no states."""
+    """Its model claims all premises. StateAtJoin has its own formula, since the logs hold no states."""
     (model,) = taken["System", "Configure"]
     modules = modules_used(model.module, module_folders())
     invariants = {name for premise in model.claimed for name in premise.guarantees}
@@ -54,13 +55,17 @@ def test_each_guarantee_is_checked_as_written_on_the_protocols(taken) -> None:
     assert "StateAtJoinInv" in invariants
 
 
+@pytest.mark.record
 def test_a_claim_counts_only_with_its_record(tmp_path: Path) -> None:
     """After an edit of the scripts, the manual no longer claims the refinement of groups. A new action is seen."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
     scripts, groups = spec / "checks/rules/groups/MCGroupsScripted.tla", spec / "groups/Groups.tla"
+    before = {row[0]: row[2] for row in Evidence(spec).overview()}
     scripts.write_text(scripts.read_text().replace("ClientKills, MemberKills, ", ""))
-    refines = {row[0]: row[2] for row in Evidence(spec).overview()}
-    assert (refines["Process groups"], refines["GBCAST"].strip("*")) == ("no", "`Service`")
+    evidence = Evidence(spec)
+    refines = {row[0]: row[2] for row in evidence.overview()}
+    assert (refines["Process groups"], refines["GBCAST"]) == ("no", before["GBCAST"])
+    assert re.match(r"\*\*Since an edit, TLC has not checked \d+ models? of [^*]*`Groups`", table_of(evidence))
     groups.write_text(
         groups.read_text().replace("GroupsNext ==\n", "Heal == failed' = {}\nGroupsNext ==\n    \\/ Heal\n")
     )

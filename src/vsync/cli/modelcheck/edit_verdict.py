@@ -1,6 +1,6 @@
-"""What the problems that `vsync verify` has found mean for an edit of the specification.
+"""Answers whether an edit of the specification is refuted, for the last line of `vsync models` and `vsync verify`.
 
-A correct edit causes problems too: it changes the number of states, and the code has yet to follow it.
+A correct edit gives unexpected results too: it changes the number of states, and the code has yet to follow it.
 """
 
 from collections.abc import Collection, Sequence
@@ -19,26 +19,21 @@ def refutation(results: Sequence[ModelResult]) -> str:
     return f"{first.model.name} {verdict_of(first)}, so {meaning}"
 
 
-def sentence(results: Sequence[ModelResult], *, problems: int, rejected: int, not_compared: Collection[str]) -> str:
-    """Return the verdict on an edit.
+def sentence(results: Sequence[ModelResult], *, rejected: int = 0, not_compared: Collection[str] = ()) -> str:
+    """Return the verdict on an edit; nothing if a model has no verdict, and none has refuted the edit.
 
     TLC has `rejected` so many runs of the code. No run has used the modules `not_compared`, so the code may differ
     from them unnoticed.
     """
-    unknown = f"The code was not compared with {', '.join(sorted(not_compared))}." if not_compared else ""
-    if not problems:
-        return unknown
     if refuted := refutation(results):
         return f"{refuted}."
     if not all(result.has_verdict for result in results):
         return ""
     if rejected:
         return "No model has refuted the edit, but the code no longer matches the specification."
-    unexpected = [result for result in results if not result.as_expected]
+    unknown = f" The code was not compared with {', '.join(sorted(not_compared))}." if not_compared else ""
     # A planted bug that is no longer found is more than a count: the edit may have weakened a property.
-    if bugs := [result for result in unexpected if result.model.kind == "planted bug"]:
+    if bugs := [result for result in results if result.is_wrong and result.model.kind == "planted bug"]:
         lost = f"{bugs[0].model.by} no longer finds the planted bug of {bugs[0].model.name}"
-        return f"No model has refuted the edit, but {lost}. {unknown}".rstrip()
-    if problems > len(unexpected):
-        return f"No model has refuted the edit. {unknown}".rstrip()
-    return f"No model has refuted the edit: only counts or coverage have changed. {unknown}".rstrip()
+        return f"No model has refuted the edit, but {lost}.{unknown}"
+    return f"No model has refuted the edit.{unknown}"

@@ -42,7 +42,7 @@ def in_columns(rows: Iterable[tuple[str, Text | str]]) -> Iterator[Hanging]:
 
 def of_models(results: Sequence[ModelResult]) -> Iterator[Hanging]:
     """Yield a line for each model, beginning with those whose result is not the expected one."""
-    in_order = sorted(results, key=lambda result: result.as_expected)
+    in_order = sorted(results, key=lambda result: not result.is_wrong)
     return in_columns((result.model.name, _of_model(result)) for result in in_order)
 
 
@@ -58,12 +58,27 @@ def of_single(result: ModelResult) -> Iterator[Text | Hanging]:
     """Yield the report on the only model: its verdict, what that is about, and how it differs from the expected one."""
     yield Hanging(f"{result.model.name}  ", _verdict(result))
     yield from scope(result)
-    if result.as_expected:
+    if result.is_wrong:
+        yield Text(f"Not as expected: {remark_on(result).removesuffix('.')}.", style="yellow")
+    else:
         yield from unclaimed(result.model)
-        return
-    yield Text(f"Not as expected: {remark_on(result).removesuffix('.')}.", style="yellow")
-    if _holds(result) and result.model.states not in (None, result.tlc and result.tlc.distinct):
-        yield Text("An edit that adds or removes runs changes the counts. --pin records the new ones.", style="dim")
+
+
+def new_counts(results: Sequence[ModelResult]) -> str:
+    """Return the one place in a report that tells of changed counts; nothing if there are none."""
+    changed = [result for result in results if result.has_new_counts]
+    if not changed:
+        return ""
+    if len(changed) == 1:
+        which = f"{changed[0].model.name} ({remark_on(changed[0])})"
+    elif len(changed) <= MODEL_LINES_MAX:
+        which = ", ".join(result.model.name for result in changed)
+    else:
+        which = f"{len(changed)} models (see --json)"
+    return (
+        f"The counts have changed for {which}. That is usual after an edit that adds or removes runs. "
+        "The exit code is 1 until `vsync models --pin` has recorded them."
+    )
 
 
 def scope(result: ModelResult) -> Iterator[Hanging]:
@@ -77,12 +92,12 @@ def style_of(result: ModelResult) -> str:
     """Return the style for a verdict. A model that holds only because little happens in it gets a warning's."""
     if not _holds(result):
         return "" if result.as_expected and result.model.verdict == "violated" else "bold red"
-    return "yellow" if result.never_reached or result.warnings or not result.as_expected else "green"
+    return "yellow" if result.never_reached or result.warnings or result.is_wrong else "green"
 
 
 def in_a_line(result: ModelResult) -> str:
-    """Return the verdict, followed by how the result differs from the expected one."""
-    return _verdict(result).plain + ("" if result.as_expected else f". NOT AS EXPECTED: {remark_on(result)}")
+    """Return the verdict, followed by what is wrong with the result."""
+    return _verdict(result).plain + (f". NOT AS EXPECTED: {remark_on(result)}" if result.is_wrong else "")
 
 
 def unclaimed(model: Model) -> Iterator[Text]:
@@ -140,7 +155,8 @@ def _files_line(place: str, names: Sequence[str], number: int) -> Text:
 
 def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
     """Yield the answer on several models: whether the guarantees hold, and whether all results are as expected."""
-    wrong = [result.model.name for result in results if not result.as_expected]
+    wrong = [result.model.name for result in results if result.is_wrong]
+    has_new_counts = any(result.has_new_counts for result in results)
     expectation = models_as_expected(wrong, len(results))
     meant_to_hold = [result for result in results if result.model.verdict == "holds"]
     violated = [result for result in results if result.refutes]
@@ -149,9 +165,10 @@ def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
     if violated:
         violations = "; ".join(f"{result.model.name} {verdict_of(result)}" for result in violated)
         yield Text(f"The guarantees do not hold: {violations}.", style="bold red")
-    elif (wrong or has_bugs) and meant_to_hold and all(map(_holds, without_bug)):
+    elif (wrong or has_bugs or has_new_counts) and meant_to_hold and all(map(_holds, without_bug)):
         yield Text("The guarantees hold in every checked model without a planted bug.", style="green")
-    yield Text(expectation, style="bold red" if wrong else "green")
+    if wrong or not has_new_counts:
+        yield Text(expectation, style="bold red" if wrong else "green")
 
 
 def models_as_expected(wrong: Sequence[str], number: int) -> str:
@@ -195,7 +212,7 @@ def _verdict(result: ModelResult) -> Text:
 
 
 def _of_model(result: ModelResult) -> Text:
-    if not result.as_expected:
+    if result.is_wrong:
         return Text(in_a_line(result), style="bold red")
     return Text.assemble(_verdict(result), (f" ({visible(result.model.note)})", "dim"))
 
@@ -209,9 +226,9 @@ def _phrases(model: Model) -> tuple[str, str]:
 
 def _of_module(results: Sequence[ModelResult]) -> Text:
     counts = Counter({_HOLDS: 0})
-    counts.update(_phrases(result.model) for result in results if result.as_expected)
+    counts.update(_phrases(result.model) for result in results if not result.is_wrong)
     expected = ", ".join(phrases[count > 1].format(count) for phrases, count in counts.items() if count)
-    wrong = [f"{result.model.name} {verdict_of(result)}" for result in results if not result.as_expected]
+    wrong = [f"{result.model.name} {verdict_of(result)}" for result in results if result.is_wrong]
     if not wrong:
         return Text(expected)
     return Text.assemble((f"NOT AS EXPECTED: {'; '.join(wrong)}", "bold red"), f"; {expected}" if expected else "")

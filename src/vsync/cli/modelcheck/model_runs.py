@@ -87,7 +87,7 @@ class Resumable:
             of_all = f"{len(self.earlier)} of {counted(len(models), 'model')}"
             terminal.say(f"Resuming with your results for {of_all}, from {self._own.directory}.")
         for result in self.earlier:
-            if not result.as_expected:
+            if result.is_wrong:
                 terminal.say(f"{result.model.name}: {model_report.in_a_line(result)}")
         done = {result.model.name for result in self.earlier}
         self.due = [model for model in models if model.name not in done]
@@ -121,9 +121,21 @@ def what_is_left(affected: Sequence[Model], results: Sequence[ModelResult], argu
     left = len(not_run(affected, results))
     if not left:
         return ""
-    where = ("--spec-directory", arguments.spec_directory) if arguments.spec_directory else ()
     of_all = f"{left} of {counted(len(affected), 'affected model')} {'has' if left == 1 else 'have'}"
-    return f"{of_all} not run. To check all: {command('vsync', 'models', '--changed', *where)}"
+    return f"{of_all} not run. To check all: {_for_changed(arguments)}"
+
+
+def what_is_deferred(deferred: Sequence[Model], results: Sequence[ModelResult], arguments: argparse.Namespace) -> str:
+    """Return how many models an earlier edit has left without a result, and the command for them; nothing if none."""
+    left = len(not_run(deferred, results))
+    if not left:
+        return ""
+    return f"Since an earlier edit, TLC has not checked {counted(left, 'model')}. To do so: {_for_changed(arguments)}"
+
+
+def _for_changed(arguments: argparse.Namespace) -> str:
+    where = ("--spec-directory", arguments.spec_directory) if arguments.spec_directory else ()
+    return command("vsync", "models", "--changed", *where)
 
 
 def _estimate(models: Sequence[Model], ranking: Ranking, arguments: argparse.Namespace) -> str:
@@ -154,7 +166,7 @@ class _ProgressReporter:
             case ModelFinished(result=result):
                 self._running.pop(result.model.name, None)
                 self._on_result(result)
-                worth_a_line = self._verbose or not result.as_expected
+                worth_a_line = self._verbose or result.is_wrong
                 self._meter.advance(1, f"{result.model.name}: {_describe(result)}" if worth_a_line else "")
         self._meter.note(", ".join(self._running.values()))
 

@@ -35,6 +35,7 @@ from vsync.cli.layout import counted
 from vsync.cli.modelcheck import (
     apalache_models,
     counterexamples,
+    edit_verdict,
     exported_models,
     model_report,
     model_runs,
@@ -160,7 +161,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         which = f"No model of {' or '.join(arguments.name)}" if arguments.name and selection.affected else "No model"
         terminal.show(Text(f"{which} has changed since TLC checked it."))
         outcome = _with_unread(Outcome(exit=Exit.HOLDS, fields={"models": []}), known, (), arguments, terminal)
-        return _with_affected(outcome, selection.affected, (), arguments, terminal)
+        return _with_affected(outcome, selection.affected, selection.deferred, (), arguments, terminal)
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
     if arguments.list:
@@ -207,6 +208,7 @@ def _check(
     path = arguments.spec_directory or spec_directory()
     # Looking at all models takes seconds, which one model of an unedited specification should not wait for.
     affected = selection.affected if len(models) > 1 or selection.edits or selection.among(models) else []
+    deferred = selection.deferred if len(models) > 1 else []
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
 
@@ -263,20 +265,29 @@ def _check(
             renewed = counted(len(record.renewed), "model")
             terminal.say(f"TLC's result is now recorded for the present text of {renewed}.")
     outcome = _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
-    return _with_affected(outcome, affected, results, arguments, terminal)
+    # A model without any record is new, and says nothing of an edit.
+    is_edited = bool(selection.edits) or any(model.recorded for model in affected)
+    answer = [edit_verdict.sentence(results) if is_edited else "", "" if record else model_report.new_counts(results)]
+    if any(answer):
+        style = "bold red" if any(result.is_wrong for result in results) else "bold"
+        terminal.show(Text(" ".join(filter(None, answer)), style=style))
+    return _with_affected(outcome, affected, deferred, results, arguments, terminal)
 
 
 def _with_affected(
     outcome: Outcome,
     affected: Sequence[Model],
+    deferred: Sequence[Model],
     results: Sequence[ModelResult],
     arguments: argparse.Namespace,
     terminal: Terminal,
 ) -> Outcome:
     """End with what an edit still needs. The exit code is only about the models that were asked for."""
-    if left := model_runs.what_is_left(affected, results, arguments):
+    left = model_runs.what_is_left(affected, results, arguments)
+    left = left or model_runs.what_is_deferred(deferred, results, arguments)
+    if left:
         terminal.show(Text(left, style="yellow"))
-    fields = {**outcome.fields, "affected_not_run": model_runs.not_run(affected, results)}
+    fields = {**outcome.fields, "affected_not_run": model_runs.not_run([*affected, *deferred], results)}
     return Outcome(exit=outcome.exit, fields=fields)
 
 

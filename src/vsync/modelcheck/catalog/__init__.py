@@ -27,5 +27,6 @@ A verdict alone says too little, so there are four more checks:
 - A model must reach the `premises` of its guarantees, or say that it does not. With one message, any order is total.
   It must also take its `claimed_steps`.
 - The digest must be current. Most models take too long for CI, so a change of a shared definition could break a model
-  that nobody runs. A test fails until `vsync models --changed --pin` has checked each model that uses the definition.
+  that nobody runs. The gate fails until `.ci/renew` has checked or deferred each model that uses the definition, and a
+  release has no deferred model.
 """

@@ -1,7 +1,7 @@
 """Records on which text TLC has given each model its expected result.
 
-Most models take too long for CI. So `results.toml` has a digest of each model's input, and a test fails when that input
-has changed since. A second digest records on which text a model reached the premises of its guarantees.
+Most models take too long for CI. So `results.toml` has a digest of each model's input, and the gate fails when that
+input has changed since. A second digest records on which text a model reached the premises of its guarantees.
 
 Earlier releases kept the digests in `checked.toml`. That file is still used in a directory without a `results.toml`.
 
@@ -68,6 +68,7 @@ class CheckedModels:
         if self._results:
             digest = {name: {"digest": self.digests[name]}}
             self.renewed += results.update_results(self._results, results.MODELS, digest)
+            results.update_results(self._results, results.DEFERRED, {name: None})
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})
         elif (path := self._directory / FILE).exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}):
@@ -90,6 +91,6 @@ def forget_removed(directory: Path) -> None:
     """Removes the results of models that no longer exist from the `results.toml` that serves a directory."""
     if path := results.find_results(directory):
         present = {model.name for model in including_twins(load_models(path.parent))}
-        for section in (results.MODELS, results.PREMISES):
+        for section in (results.MODELS, results.PREMISES, results.DEFERRED):
             removed = results.read_results(path)[section].keys() - present
             results.update_results(path, section, dict.fromkeys(removed))

@@ -62,7 +62,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
 from vsync.modelcheck.catalog.premises import Premises
-from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
+from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import Configuration, Listed, names_a_module, text_of
@@ -304,6 +304,7 @@ class _Catalog:
         self._results = find_results(directory)
         recorded = read_results(self._results) if self._results else {}
         self._counts, self._witnessed = recorded.get(MODELS, {}), recorded.get(PREMISES, {})
+        self._deferred = recorded.get(DEFERRED, {})
         root = self._results.parent if self._results else directory
         own = {file.resolve() for file in lists}
         others = [file for file in _lists_below(root) if file.resolve() not in own] if self._results else []
@@ -326,7 +327,7 @@ class _Catalog:
         counts: Mapping[str, Any] = {}
         if in_table:
             counts = table
-        elif has_counts:
+        elif has_counts and name not in self._deferred:  # the counts of a deferred model are those of an earlier text
             counts = self._counts.get(name, {})
         config, module = self._configurations.source(name), self._module(name)
         listed = self._configurations.content(name).listed

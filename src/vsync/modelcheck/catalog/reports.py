@@ -18,7 +18,7 @@ def results_table(results: Sequence[ModelResult]) -> Table:
     for result in results:
         model, tlc = result.model, result.tlc
         table.add_row(
-            "[green]ok[/]" if result.as_expected else "[red]NOT OK[/]",
+            "[red]NOT OK[/]" if result.is_wrong else "[green]ok[/]",
             model.name,
             model.checks,
             model.kind,
@@ -28,7 +28,7 @@ def results_table(results: Sequence[ModelResult]) -> Table:
             "" if tlc is None or tlc.depth is None else f"{tlc.depth}",
             "" if tlc is None else f"{tlc.seconds:.1f}",
         )
-        for reason in result.reasons:
+        for reason in result.reasons if result.is_wrong else ():
             table.add_row("", "", "", "", f"[red]{escape(reason)}[/]")
     return table
 

@@ -76,6 +76,18 @@ class ModelResult:
         return not self.reasons
 
     @property
+    def has_new_counts(self) -> bool:
+        """Whether the result differs from the expected one only in its counts, as is usual after an edit."""
+        if self.tlc is None or self.tlc.verdict is not TlcVerdict.HOLDS:
+            return False
+        return bool(self.reasons) and self.reasons == _count_differences(self.model, self.tlc)
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether the result differs from the expected one in more than its counts."""
+        return not self.as_expected and not self.has_new_counts
+
+    @property
     def warnings(self) -> tuple[str, ...]:
         """What may be a mistake in the model, whatever its verdict."""
         return self.tlc.warnings if self.tlc else ()
@@ -209,17 +221,23 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     if tlc.verdict is not TlcVerdict.HOLDS:
         found = f" ({_names(tlc)})" if tlc.verdict.violated and tlc.verdict is not TlcVerdict.DEADLOCK else ""
         return (f"it should hold, but TLC reports {tlc.verdict.value}{found}: {tlc.message}",)
-    reasons = []
-    if model.states is not None and tlc.distinct != model.states:
-        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
-    if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
-        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
+    reasons = list(_count_differences(model, tlc))
     for name in model.reaches:
         runs = runs_reaching(name, tlc.printed)
         if name not in reached_in(tlc.printed):
             reasons.append(f"{name} is never false: the model does not reach that case")
         elif model.reaching_runs > 1 and runs < model.reaching_runs:
             reasons.append(f"{name} is false in {runs} runs, not {model.reaching_runs}: raise `runs` or `steps`")
+    return tuple(reasons)
+
+
+def _count_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
+    """Returns how the counts of a search that has found no violation differ from the pinned ones."""
+    reasons = []
+    if model.states is not None and tlc.distinct != model.states:
+        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
+    if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
+        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
     return tuple(reasons)
 
 

@@ -43,15 +43,37 @@ class Selection:
 
     @cached_property
     def affected(self) -> list[Model]:
-        """The models, with twins, whose text is not that of their recorded result. Empty without a record."""
+        """The models, with twins, whose text is not that of their recorded result. Empty without a record.
+
+        A model whose check has been deferred for its present text is not among them, but among `deferred`.
+        """
         return self.among(self._all)
+
+    @cached_property
+    def deferred(self) -> list[Model]:
+        """The models that have no result for their present text, because their check is left to the next release."""
+        listed = [model for model in self._all if model.name in self._digests[results.DEFERRED]]
+        affected = {model.name for model in self.among(listed)}
+        return [model for model in self._differing(results.MODELS, listed) if model.name not in affected]
 
     def among(self, models: Sequence[Model]) -> list[Model]:
         """Returns the affected ones among these models."""
         if self._results is None:
             return []
-        entries = results.read_results(self._results)[results.MODELS]
-        return edited_since({name: each.get("digest") for name, each in entries.items()}, models, module_folders())
+        outdated = self._differing(results.MODELS, models)
+        return self._differing(results.DEFERRED, outdated) if self._digests[results.DEFERRED] else outdated
+
+    def _differing(self, section: str, models: Sequence[Model]) -> list[Model]:
+        return edited_since(self._digests[section], models, module_folders())
+
+    @cached_property
+    def _digests(self) -> dict[str, dict[str, object]]:
+        """The digests by section and model, as they were before this check recorded anything."""
+        sections = results.read_results(self._results) if self._results else {}
+        return {
+            section: {name: entry.get("digest") for name, entry in sections.get(section, {}).items()}
+            for section in (results.MODELS, results.DEFERRED)
+        }
 
     @cached_property
     def edits(self) -> ranking.Edits:
@@ -96,6 +118,18 @@ class Selection:
         for module in sorted(modules):
             chosen |= {model.name: model for model in self._of_module(module)}
         return self.ranking.in_order(chosen.values(), {**dict.fromkeys(modules, ()), **self.edits})
+
+    def before_deferring(self) -> list[Model]:
+        """Returns the affected models that have to pass before the others may wait for a release, the best first.
+
+        These are the quick ones, and those most likely to refute the edit. If the slow ones take little longer than
+        those, all are returned. So a second call defers none of the models that the first has chosen.
+        """
+        slow = [model for model in self.affected if model.tier != "quick"]
+        if sum(map(self.ranking.seconds, slow)) <= 2 * QUICK_SECONDS:
+            return self.in_order(self.affected)
+        likely = {model.name for model in self._for_edit(self.edits)}
+        return self.in_order(model for model in self.affected if model.tier == "quick" or model.name in likely)
 
     def _of_module(self, module: str) -> list[Model]:
         """Returns the quick models of a module, with those of others that have killed its mutants or are affected."""

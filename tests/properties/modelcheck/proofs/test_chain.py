@@ -78,6 +78,7 @@ def test_the_released_names_are_links() -> None:
     assert {"flush", "site_views", "causal_order", "total_order"} <= PROOFS.keys()
 
 
+@pytest.mark.record
 @pytest.mark.parametrize("proof", WHOLE, ids=lambda proof: proof.name)
 def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
     """What TLC compares with the specification is what z3 is asked about."""
