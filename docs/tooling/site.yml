@@ -161,6 +161,7 @@ nav:
       - guides/simulation.md
       - guides/histories.md
       - guides/replay.md
+      - guides/protocol-bugs.md
   - Course:
       - course/teachers.md
       - course/students.md

@@ -14,12 +14,13 @@ What happens to a block depends on its language:
 
 In the README and the tutorials, a step that succeeds must not warn: its standard error may have only `REMARKS`.
 
-An HTML comment on the line before a block changes that. The first three of these can be combined, as in
+An HTML comment on the line before a block changes that. The first four of these can be combined, as in
 `exit codes: 1; numbers vary`.
 
 - `exit codes: 0 1` expects these exit codes, one for each command. Without it, all must be 0.
 - `numbers vary` accepts any number in place of a number in the output.
 - `varies: REGEX` accepts any match of this expression in place of another.
+- `needs: Apalache` runs the commands only if that is installed.
 - `excerpt: PATH` does not run the block, but checks that it is part of that file.
 - `diagram` does not run the block, which must have the language `text`.
 - `not run: REASON` does not run the block.
@@ -49,6 +50,7 @@ from support.pages import Block, Example
 from support.paths import ROOT
 from vsync.cli.parser import load_command
 from vsync.locate import examples_directory
+from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 from vsync.node.host.environment import settings_of
 from vsync.node.host.metrics import http_response
 from vsync.testing.local import free_addresses
@@ -221,7 +223,13 @@ class PageRunner:
 
     def _run_commands(self, block: Block) -> None:
         commands, directives = list(block.commands()), block.directives
-        assert directives.keys() <= {"exit codes", "numbers vary", "varies"}, f"unknown directive: {block.comment}"
+        assert directives.keys() <= {"exit codes", "numbers vary", "varies", "needs"}, f"unknown: {block.comment}"
+        if "needs" in directives:
+            assert directives["needs"] == "Apalache"
+            try:
+                find_apalache()
+            except EngineMissing:
+                return
         codes = directives.get("exit codes", "0 " * len(commands)).split()
         assert len(codes) == len(commands), f"give one exit code for each command of:\n{block.text}"
         varying = [directives["varies"]] if "varies" in directives else []

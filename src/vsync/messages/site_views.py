@@ -53,14 +53,17 @@ class Report(WireStruct, frozen=True, kw_only=True, tag=0x43):
 
 
 class Interrogation(WireStruct, frozen=True, kw_only=True, tag=0x44):
-    """From a new coordinator: ask what the receiver has accepted."""
+    """From a new coordinator: ask what the receiver has accepted. The lessons call it "Take-over"."""
 
     views: tuple[SiteView, ...]
     ballot: Ordinal
 
 
 class Response(WireStruct, frozen=True, kw_only=True, tag=0x45):
-    """To a new coordinator: the proposal accepted last, and the promise to accept none with an earlier ballot."""
+    """To a new coordinator: the proposal accepted last, and the promise to accept none with an earlier ballot.
+
+    The lessons call it "Promise".
+    """
 
     views: tuple[SiteView, ...]
     ballot: Ordinal
@@ -68,14 +71,17 @@ class Response(WireStruct, frozen=True, kw_only=True, tag=0x45):
 
 
 class ViewProposal(WireStruct, frozen=True, kw_only=True, tag=0x46):
-    """From the coordinator: a proposal to accept."""
+    """From the coordinator: a proposal to accept. The lessons call it "Propose"."""
 
     views: tuple[SiteView, ...]
     proposal: Proposal
 
 
 class Accepted(WireStruct, frozen=True, kw_only=True, tag=0x47):
-    """To the coordinator: the proposal with this ballot is accepted.  Spec: SiteViews!Acknowledgement."""
+    """To the coordinator: the proposal with this ballot is accepted. The lessons call it "Vote".
+
+    Spec: SiteViews!Acknowledgement.
+    """
 
     views: tuple[SiteView, ...]
     ballot: Ordinal
@@ -89,7 +95,7 @@ class Refusal(WireStruct, frozen=True, kw_only=True, tag=0x48):
 
 
 class Commitment(WireStruct, frozen=True, kw_only=True, tag=0x49):
-    """These views are decided; the last one is new."""
+    """These views are decided; the last one is new. The lessons call it "Commit"."""
 
     views: tuple[SiteView, ...]
 

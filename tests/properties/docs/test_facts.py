@@ -8,8 +8,12 @@ import re
 from collections import defaultdict
 from typing import get_args
 
+import pytest
+
 from support.pages import DOCS, page
 from support.paths import ROOT
+from vsync import messages
+from vsync.check.narration.packets import _TAUGHT
 from vsync.learn.mistakes import right
 from vsync.node.host.metrics import Histogram, open_metrics
 from vsync.node.values import calls
@@ -84,6 +88,7 @@ def test_troubleshooting_quotes_real_messages() -> None:
     assert not missing, missing
 
 
+@pytest.mark.record
 def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
     """And no other figure is stored beside them."""
     stored = {path.relative_to(DOCS.parent).as_posix() for path in (DOCS / "images" / "how").iterdir()}
@@ -97,3 +102,15 @@ def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
 def test_the_run_that_loses_a_sale_keeps_it_with_the_watermark() -> None:
     assert "restarts with 5 books" in (DOCS / "images" / "how" / "stale-restart.svg").read_text(encoding="utf-8")
     assert restart_figure.run_with(right, seconds=12)[-1]["label"] == "restarts with 4 books"
+
+
+def test_the_class_of_a_packet_is_found_from_its_label() -> None:
+    """The glossary has each label that is not the name of its class."""
+    rows = re.findall(r"(?m)^\| ([^|]+) \| (`.*) \|$", page("concepts/glossary.md").text.partition("## Packets")[2])
+    listed = {getattr(messages, name): label for label, names in rows for name in re.findall(r"`(\w+)`", names)}
+    with_arguments = {
+        messages.ViewProposal: "Propose",
+        messages.NumberProposed: "propose",
+        messages.NumberGiven: "final",
+    }
+    assert listed == _TAUGHT | with_arguments

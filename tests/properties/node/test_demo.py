@@ -1,4 +1,4 @@
-"""`vsync demo` runs the application of the README on real nodes."""
+"""`vsync demo` runs a replicated list on real nodes."""
 
 from __future__ import annotations
 

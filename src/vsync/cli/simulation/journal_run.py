@@ -241,7 +241,7 @@ class JournalRun(Observer):
             if expected.startswith(OWN):
                 what = "a request that one of the tools sent for your code"
                 if difference.expected and difference.expected.is_barrier:  # a local read leaves nothing else
-                    what = "a read or an update of yours, which waits for the other members"
+                    what = "a call that reads or changes replicated data, such as get or put"
                 expected = f"{expected}, {what}" if self._arguments.internal else what
             place = difference.actual and difference.actual.place
             show(Text(f"The first call that differs is at {contents.time_of(difference.seconds)}:", "bold red"))

@@ -9,6 +9,11 @@ Answer = tuple[int, int, str]
 """The number of a member, how many answer the query, and what this one says."""
 
 
+def whole(word: str) -> Answer:
+    """The answer of the only server."""
+    return 0, 1, word
+
+
 class Server:
     nodes = 1  # how many nodes it needs
 
@@ -21,7 +26,7 @@ class Server:
         return read_file()
 
     async def query(self, request: Request[Query]) -> Answer | None:
-        return 0, 1, request.body.answer(self.rows())
+        return whole(request.body.answer(self.rows()))
 
     async def work(self) -> None:
         await self.service.serve()
