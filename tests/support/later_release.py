@@ -4,9 +4,10 @@ import asyncio
 import contextlib
 
 from vsync import tools
+from vsync.node.host.waiters import pause
 from vsync.testing import journals
 from vsync.testing.players import made_calls, reader
-from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.barriers import barrier_for, caught_up_everywhere
 from vsync.tools.rpc.envelopes import ENTRIES, OWN
 
 
@@ -17,13 +18,14 @@ async def task(client):
 async def timer(client):
     asyncio.get_running_loop().call_later(0.1, int)
     async with asyncio.timeout(5):
-        await asyncio.sleep(0.002)
+        await pause(0.002)
 
 
 async def barrier(client):
     async with _watched(client) as found:
         if found:
-            await caught_up_everywhere(*found)
+            with barrier_for("a later release"):
+                await caught_up_everywhere(*found)
 
 
 async def request(client):

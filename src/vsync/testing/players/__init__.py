@@ -20,5 +20,6 @@ Whatever is needed to replay an old journal belongs in this package. A tool at m
 - ``requests``: finds the recorded replies that would reach another call of changed code.
 - ``other_release``: fits the requests and replies of an older journal to those that the tools make today.
 - ``new_requests``: answers the requests that only today's tools make.
+- ``timer_callbacks``: tells the timers of ``sleep`` and ``wait_for`` from others.
 - ``made_calls``: a call of the application in words, with the line that made it.
 """

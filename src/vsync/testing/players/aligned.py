@@ -32,17 +32,19 @@ from vsync.node.client import journal_format as entries
 from vsync.node.client.inputs import Callback, replays_before
 from vsync.node.client.journal_format import CLOCK, TASK, Entry, Resumed, Sample
 from vsync.node.client.process import Process
+from vsync.node.host.waiters import IS_PAUSING
 from vsync.node.values import calls
 from vsync.node.values.bodies import batch_of, bodies_in, encoded
 from vsync.testing.players.bursts import arises_in_a_step
 from vsync.testing.players.exact import LAST_STEPS_MAX, ExactPlayer
-from vsync.testing.players.made_calls import Difference, MadeCall, is_barrier, is_vsync_running, waiting_for_barrier
+from vsync.testing.players.made_calls import Difference, MadeCall, is_barrier
 from vsync.testing.players.new_requests import ReplayedCaller
 from vsync.testing.players.other_release import requests_in
 from vsync.testing.players.reader import Reader
+from vsync.testing.players.timer_callbacks import timer_callback_of
 from vsync.testing.virtual_loop import RESOLUTION_SECONDS
-from vsync.tools.data.replicated import Item
 from vsync.tools.request_text import answers_in
+from vsync.tools.rpc.barriers import LINEARIZABLE_READ, PURPOSES
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.envelopes import Ask
 
@@ -52,7 +54,6 @@ BRIEF_SECONDS: Final = 0.1
 """A longer sleep in a tool is no mere step. The application would notice it, so it takes its time."""
 CHECKS: Final = ("lease", "view")
 """The awaited work that only confirms something, so that the tools may do more or less of it."""
-LINEARIZABLE_READ: Final = Item._read_linearizably.__name__
 
 T = TypeVar("T")
 
@@ -81,6 +82,8 @@ class AlignedPlayer(ExactPlayer):
         self._burst = _Burst(0, is_as_recorded=True)
         self._callers: dict[int, ReplayedCaller] = {}  # for the node's process, and for each spawned one
         self._last_work: dict[str, Resumed] = {}  # by name
+        self._ends_sleep = timer_callback_of(asyncio.sleep(1))
+        self._ends_wait_for = timer_callback_of(asyncio.wait_for(self.loop.create_future(), 1))
         # Whether the recorded tools had them in other places.
         self._has_other_barriers = replays_before("barriers are in their present places")
 
@@ -187,7 +190,7 @@ class AlignedPlayer(ExactPlayer):
                 await asyncio.sleep(0)
                 return True
         for number in self._timers_until(self._samples[CLOCK] + BRIEF_SECONDS) if even_older else ():
-            if _is_sleep(self._timers[number]):  # it has begun late, after a wait that went unnoticed
+            if self._timers[number].function is self._ends_sleep:  # it has begun late, after an unnoticed wait
                 await self._run(self._timers.pop(number))
                 return True
         return False
@@ -239,8 +242,8 @@ class AlignedPlayer(ExactPlayer):
     def call_at(self, when: float, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
         """Set a timer. A brief sleep that only today's tools have takes no time, or their caller would be late."""
         timer = super().call_at(when, callback, arguments, context)
-        is_brief = when - self._samples[CLOCK] < BRIEF_SECONDS and _is_sleep(timer)
-        if is_brief and self.is_exact and len(self._burst.sleeps) < WAITS_MAX and is_vsync_running():
+        is_brief = when - self._samples[CLOCK] < BRIEF_SECONDS
+        if is_brief and self.is_exact and len(self._burst.sleeps) < WAITS_MAX and IS_PAUSING.get():
             number = next(reversed(self._timers))
             self._burst.sleeps.append(number)
             if not self._will_fire(when):
@@ -281,7 +284,7 @@ class AlignedPlayer(ExactPlayer):
         self._move_clock(timer.when())
         cancellations = (each for each in self._bursts.rest_of_burst() if type(each.what) is entries.Cancelled)
         # This is `wait_for` of Python 3.11. In later versions it cancels the calling task, which is no SIGTERM.
-        if _name_of(timer) == "_release_waiter" and any(cancellations):
+        if timer.function is self._ends_wait_for and any(cancellations):
             self._note_shift()
             self._burst.has_timed_out = True
         await self._run(timer)
@@ -374,7 +377,7 @@ class AlignedPlayer(ExactPlayer):
         self._note_shift()
         if is_barrier(ask):
             made = MadeCall(calls.Multicast((), ask.kind, encoded(ask)), 0, self.seconds, place=self.place())
-            is_of_read = self._burst.has_read and any(LINEARIZABLE_READ in place for place in waiting_for_barrier())
+            is_of_read = self._burst.has_read and LINEARIZABLE_READ in PURPOSES.get()
             self._note_other_barrier(Difference(None, made), is_of_read=is_of_read and not self._has_barrier_soon())
 
     def _has_barrier_soon(self) -> bool:
@@ -391,12 +394,3 @@ class AlignedPlayer(ExactPlayer):
 
 def _as_batch(call: calls.Call) -> calls.Call:
     return replace(call, bodies=batch_of([call.bodies])) if isinstance(call, calls.Multicast) else call
-
-
-def _is_sleep(timer: asyncio.TimerHandle) -> bool:
-    return _name_of(timer) == "_set_result_unless_cancelled"
-
-
-def _name_of(timer: Any) -> str:
-    """Return the name of a timer's callback, which tells the functions of asyncio apart."""
-    return getattr(timer._callback, "__name__", "")

@@ -17,6 +17,7 @@ import gc
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterator
 from contextvars import Context
+from inspect import isfunction
 from itertools import count
 from pathlib import Path
 from types import FrameType
@@ -40,6 +41,7 @@ from vsync.testing.players.made_calls import (
     running_place,
 )
 from vsync.testing.players.reader import Reader
+from vsync.testing.players.timer_callbacks import Timer
 from vsync.testing.players.tolerant import TolerantPlayer
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.tools.rpc.caller import Caller
@@ -116,7 +118,7 @@ class ExactPlayer:
         self._began = reader.opened.clock if reader.opened else 0.0
         self._samples: dict[str, Any] = {CLOCK: self._began, ABOUT: reader.about}
         self._ready: deque[asyncio.Handle] = deque()
-        self._timers: dict[int, asyncio.TimerHandle] = {}  # by number
+        self._timers: dict[int, Timer] = {}  # by number
         self._timer_places: dict[int, Place | None] = {}  # the line that has set each of those
         self._steps_before: dict[int, asyncio.Handle] = {}  # by timer: the next step when it was set, until one runs
         self._generators: deque[Any] = deque()  # the coroutines that close those that were collected
@@ -328,7 +330,8 @@ class ExactPlayer:
         self._timer_places[number] = running_place()
         if self._ready:
             self._steps_before[number] = self._ready[0]
-        self._timers[number] = timer = asyncio.TimerHandle(when, callback, arguments, self.loop, context)
+        self._timers[number] = timer = Timer(when, callback, arguments, self.loop, context)
+        timer.function = callback if isfunction(callback) else None
         return timer
 
     def create_task(self, coroutine: Any, options: dict[str, Any]) -> Any:

@@ -31,7 +31,6 @@ from vsync.tools.request_text import (
     reply_text,
     value_text,
 )
-from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, Answer, Ask
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -223,29 +222,9 @@ def running_place() -> Place | None:
     return None
 
 
-def is_vsync_running() -> bool:
-    """Whether vsync itself has called the function of asyncio that is running, and not the application."""
-    frame = sys._getframe()
-    while frame.f_back and not frame.f_globals["__name__"].startswith("asyncio."):
-        frame = frame.f_back
-    return frame.f_back is not None and not is_application(frame.f_back.f_code.co_filename)
-
-
 def only_waits(call: calls.Call) -> bool:
     """Whether it is a flush, or the GBCAST with which a subscriber waits until all nodes know its group."""
     return isinstance(call, calls.Flush) or (isinstance(call, calls.Configure) and call.group.startswith(OWN + "news "))
-
-
-def waiting_for_barrier() -> set[tuple[str, ...]]:
-    """Return who waits for the barrier that the running task sends: for each, the last functions that led there."""
-    found = set()
-    for task in asyncio.all_tasks():
-        names: list[str] = []
-        for frame in _awaiting_frames(task):
-            if frame.f_code is caught_up_everywhere.__code__ and asyncio.current_task() in frame.f_locals.values():
-                found.add(tuple(names[-2:]))
-            names.append(frame.f_code.co_name)
-    return found
 
 
 def replying_place() -> Place | None:

@@ -21,7 +21,7 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.host.waiters import time_limit
+from vsync.node.host.waiters import pause, time_limit
 from vsync.node.values.events import T
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import Work
@@ -348,7 +348,7 @@ async def _terminate(child: asyncio.subprocess.Process) -> None:
             async with time_limit(TERMINATE_SECONDS):
                 await child.wait()
                 while is_running := _signal_group(child, 0):  # only a parent can wait for a process
-                    await asyncio.sleep(0.05)
+                    await pause(0.05)
     finally:
         if is_running:
             _signal_group(child, signal.SIGKILL)

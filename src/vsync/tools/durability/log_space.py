@@ -25,6 +25,7 @@ from msgspec.structs import replace
 
 from vsync.node.client.inputs import awaited
 from vsync.node.durability.holders import is_majority
+from vsync.node.host.waiters import pause
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_claim
 from vsync.node.values.events import NO_SPACE_FOR
@@ -117,7 +118,7 @@ class LogSpace:
         """Add the file of a backup to ``backups``. If the disk has room for only one copy, wait until that is free."""
         self.backups[file] = 0
         while self._is_compacting and self.is_tight:
-            await asyncio.sleep(LEND_SECONDS)
+            await pause(LEND_SECONDS)
 
     def note_backup(self, file: IO[bytes], size: int) -> None:
         """Note that the file of a backup has grown."""

@@ -13,10 +13,10 @@ Spec: Watermarks.
 
 from __future__ import annotations
 
-import asyncio
 from typing import Final
 
 from vsync.node.client.process import Process
+from vsync.node.host.waiters import pause
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.locking.attachments import Attachment
 from vsync.tools.members.tokens import era_of, last_token, last_token_before
@@ -64,7 +64,7 @@ async def last_token_of_earlier_starts(process: Process) -> int:
     watermark = await process.raise_watermark(TOKENS, 0)
     ahead = watermark.value - watermark.clock  # in microseconds
     if ahead > 0:
-        await asyncio.sleep(min(ahead, TOKENS_AT_ONCE) / 1_000_000)
+        await pause(min(ahead, TOKENS_AT_ONCE) / 1_000_000)
     return await last_token(process)
 
 

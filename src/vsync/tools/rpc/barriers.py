@@ -10,6 +10,9 @@ Spec: Reads (AnswerBarrier, PassBarrier).
 from __future__ import annotations
 
 import asyncio
+import contextlib
+from collections.abc import Iterator, Sequence
+from contextvars import ContextVar
 from typing import Final
 
 from vsync.node.values.events import Excluded
@@ -21,18 +24,35 @@ from vsync.tools.rpc.group_watches import GroupWatch
 _BARRIER: Final = OWN + "barrier"
 """Their name in the backlog. Other requests to ``LOGGED`` must not wait behind them, since they end a lack of logs."""
 
+LINEARIZABLE_READ: Final = "a linearizable read"
+PURPOSES: Final = ContextVar[Sequence[str]]("purposes of a barrier", default=())
+"""Why the running task needs a barrier. All barriers look alike, so a replay tells them apart by this."""
 
-class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
+
+class _Barriers(dict[GroupWatch, tuple[asyncio.Task[None], list[str]]]):
     """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
+
+
+@contextlib.contextmanager
+def barrier_for(purpose: str) -> Iterator[None]:
+    """Name the purpose of the barrier that the block waits for."""
+    PURPOSES.set((purpose,))
+    try:
+        yield
+    finally:
+        PURPOSES.set(())  # `reset` would fail if the coroutine is collected in another context
 
 
 async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     """Wait until all members have applied every update that this process knows of, and logged it if they log."""
     await caller.backlog.wait_for_room(watch, _BARRIER)
     barriers = caller.share(_Barriers)
-    if (barrier := barriers.get(watch)) is None:
-        barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
+    if watch not in barriers:
+        barrier = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
         barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+        barriers[watch] = barrier, []
+    barrier, purposes = barriers[watch]
+    purposes.extend(PURPOSES.get())
     try:
         await asyncio.wait([barrier])  # on Python 3.14, `shield` would log the error of a round that a caller has left
     except asyncio.CancelledError:
@@ -43,7 +63,8 @@ async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
 
 
 async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
-    del barriers[watch]
+    _, purposes = barriers.pop(watch)
+    PURPOSES.set(purposes)
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while True:
         await caller.process.wait_for_capacity((watch.address,))

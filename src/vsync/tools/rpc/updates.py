@@ -15,7 +15,7 @@ from vsync.messages import Primitive
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import UNREADABLE, checked_decoder_of
 from vsync.node.values.events import Excluded
-from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.barriers import barrier_for, caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Replies, Unanswered, raise_if_no_space
@@ -78,7 +78,8 @@ async def update_everywhere(
     called = f"{subject.entry!r} of {watch.name!r}"
     if 0 < len(call.replies.failed) < len(call.replies.members):
         # A failed member's log could still restart the group without this update, or without what its error shows.
-        await caught_up_everywhere(caller, watch)
+        with barrier_for("an update"):
+            await caught_up_everywhere(caller, watch)
         raise_if_no_space(called, call.replies)  # only the state of the survivors continues now
     replies = call.result(called)
     if not replies:
