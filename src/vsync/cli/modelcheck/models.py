@@ -208,7 +208,6 @@ def _check(
     path = arguments.spec_directory or spec_directory()
     # Looking at all models takes seconds, which one model of an unedited specification should not wait for.
     affected = selection.affected if len(models) > 1 or selection.edits or selection.among(models) else []
-    deferred = selection.deferred if len(models) > 1 else []
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
 
@@ -271,7 +270,7 @@ def _check(
     if any(answer):
         style = "bold red" if any(result.is_wrong for result in results) else "bold"
         terminal.show(Text(" ".join(filter(None, answer)), style=style))
-    return _with_affected(outcome, affected, deferred, results, arguments, terminal)
+    return _with_affected(outcome, affected, selection.deferred, results, arguments, terminal)
 
 
 def _with_affected(
