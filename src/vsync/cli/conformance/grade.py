@@ -2,7 +2,9 @@
 
 JSON: `assignment`, `seed`, and `grades`: objects with `name`, `file` (the program that was graded, or null), `points`,
 `of`, `seconds`, `problem` (null, or why nothing could be tested) and `stages` (objects with `stage`, `title`, `status`,
-`points`, `sentence` and `details`). `status` is "passed", "failed" or "skipped".
+`points`, `sentence` and `details`). `status` is "passed", "failed" or "skipped". With `--csv` there are also
+`platforms` (by whose rules the names were read), `entries` (objects with an `entry` of the folder, and the `name` of
+its grade) and `ignored` (objects with `entry` and `reason`).
 """
 
 import argparse
@@ -28,6 +30,15 @@ from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.workers import results_of
 from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.class_folders import (
+    Roster,
+    entries_of,
+    looks_like_a_class,
+    may_be_handed_in,
+    read_class,
+    unpack_class,
+)
+from vsync.learn.course.copies import REPORT_FOLDER, is_archive, readable
 from vsync.learn.course.grading import Exam, Grade, graded
 from vsync.learn.course.report_files import (
     REPORT,
@@ -39,17 +50,7 @@ from vsync.learn.course.report_files import (
 )
 from vsync.learn.course.spreadsheet import as_csv, has_other_content
 from vsync.learn.course.stages import Assignment, Budget
-from vsync.learn.course.submissions import (
-    REPORT_FOLDER,
-    Program,
-    Submission,
-    is_archive,
-    looks_like_a_class,
-    may_be_handed_in,
-    readable,
-    submissions_in,
-    unpack_class,
-)
+from vsync.learn.course.submissions import Program, Submission
 from vsync.locate import how_to_install
 from vsync.traces.writer import whole_file, write_whole
 
@@ -73,7 +74,7 @@ EXIT_CODES = {
 SECONDS: Final = 120
 MEMORY_MIB: Final = 2048
 WORKER: Final = (sys.executable, "-P", "-m", "vsync.cli.conformance.stage_worker")
-_IN_PLACE: Final = "To repeat it, run in the folder of the program"
+_IN_PLACE: Final = "To repeat it, run in the folder of the submission"
 _IN_A_COPY: Final = "To repeat it, copy {place} into the folder of the program, and run there"
 """For a report that is made outside the submission, and may be read on another host."""
 
@@ -99,6 +100,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     assignment, source = ASSIGNMENTS[arguments.name], arguments.folder or Path()
     _check_arguments(arguments, assignment, source)
+    fields: dict[str, Any] = {"assignment": assignment.name, "seed": arguments.seed}
     with tempfile.TemporaryDirectory(prefix="vsync-grade-", ignore_cleanup_errors=True) as scratch:
         exam = Exam(
             assignment=assignment,
@@ -110,11 +112,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             only=tuple(sorted({*(arguments.stage or ())})),
         )
         if arguments.csv:
-            grades, is_good = _grade_class(exam, source, arguments, terminal), True
+            folder = unpack_class(source, exam.scratch / "class") if is_archive(source) else source
+            roster = read_class(folder, assignment.kind, arguments.output, arguments.csv)
+            check_class_output(arguments.output, folder, roster.submissions)
+            terminal.show(*map(Text, _how_read(roster)))
+            fields |= _roster_as_json(roster)
+            grades, is_good = _grade_class(exam, roster.submissions, arguments, terminal), True
         else:
             grades = [grade := _grade_one(exam, source, arguments.output, terminal)]
             is_good = not grade.first_failure
-    fields = {"assignment": assignment.name, "seed": exam.seed, "grades": [*map(_as_json, grades)]}
+    fields["grades"] = [*map(_as_json, grades)]
     return Outcome(exit=Exit.HOLDS if is_good else Exit.VIOLATED, fields=fields)
 
 
@@ -149,17 +156,27 @@ def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Gr
         advice = "To repeat it" if source == Path() else ""
         terminal.show(Text(), Text(next(_failures(grade, folder, advice)), no_wrap=True))
         terminal.show(Text(f"The whole report is {folder / REPORT}."))
-    if looks_like_a_class(source, folder):
+    if looks_like_a_class(source, exam.assignment.kind, folder):
         typed = command("vsync", "grade", exam.assignment.name, source, "--csv", "grades.csv")
         terminal.say(f"{source} has several programs, but was graded as one submission. To grade a class, run: {typed}")
     return grade
 
 
-def _grade_class(exam: Exam, folder: Path, arguments: argparse.Namespace, terminal: Terminal) -> list[Grade]:
-    if is_archive(folder):
-        folder = unpack_class(folder, exam.scratch / "class")
-    found = submissions_in(folder, arguments.output, arguments.csv)
-    check_class_output(arguments.output, folder, found)
+def _how_read(roster: Roster) -> Iterator[str]:
+    """Yield a line that says how the entries of a class were assigned to students, and one for each exception."""
+    if roster.platforms:
+        yield f"Taking this as a download from {' and '.join(roster.platforms)}: a student's files count together."
+    else:
+        yield "Taking each folder, archive or source file as one submission."
+    for student in roster.undecided:
+        yield f"It is unclear which file of {student} is the program, so each is graded by itself."
+    for path, reason in roster.ignored.items():
+        yield f"Ignoring {readable(path.name)}: {reason}."
+
+
+def _grade_class(
+    exam: Exam, found: dict[str, Submission], arguments: argparse.Namespace, terminal: Terminal
+) -> list[Grade]:
     reports = exam.scratch / "reports"  # until all are there, those of an earlier grading stay
     tasks = [(name, path, reports / name) for name, path in found.items()]
     cores = min(arguments.cores or usable_cores(), len(tasks))
@@ -222,17 +239,30 @@ def _failures(grade: Grade, folder: Path, advice: str) -> Iterator[str]:
                 place = evidence_folder(folder, number)
                 lines += ["", f"The files of this run are in {place}: {', '.join(result.files)}."]
                 if isinstance(grade.assignment.stages[number - 1].test, Budget) and advice:  # a replay counts no costs
-                    lines += [f"{_IN_PLACE}: vsync grade {grade.assignment.name} --stage {number}"]
+                    typed = command("vsync", "grade", grade.assignment.name, "--stage", str(number))
+                    lines += [f"To repeat it, run in the folder of the program: {typed}"]
                 elif grade.program and advice:
-                    lines += [f"{advice.format(place=place)}: {_replay(grade.program, place / TRACE)}"]
+                    lines += [_repetition(grade.program, grade.folder, place, advice)]
             yield "\n".join(lines)
 
 
-def _replay(program: Program, trace: Path) -> str:
-    """Return the command that repeats a run in the folder of a submission. The tests have built only a copy."""
+def _repetition(program: Program, folder: Path | None, place: Path, advice: str) -> str:
+    """Return the advice with the command that repeats the run in `place`, for a program in this folder."""
+    if folder is None or advice == _IN_A_COPY:
+        advice, folder, trace = _IN_A_COPY.format(place=place), Path(), Path(place.name, TRACE)
+    else:
+        trace = Path(*[".."] * len(folder.parts), place, TRACE)
     run = ("python3" if word == sys.executable else word for word in program.run)
-    replay = command("vsync", "replay", trace, "--", *run)
-    return f"{command(*program.build)} && {replay}" if program.build else replay
+    steps = [program.build, ("vsync", "replay", trace, "--", *run)]  # the tests have built only a copy
+    typed = " && ".join(command(*words) for words in steps if words)
+    return readable(f"{advice}: ({command('cd', folder)} && {typed})" if folder.parts else f"{advice}: {typed}")
+
+
+def _roster_as_json(roster: Roster) -> dict[str, Any]:
+    rows = roster.submissions.items()
+    entries = [{"entry": readable(path.name), "name": name} for name, each in rows for path in entries_of(each)]
+    ignored = [{"entry": readable(path.name), "reason": reason} for path, reason in roster.ignored.items()]
+    return {"platforms": roster.platforms, "entries": entries, "ignored": ignored}
 
 
 def _as_json(grade: Grade) -> dict[str, Any]:

@@ -40,7 +40,6 @@ from vsync.learn.course.ready_made import protocols_used, tools_used
 from vsync.learn.course.report_files import CALLS, OUTPUT, evidence_in
 from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
 from vsync.learn.course.store_module import described, loaded, own_frames
-from vsync.learn.course.submissions import STORE_FILE
 
 FILE_BYTES_MAX: Final = 256 << 20
 SENTENCE_MAX: Final = 300
@@ -161,7 +160,7 @@ def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
 def _store(task: Task, test: StoreRuns) -> StageResult:
     from vsync.learn.course.store_runs import first_store_failure
 
-    store, until = Path(STORE_FILE).resolve(), task.wrap_up_time()
+    store, until = Path(*task.words).resolve(), task.wrap_up_time()
 
     def show_place(number: int, frame: FrameType | None) -> None:
         if lines := own_frames(traceback.extract_stack(frame), store):

@@ -8,8 +8,8 @@ Begin with `assignments`, which lists the stages of each with their points; `sta
 
 A submission is graded like this:
 
-1. `submissions` finds the submissions of a class, unpacks each folder, archive or file into a scratch copy, and works
-   out how to build and run it.
+1. `class_folders` finds the submissions of a class. `submissions` unpacks each folder, archive or file into a scratch
+   copy (`copies`), chooses its program, and works out how to build and run that.
 2. `grading` starts a worker process, which builds the program and tests each stage, and adds up the points. The worker
    itself is `vsync.cli.conformance.stage_worker`.
 3. A stage is of one of three kinds. A search makes random conformance runs, and then `fixed_runs`, which do not

@@ -18,18 +18,10 @@ import msgspec
 
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour, shown
+from vsync.learn.course.copies import BadSubmission, readable
 from vsync.learn.course.report_files import evidence_folder, remove_evidence
 from vsync.learn.course.stages import PASSED, Assignment, StageResult
-from vsync.learn.course.submissions import (
-    BadSubmission,
-    MissingCompiler,
-    Program,
-    Submission,
-    main_file,
-    program_in,
-    readable,
-    unpack,
-)
+from vsync.learn.course.submissions import MissingCompiler, Program, Submission, made_runnable, program_of, unpack
 
 BUILD: Final = 0
 """In place of the number of a stage: build the program."""
@@ -39,7 +31,7 @@ _WORKER: Final = "worker"
 
 
 class Task(msgspec.Struct, frozen=True):
-    """What a worker is to do in the folder of a submission. It writes the files of a failing run into `evidence`.
+    """What a worker is to do in the folder of a program. It writes the files of a failing run into `evidence`.
 
     The command and the path are bytes, because names of files need not be UTF-8. The worker is killed at the
     `deadline`, a value of `time.monotonic`, which is the same clock in all processes of a host.
@@ -55,7 +47,7 @@ class Task(msgspec.Struct, frozen=True):
 
     @property
     def words(self) -> list[str]:
-        """The command."""
+        """The command; for a store, only the name of its file."""
         return [*map(os.fsdecode, self.command)]
 
     @property
@@ -95,7 +87,8 @@ class Exam:
 class Grade:
     """The result of a submission.
 
-    `problem` says why no stage could be tested, if that is so. `file` is the place of the program in the submission.
+    `problem` says why no stage could be tested, if that is so. `file` is the place of the program in the submission,
+    and `folder` is where `program` can be run, from the top of the submission, unless that is inside an archive.
     """
 
     name: str
@@ -105,6 +98,7 @@ class Grade:
     problem: StageResult | None = None
     program: Program | None = None
     file: str | None = None
+    folder: Path | None = None
     lacks_compiler: bool = False
 
     def points_of(self, number: int) -> int:
@@ -128,25 +122,20 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
     began, assignment = time.monotonic(), exam.assignment
     numbers = exam.only or range(1, len(assignment.stages) + 1)
     results: dict[int, StageResult] = {}
-    problem = program = file = None
+    problem = program = copy = None
     lacks_compiler = False
-    renamed: dict[str, str] = {}
-    origins: dict[Path, str] = {}
     remove_evidence(assignment, report)
     with tempfile.TemporaryDirectory(dir=exam.scratch, ignore_cleanup_errors=True) as scratch:
         try:
-            folder = unpack(
-                source, Path(scratch, "copy"), is_in_python=assignment.is_in_python, renamed=renamed, origins=origins
-            )
-            main = main_file(folder, is_in_python=assignment.is_in_python)
-            file = readable(origins.get(main, main.name))
-            program = None if assignment.is_in_python else program_in(folder)
+            copy = unpack(source, Path(scratch, "copy"), assignment.kind)
+            program = None if assignment.is_in_python else program_of(copy.main)
         except BadSubmission as error:
             problem = StageResult("failed", readable(str(error)))
             lacks_compiler = isinstance(error, MissingCompiler)
         else:
-            build, run = program or ((), ())
-            with Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(folder)) as workers:
+            main = made_runnable(copy.main, assignment.kind)
+            build, run = program_of(main) if program else ((), (main.name,))
+            with Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(main.parent)) as workers:
                 if build and (built := _carry_out(workers, exam, BUILD, build, report)) != PASSED:
                     problem = built
                 for number in () if problem else numbers:
@@ -159,8 +148,9 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
         stages=stages,
         seconds=seconds,
         problem=problem,
-        program=program.with_names(renamed) if program else None,
-        file=file,
+        program=program,
+        file=readable(copy.origin) if copy else None,
+        folder=copy.folder if copy else None,
         lacks_compiler=lacks_compiler,
     )
 

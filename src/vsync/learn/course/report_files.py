@@ -13,8 +13,10 @@ from typing import Final
 
 from vsync.conform.evidence import PICTURE, STEPS, TRACE
 from vsync.errors import InputError
+from vsync.learn.course.class_folders import entries_of
+from vsync.learn.course.copies import REPORT_FOLDER, regular_files
 from vsync.learn.course.stages import Assignment
-from vsync.learn.course.submissions import REPORT_FOLDER, Submission, regular_files
+from vsync.learn.course.submissions import Submission
 
 REPORT: Final = "report.txt"
 CALLS: Final = "calls.txt"
@@ -64,11 +66,7 @@ def check_report_folder(folder: Path) -> None:
 
 def check_class_output(output: Path, class_folder: Path, submissions: dict[str, Submission]) -> None:
     """Raise InputError if the reports of a class, each in `output/NAME`, would be mixed with students' work."""
-    work = {
-        os.path.realpath(path)
-        for each in submissions.values()
-        for path in (each.values() if isinstance(each, dict) else [each])
-    }
+    work = {os.path.realpath(path) for each in submissions.values() for path in entries_of(each)}
     # An output folder inside the class is not among the submissions, so a student of that name would get no grade.
     entries = {os.path.realpath(path) for path in class_folder.iterdir() if path.name != REPORT_FOLDER}
     if os.path.realpath(output) in entries and _has_other_files(output):

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from vsync.learn.course.copies import readable
 from vsync.learn.course.grading import Grade
 from vsync.learn.course.stages import Assignment
-from vsync.learn.course.submissions import readable
 
 _MONTHS: Final = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 _CONVERTED: Final = re.compile(rf"(true|false|({_MONTHS})[a-z]*[-/., ]*\d[-/., \d]*)\s*", re.IGNORECASE)

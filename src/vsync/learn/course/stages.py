@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Move, Scenario
+from vsync.learn.course.submissions import NODE, STORE, Kind
 
 
 @attrs.frozen
@@ -126,6 +127,11 @@ class Assignment:
     def is_in_python(self) -> bool:
         """Whether a solution is a Python module, and not a program for `vsync conform`."""
         return isinstance(self.stages[0].test, StoreRuns)
+
+    @property
+    def kind(self) -> Kind:
+        """What a solution looks like."""
+        return STORE if self.is_in_python else NODE
 
     @property
     def points(self) -> int:

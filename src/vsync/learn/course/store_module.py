@@ -24,18 +24,21 @@ _RUNNING: Final = ContextVar[dict[str, ModuleType]]("modules of the running copy
 
 
 class StoreCopy:
-    """The modules of one server or client: `store.py`, and the files in its folder that it imports."""
+    """The modules of one server or client: the student's file, and those in its folder that it imports."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        # A package of the same name is what an import would find.
-        self._main = f"{path.stem}_main" if (path.with_suffix("") / "__init__.py").is_file() else path.stem
+        self._main = path.stem
         self._modules: dict[str, ModuleType] = {}
         # `importlib.import_module` does not call `__import__`, so the copy gets an `importlib` of its own.
         self._importlib = ModuleType("importlib")
         vars(self._importlib).update(import_module=self._import_module, __getattr__=partial(getattr, importlib))
         if str(path.parent) not in sys.path:
             sys.path.append(str(path.parent))
+        # An import of its name may find something else: a package beside it, or an installed module.
+        is_package = (path.with_suffix("") / "__init__.py").is_file()
+        if is_package or not (path.stem.isidentifier() and self._is_own(path.stem)):
+            self._main = "store_main"
 
     def enter(self) -> ModuleType:
         """Make this the copy of the current task and of the tasks that it starts, and return its main module."""

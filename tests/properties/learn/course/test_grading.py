@@ -2,8 +2,10 @@
 
 import csv
 import os
+import re
 import shlex
 import shutil
+import subprocess
 import sys
 import zipfile
 from pathlib import Path
@@ -14,13 +16,14 @@ import pytest
 from support.command_line import CommandLine, is_running, needs_proc
 from vsync.conform import protocol
 from vsync.conform.moves import Multicast, Scenario
-from vsync.learn.course import submissions
+from vsync.learn.course import copies
 from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.class_folders import looks_like_a_class, read_class, unpack_class
 from vsync.learn.course.fixed_runs import first_fixed_failure
 from vsync.learn.course.handouts import files_for
 from vsync.learn.course.spreadsheet import as_text
 from vsync.learn.course.stages import Extreme
-from vsync.learn.course.submissions import BadSubmission, program_in, submissions_in, unpack, unpack_class
+from vsync.learn.course.submissions import NODE, BadSubmission, made_runnable, program_of, unpack
 
 BEST_EFFORT = """
 import json, sys
@@ -49,6 +52,10 @@ def vsync(capsys, tmp_path, monkeypatch):
 def write(path, text=""):
     Path(path).parent.mkdir(parents=True, exist_ok=True)
     Path(path).write_bytes(text.encode())
+
+
+def submissions_in(folder, *outputs):
+    return read_class(folder, NODE, *outputs).submissions
 
 
 def write_zip(path, files):
@@ -146,8 +153,7 @@ def test_submissions_are_found_in_all_their_forms(tmp_path, monkeypatch):
     shutil.make_archive("class/d", "gztar", "class/b/deep/down/old")
     write("class/grades.csv")
     found = submissions_in(Path("class"), Path("class/grades.csv"))
-    copies = {name: unpack(path, Path("copies", name), is_in_python=False) for name, path in found.items()}
-    texts = {name: (folder / "node.py").read_text() for name, folder in copies.items()}
+    texts = {name: unpack(path, Path("copies", name), NODE).main.read_text() for name, path in found.items()}
     assert texts == {"a": "a", "b": "b", "c.py": "c", "c.zip": "the other c", "d": "older"}
     assert not Path("copies/node.py").exists()
 
@@ -194,19 +200,23 @@ def test_the_command_in_a_report_repeats_the_run(is_inside, name, vsync, tmp_pat
 @pytest.mark.parametrize(
     ("files", "program"),
     [
-        ({"causal.py": "mine"}, "node.py"),
-        ({"Node.py": "mine", "links.py": ""}, "node.py"),
-        ({"node (1).py": "mine init_ok", "node.py": STARTER.replace("\n", "\r\n"), "test.py": ""}, "node.py"),
+        ({"causal.py": "mine"}, "causal.py"),
+        ({"Node.py": "mine", "links.py": "init_ok"}, "Node.py"),
+        ({"node (1).py": "mine init_ok", "node.py": STARTER.replace("\n", "\r\n"), "test.py": ""}, "node (1).py"),
+        ({"node.py": STARTER, "a.py": "mine init_ok", "test_a.py": "init_ok", "tests/b.py": "init_ok"}, "a.py"),
+        ({"node.py": STARTER, "a.py": "mine, from node import Node"}, "a.py"),
+        ({"my_test.py": "mine init_ok", "links.py": ""}, "my_test.py"),
         ({"node.py": STARTER, "node.js": "mine"}, "node.js"),
-        ({"node.py": STARTER, "work/node.py": "mine"}, "node.py"),
+        ({"node.py": STARTER, "work/node.py": "mine"}, "work/node.py"),
         ({"node.py": STARTER, "node.cjs": "mine", "scripts/run.sh": ""}, "node.cjs"),
     ],
 )
 def test_the_solution_is_found_under_any_name_and_beside_a_starter(files, program, tmp_path):
+    """It keeps its path, and the copy has all files as they were."""
     write_zip(tmp_path / "ada.zip", files)
-    folder = unpack(tmp_path / "ada.zip", tmp_path / "copy", is_in_python=False)
-    assert [path.name for path in folder.glob("node.*")] == [program]
-    assert (folder / program).read_text().startswith("mine")
+    assert unpack(tmp_path / "ada.zip", tmp_path / "copy", NODE).main == tmp_path / "copy" / program
+    copied = filter(Path.is_file, (tmp_path / "copy").rglob("*"))
+    assert {str(path.relative_to(tmp_path / "copy")): path.read_bytes().decode() for path in copied} == files
 
 
 @pytest.mark.parametrize(
@@ -222,10 +232,9 @@ def test_an_archive_counts_only_if_no_program_is_beside_it(loose, zipped, graded
     write_zip(tmp_path / "ada/a.zip", zipped)
     for name, text in loose.items():
         write(tmp_path / "ada" / name, text)
-    origins = {}
-    program = unpack(tmp_path / "ada", tmp_path / "copy", is_in_python=False, origins=origins) / "node.py"
-    assert program.read_text().startswith("new")
-    assert origins[program] == graded
+    copy = unpack(tmp_path / "ada", tmp_path / "copy", NODE)
+    assert copy.main.read_text().startswith("new")
+    assert copy.origin == graded
 
 
 @pytest.mark.parametrize("assignment", ["causal", "store"])
@@ -237,15 +246,13 @@ def test_the_graded_file_is_named_as_the_student_knows_it(assignment, vsync):
 
 
 def test_a_script_is_found_below_a_starter(tmp_path):
-    """The files beside the script stay as they are, since it may run them."""
     write_zip(tmp_path / "ada.zip", {"node.py": STARTER, "work/run.sh": "", "work/mine.py": "init_ok"})
-    folder = unpack(tmp_path / "ada.zip", tmp_path / "copy", is_in_python=False)
-    assert sorted(path.name for path in folder.iterdir()) == ["mine.py", "run.sh"]
+    assert unpack(tmp_path / "ada.zip", tmp_path / "copy", NODE).origin == "work/run.sh in ada.zip"
 
 
 @pytest.mark.parametrize("top", ["", "Week 1/"])
 def test_a_download_has_one_submission_for_each_student(top, tmp_path, monkeypatch):
-    monkeypatch.setattr(submissions, "BYTES_MAX", 1_000)
+    monkeypatch.setattr(copies, "BYTES_MAX", 1_000)
     prefixes = {
         "Ada L_17": "Ada L_17_assignsubmission_file_",
         "Bo_18": "Bo_18_assignsubmission_file_/",
@@ -257,12 +264,10 @@ def test_a_download_has_one_submission_for_each_student(top, tmp_path, monkeypat
     write_zip(tmp_path / "class.zip", files | {f"{top}Bo_18_assignsubmission_onlinetext_/onlinetext.html": ""})
     found = submissions_in(unpack_class(tmp_path / "class.zip", tmp_path / "class"))
     with pytest.raises(BadSubmission, match="more than"):
-        unpack(found.pop("Al"), tmp_path / "Al", is_in_python=False)
-    copies = {name: unpack(each, tmp_path / name, is_in_python=False) for name, each in found.items()}
-    assert {name: (folder / "node.py").read_text() for name, folder in copies.items()} == {
-        name: name for name in (*prefixes, "ed")
-    }
-    assert all((copies[name] / "links.py").is_file() for name in prefixes)
+        unpack(found.pop("Al"), tmp_path / "Al", NODE)
+    mains = {name: unpack(each, tmp_path / name, NODE).main for name, each in found.items()}
+    assert {name: main.read_text() for name, main in mains.items()} == {name: name for name in (*prefixes, "ed")}
+    assert all(mains[name].with_name("links.py").is_file() for name in prefixes)
 
 
 @pytest.mark.parametrize("form", ["tar", "zip"])
@@ -272,7 +277,7 @@ def test_an_archive_keeps_its_files_executable(form, tmp_path):
     (tmp_path / "class/ada/prog").touch(0o755)
     archive = Path(shutil.make_archive(tmp_path / "all", form, tmp_path / "class"))
     for number, source in enumerate([archive, unpack_class(archive, tmp_path / "extracted") / "ada"]):
-        folder = unpack(source, tmp_path / str(number), is_in_python=False)
+        folder = unpack(source, tmp_path / str(number), NODE).main.parent
         assert [path.name for path in folder.iterdir() if path.stat().st_mode & 0o100] == ["prog"]
 
 
@@ -280,8 +285,9 @@ def test_an_archive_keeps_its_files_executable(form, tmp_path):
 def test_the_latest_attempt_with_a_program_is_graded(older, tmp_path):
     for day, name, text in [(1, older, "older"), (2, "node.py", "newer"), (3, "report.pdf", "")]:
         write(tmp_path / f"class/W_di_attempt_2025-03-0{day}-10-00-00_{name}", text)
-    folder = unpack(submissions_in(tmp_path / "class")["W_di"], tmp_path / "copy", is_in_python=False)
-    assert (folder / program_in(folder).run[-1]).read_text() == "newer"
+    roster = read_class(tmp_path / "class", NODE)
+    assert unpack(roster.submissions["W_di"], tmp_path / "copy", NODE).main.read_text() == "newer"
+    assert [path.read_text() for path in roster.ignored] == ["older"]
 
 
 def test_a_file_from_canvas_needs_no_extension(tmp_path):
@@ -290,7 +296,7 @@ def test_a_file_from_canvas_needs_no_extension(tmp_path):
         write(tmp_path / name)
     found = submissions_in(tmp_path)
     assert [*found] == ["dan_1", "w_1_2_ada", "w_1_2_bo"]
-    assert [*found["dan_1"]] == ["run.sh", "Makefile", "prog"]
+    assert {*found["dan_1"]} == {"run.sh", "Makefile", "prog"}
 
 
 @pytest.mark.parametrize(
@@ -328,7 +334,7 @@ def test_a_student_is_not_advised_to_use_an_option_that_grading_lacks(vsync):
 
 def test_scripts_from_windows_run(tmp_path):
     write(tmp_path / "run.sh", "\ufeffexec ./node\r\n")
-    assert program_in(tmp_path).run == ("bash", "run.sh")
+    assert program_of(made_runnable(tmp_path / "run.sh", NODE)).run == ("bash", "run.sh")
     assert (tmp_path / "run.sh").read_bytes() == b"exec ./node\n"
 
 
@@ -338,15 +344,23 @@ def test_scripts_from_windows_run(tmp_path):
         (lambda: write("in/a.zip", "no archive"), "cannot be read"),
         (lambda: write_zip("in/a.zip", {"node.py": "0" * 2_000_000}), "more than"),
         (lambda: (write("in/a/node.py"), write("in/b/node.py")), r"several folders \(a, b\)"),
+        (
+            lambda: (write("in/node.py", STARTER), write("in/a.py", "init_ok"), write("in/b.py", "init_ok")),
+            "a.py, b.py",
+        ),
+        (
+            lambda: (write("in/node.py", STARTER), write_zip("in/a.zip", {"a.py": ""}), write("in/b.zip")),
+            "a.zip, b.zip",
+        ),
         (lambda: (write("other.py"), os.mkdir("in"), os.symlink("../other.py", "in/node.py")), "no program"),
     ],
 )
 def test_an_unusable_submission_is_told_why(make, error, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(submissions, "BYTES_MAX", 1 << 20)
+    monkeypatch.setattr(copies, "BYTES_MAX", 1 << 20)
     make()
     with pytest.raises(BadSubmission, match=error):
-        unpack(Path("in"), Path("copy"), is_in_python=False)
+        unpack(Path("in"), Path("copy"), NODE)
 
 
 def test_names_stay_text_in_a_spreadsheet():
@@ -474,8 +488,8 @@ def test_a_class_without_csv_is_told_how_to_grade_it(vsync):
     assert "vsync grade causal class --csv grades.csv" in " ".join(vsync.err.split())
     write_zip("class.zip", {"ada.py": BEST_EFFORT, "bo/node.py": BEST_EFFORT})
     write("class/ada/backup.py", BEST_EFFORT)
-    assert submissions.looks_like_a_class(Path("class.zip"), Path("reports"))
-    assert not submissions.looks_like_a_class(Path("class/ada"), Path("reports"))
+    assert looks_like_a_class(Path("class.zip"), NODE, Path("reports"))
+    assert not looks_like_a_class(Path("class/ada"), NODE, Path("reports"))
 
 
 def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
@@ -486,9 +500,32 @@ def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
     assert "of the program: vsync grade causal --stage 6\n" in vsync.out
 
 
-@pytest.mark.parametrize("suffix", [".js", ".cjs"])
-def test_a_javascript_file_keeps_its_suffix(suffix, tmp_path):
-    """Node.js allows no `import` statement in a `.cjs` file."""
-    write(tmp_path / f"ada{suffix}")
-    folder = unpack(tmp_path / f"ada{suffix}", tmp_path / "copy", is_in_python=False)
-    assert [path.name for path in folder.iterdir()] == [f"node{suffix}"]
+@pytest.mark.parametrize(
+    ("name", "runs_as"),
+    [("ada.js", "ada.js"), ("ada.cjs", "ada.cjs"), ("re.py", "node.py"), ("a_test.go", "node.go"), ("A.GO", "node.go")],
+)
+def test_a_file_keeps_its_name_unless_its_language_refuses_that(name, runs_as, tmp_path):
+    write(tmp_path / name)
+    assert made_runnable(unpack(tmp_path / name, tmp_path / "copy", NODE).main, NODE).name == runs_as
+
+
+@pytest.mark.parametrize("other", ["go.mod", "notes.txt"])
+def test_an_untouched_starter_is_not_built_with_a_solution_in_go(other, tmp_path, monkeypatch):
+    """Both have a function `main`."""
+    monkeypatch.setattr(shutil, "which", str)
+    write(tmp_path / "node.go", files_for(ASSIGNMENTS["causal"], "go")["node.go"])
+    for name in ("main.go", "links.go", "links_test.go", other):
+        write(tmp_path / name)
+    assert program_of(tmp_path / "main.go").build[4:] == ("./links.go", "./main.go")
+
+
+@pytest.mark.parametrize("name", ["src/node.py", "my work/mine.py"])
+def test_the_command_for_a_program_in_a_subfolder_works_where_it_is_shown(name, vsync):
+    write("node.py", STARTER)
+    write(name, BEST_EFFORT.replace("for member in members", "for member in members * 2"))
+    assert vsync("grade", "causal", "--stage", "1") == 1
+    (typed,) = re.findall("^To repeat it: (.*)", vsync.out, re.MULTILINE)
+    script = f'vsync() {{ "$0" -m vsync "$@"; }}; {typed}'
+    assert (
+        "as recorded" in subprocess.run(["bash", "-c", script, sys.executable], capture_output=True, text=True).stdout
+    )

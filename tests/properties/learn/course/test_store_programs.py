@@ -53,3 +53,11 @@ def test_each_process_has_its_own_modules_under_their_real_names(case, vsync, tm
 def test_the_time_limit_is_for_each_call(vsync, tmp_path):
     """The 22 calls of the first stage may take longer together."""
     assert_passes([("while True:", "while True:\n            await asyncio.sleep(1)")], vsync, tmp_path)
+
+
+@pytest.mark.parametrize("name", ["mine.py", "Ada L. v2.py", "msgspec.py"])
+def test_a_store_may_have_any_name(name, vsync, tmp_path):
+    """That need not be one that `import` accepts, and it hides no installed module."""
+    write_solution("store", tmp_path / "ada", [("import json", "import json\nfrom msgspec import Struct")])
+    (tmp_path / "ada/store.py").rename(tmp_path / "ada" / name)
+    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report") == 0, vsync.out

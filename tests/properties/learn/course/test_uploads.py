@@ -2,12 +2,16 @@
 
 import shutil
 import stat
+import tempfile
 import zipfile
 from pathlib import Path
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
-from vsync.learn.course.submissions import main_file, submissions_in, unpack, unpack_class
+from vsync.learn.course.class_folders import entries_of, read_class, unpack_class
+from vsync.learn.course.submissions import NODE, unpack
 
 
 @pytest.fixture(autouse=True)
@@ -22,9 +26,8 @@ def write(*names):
 
 
 def graded_file():
-    (submission,), origins = submissions_in(Path("class")).values(), {}
-    folder = unpack(submission, Path("copy"), is_in_python=False, origins=origins)
-    return origins[main_file(folder, is_in_python=False)]
+    (submission,) = read_class(Path("class"), NODE).submissions.values()
+    return unpack(submission, Path("copy"), NODE).origin
 
 
 @pytest.mark.parametrize("file", ["node_modules/a/node.js", "node_modules/a/run.sh", "env/lib/site-packages/node.py"])
@@ -55,7 +58,7 @@ def test_the_files_of_a_late_upload_stay_together():
 def test_the_archive_of_a_class_may_have_a_single_store():
     write("class/ada/store.py", "class/ada/README.md")
     archive = Path(shutil.make_archive("all", "zip", "class"))
-    assert [*submissions_in(unpack_class(archive, Path("extracted")))] == ["ada"]
+    assert [*read_class(unpack_class(archive, Path("extracted")), NODE).submissions] == ["ada"]
 
 
 def test_a_zipped_report_on_canvas_is_no_second_submission():
@@ -73,3 +76,63 @@ def test_a_link_in_a_zip_file_is_left_out_as_in_a_folder():
         archive.writestr("mine.py", "init_ok")
         archive.writestr(link, "mine.py")
     assert graded_file() == "mine.py in ada.zip"
+
+
+@pytest.mark.parametrize(
+    ("names", "graded"),
+    [
+        (["1_main.py", "2_backup.zip"], "1_main.py"),
+        (["1_main.py", "2_test_main.py"], "1_main.py"),
+        (["9_node.py", "10_node-1.py"], "10_node-1.py"),
+    ],
+)
+def test_the_folder_decides_that_a_students_files_are_from_canvas(names, graded):
+    """By themselves, these files might be several people's programs."""
+    write("class/bo_8_3_node.py", *(f"class/ada_7_{name}" for name in names))
+    roster = read_class(Path("class"), NODE)
+    assert (roster.platforms, [*roster.submissions]) == (["Canvas"], ["ada_7", "bo_8"])
+    assert unpack(roster.submissions["ada_7"], Path("copy"), NODE).origin == f"ada_7_{graded}"
+
+
+def test_the_teacher_is_told_how_the_folder_was_read(vsync):
+    write(*(f"class/{name}" for name in ("ada_7_1_a.py", "ada_7_2_b.py", "ada_7_3_c.pdf", "bo_8_4_d.pdf", "venv/e")))
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1) == 0
+    for words in ("from Canvas", "which file of ada_7", "Ignoring ada_7_3_c.pdf", "Ignoring venv", "3 submissions"):
+        assert words in vsync.out
+    shutil.rmtree("class")
+    write("class/ada.pdf", "class/ada.txt")
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1, "--json") == 0
+    assert (vsync.json["platforms"], vsync.json["entries"]) == ([], [{"entry": "ada.pdf", "name": "ada"}])
+    assert [each["entry"] for each in vsync.json["ignored"]] == ["ada.txt"]
+
+
+PREFIXES = ["", "ada", "ada_1", "ada_1_2_", "ada_1_3_", "ada_late_1_4_", "bo_5_6_", "hw_1_01_", "hw_1_02_"]
+PREFIXES += ["Cy_7_assignsubmission_file_", *(f"W_di_attempt_2025-03-0{day}-10-00-00_" for day in (1, 2))]
+ENDINGS = [".py", ".pdf", ".zip", "node.py", "node-1.py", "mine.py", "run.sh", "notes.txt", "target", "work"]
+
+
+@given(
+    st.dictionaries(
+        st.builds(str.__add__, st.sampled_from(PREFIXES), st.sampled_from(ENDINGS)),
+        st.sampled_from(["init_ok", "text", "folder", "empty folder"]),
+        max_size=8,
+    ),
+    st.sampled_from([None, "zip", "tar"]),
+)
+def test_each_entry_of_a_class_is_in_one_row_or_named_as_ignored(contents, form):
+    """That also holds for the archive of the class."""
+    contents |= {"zoe.py": "init_ok"}
+    with tempfile.TemporaryDirectory() as scratch:
+        (folder := Path(scratch, "class")).mkdir()
+        for name, content in contents.items():
+            if content == "folder":
+                write(folder / name / "node.py")
+            elif content == "empty folder":
+                (folder / name).mkdir()
+            else:
+                (folder / name).write_text(content)
+        if form:
+            folder = unpack_class(Path(shutil.make_archive(str(folder), form, folder)), Path(scratch, "extracted"))
+        roster = read_class(folder, NODE)
+    in_rows = [path for submission in roster.submissions.values() for path in entries_of(submission)]
+    assert sorted(path.name for path in (*in_rows, *roster.ignored)) == sorted(contents)

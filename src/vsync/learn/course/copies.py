@@ -1,0 +1,126 @@
+"""Copies students' folders and extracts their archives, within limits and without following links."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import stat
+import tarfile
+import zipfile
+from collections.abc import Container, Iterator
+from pathlib import Path
+from typing import IO, Final
+
+BYTES_MAX: Final = 100 << 20
+FILES_MAX: Final = 5_000
+REPORT_FOLDER: Final = "grade-report"
+ARCHIVE_SUFFIX: Final = re.compile(r"\.(zip|tar|tgz|tar(-\d+)?\.(gz|bz2|xz))$")  # Canvas numbers a second upload
+_LEFT_OUT: Final = {"__MACOSX", "__pycache__", "venv", "target", "Thumbs.db", "desktop.ini", REPORT_FOLDER}
+_ZIP_UTF8_FLAG: Final = 1 << 11
+
+
+class BadSubmission(Exception):
+    """A submission cannot be run, which is the student's concern and not the teacher's."""
+
+
+class Copier:
+    """Copies regular files, within the limits. Links are not followed, since they may point at other students' work."""
+
+    def __init__(self) -> None:
+        self._files = self._bytes = 0
+        self.origins: dict[Path, str] = {}
+
+    def copy(self, source: Path, target: Path, origin: str) -> None:
+        for path in regular_files(source) if source.is_dir() else [source]:
+            inner = path.relative_to(source)
+            with path.open("rb") as file:
+                self.write(file, target / inner, path.stat().st_mode)
+            self.origins[target / inner] = str(origin / inner)
+
+    def extract(self, source: Path, target: Path, origin: str, keep: Container[Path] = ()) -> None:
+        for parts, file, mode in members(source):
+            path = target.joinpath(*parts)
+            if path not in keep:
+                self.write(file, path, mode)
+                self.origins[path] = f"{'/'.join(parts)} in {origin}"
+
+    def write(self, file: IO[bytes], path: Path, mode: int) -> None:
+        """Write a file. Of its original `mode`, only the permissions to execute it are kept."""
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._files += 1
+        with path.open("wb") as copy:
+            while self._files <= FILES_MAX and self._bytes <= BYTES_MAX and (data := file.read(1 << 20)):
+                self._bytes += copy.write(data)
+        path.chmod(path.stat().st_mode | mode & 0o111)
+        if self._files > FILES_MAX or self._bytes > BYTES_MAX:
+            limits = f"{FILES_MAX:,} files or {BYTES_MAX >> 20} MiB"
+            raise BadSubmission(f"the submission has more than {limits}: leave out what a build can make")
+
+
+def is_copied(name: str) -> bool:
+    """Return whether a file or folder of this name may be a student's work, and is not hidden or made by a tool."""
+    return not name.startswith(".") and name not in _LEFT_OUT
+
+
+def is_archive(path: Path) -> bool:
+    """Return whether this is a ZIP or tar file, to judge by its name."""
+    return bool(ARCHIVE_SUFFIX.search(path.name.lower())) and path.is_file()
+
+
+def readable(text: str) -> str:
+    """Return a text with file names as valid Unicode. Bytes that are not UTF-8 are read as Windows writes them."""
+    return re.sub("[\udc80-\udcff]+", lambda found: os.fsencode(found[0]).decode("cp1252", errors="replace"), text)
+
+
+def regular_files(folder: Path) -> Iterator[Path]:
+    """Yield the files that a copy of this folder would have."""
+    for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
+        if is_copied(entry.name) and entry.is_dir(follow_symlinks=False):
+            yield from regular_files(Path(entry.path))
+        elif is_copied(entry.name) and entry.is_file(follow_symlinks=False):
+            yield Path(entry.path)
+
+
+def members(archive: Path) -> Iterator[tuple[list[str], IO[bytes], int]]:
+    """Yield the files that a copy of this archive would have, each with the parts of its path, and its mode."""
+    for name, file, mode in _zip_members(archive) if archive.suffix.lower() == ".zip" else _tar_members(archive):
+        if (parts := _parts(name)) and all(map(is_copied, parts)):
+            yield parts, file, mode
+
+
+def listing(archive: Path) -> list[list[str]]:
+    """Return the parts of all paths in an archive, with its folders, its links and what a copy leaves out."""
+    if archive.suffix.lower() == ".zip":
+        with zipfile.ZipFile(archive) as zipped:
+            return [_parts(_zip_name(member)) for member in zipped.infolist()]
+    with tarfile.open(archive) as tarred:
+        return [_parts(member.name) for member in tarred]
+
+
+def _parts(name: str) -> list[str]:
+    return [part for part in name.replace("\\", "/").split("/") if part not in ("", ".")]
+
+
+def _zip_members(path: Path) -> Iterator[tuple[str, IO[bytes], int]]:
+    with zipfile.ZipFile(path) as archive:
+        for member in archive.infolist():
+            mode = member.external_attr >> 16
+            if not member.filename.endswith(("/", "\\")) and not stat.S_ISLNK(mode):
+                with archive.open(member) as file:
+                    yield _zip_name(member), file, mode
+
+
+def _zip_name(member: zipfile.ZipInfo) -> str:
+    """Return the name of a member. macOS writes UTF-8 without the flag for it, which `zipfile` reads as CP437."""
+    if not member.flag_bits & _ZIP_UTF8_FLAG:
+        with contextlib.suppress(UnicodeError):
+            return member.filename.encode("cp437").decode()
+    return member.filename
+
+
+def _tar_members(path: Path) -> Iterator[tuple[str, IO[bytes], int]]:
+    with tarfile.open(path) as archive:
+        for member in archive:
+            if member.isfile() and (file := archive.extractfile(member)):
+                yield member.name, file, member.mode
