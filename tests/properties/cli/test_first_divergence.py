@@ -127,6 +127,21 @@ def test_a_fix_passes_although_a_joiner_gets_a_state_of_the_old_code(vsync):
     assert vsync(*lines) == 0
 
 
+def test_a_replay_compares_members_that_have_stopped_reading_where_the_search_did(vsync):
+    stop = (
+        '                if stand.values["visits"] > 15 + node.number:\n                    await asyncio.sleep(60)\n'
+    )
+    program = PROGRAM.replace("stand.update(event.body)\n", f"stand.update(event.body)\n{stop}")
+    report = report_of("plain", program=program)
+    assert "where they had last read the same events" in report
+    lines, *_ = commands_in(report)
+    assert vsync(*lines) == 1
+    assert blamed_in(vsync.out).keys() == blamed_in(report).keys()
+    Path("fair.py").write_text(program.replace('= change["claim"]', '+= change["claim"]'))
+    assert vsync(*lines) == 0
+    assert "The replicas agree" in vsync.out
+
+
 def test_explain_and_the_pages_go_to_the_divergence(vsync):
     report = report_of("plain")
     (trace,) = shlex.split(re.search(r"vsync explain (.*)", report)[1])
