@@ -112,6 +112,12 @@ class Disk:
     def space(self) -> DiskSpace:
         return DiskSpace(AMPLE.size, AMPLE.free)
 
+    def close_files_of_dead(self) -> None:
+        pass
+
+    def opened(self, close) -> None:
+        pass
+
     def check_room(self, database, size: int) -> None:
         self.world.note("append")
 

@@ -48,11 +48,32 @@ class VirtualDisk:
         self._hung: set[VirtualProcess] = set()
         self._queues: dict[object, _Queue] = {}  # by thread, while it has work
         self._is_in_thread = False
+        self._open: dict[VirtualProcess, list[Callable[[], object]]] = {}  # by process: what closes each file
 
     @property
     def is_impaired(self) -> bool:
         """Whether it is slow, or something else has filled it."""
         return self.seconds > HEALTHY_SECONDS or self.foreign_bytes > 0
+
+    # -- Files ----------------------------------------------------------------------------------
+
+    def opened(self, close: Callable[[], object]) -> None:
+        """Note that the running process has opened a file. Closing that twice must do no harm."""
+        process = PROCESS.get()
+        assert process is not None
+        self._open.setdefault(process, []).append(close)
+
+    def close_files_of_dead(self) -> None:
+        """Close what the killed processes still have open, other than the running one. It may need those files."""
+        for process in [*self._open]:
+            if process.is_killed and process is not PROCESS.get():
+                self.close_files_of(process)
+
+    def close_files_of(self, process: VirtualProcess) -> None:
+        """Close the files of a killed process, as the operating system would."""
+        for close in self._open.pop(process, ()):
+            with contextlib.suppress(sqlite3.Error, OSError):
+                close()
 
     # -- Time -----------------------------------------------------------------------------------
 

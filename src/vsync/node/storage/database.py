@@ -70,6 +70,8 @@ class Database:
         self._owner = os.getpid()
         self._progress = Progress(b"", 0, 0, 0)
         leak_on_fork(self)
+        if disk := simulated_disk():
+            disk.close_files_of_dead()
         with _failures(path), contextlib.ExitStack() as opened:
             check_restore_finished(path.parent)
             _create(path)
@@ -93,6 +95,8 @@ class Database:
             elif not had_progress:
                 self.take_as_complete()
             self._opened = opened.pop_all()
+        if disk:
+            disk.opened(self._opened.close)
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 import sqlite3
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
@@ -22,6 +23,12 @@ class SimulatedDisk(Protocol):
 
     def space(self) -> DiskSpace:
         """Return its size and its free space."""
+
+    def close_files_of_dead(self) -> None:
+        """Close the files that killed processes still have open, since the running one is about to open a file."""
+
+    def opened(self, close: Callable[[], object]) -> None:
+        """Note that the running process has a file open."""
 
     def check_room(self, database: Path, size: int) -> None:
         """Raise SQLite's error for a full disk, unless a database can commit so many more bytes."""
