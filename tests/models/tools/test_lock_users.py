@@ -458,6 +458,62 @@ def test_an_interrupted_block_abandons_its_semaphore(in_session: bool, is_upgrad
     assert simulate(main, faults=outage, seconds=12).results[1]
 
 
+@pytest.mark.parametrize("ending", ["exclusion", "exclusion and long cleanup", "own error", "later timeout"])
+def test_a_lock_in_a_session_is_abandoned_if_an_exclusion_interrupts_an_enclosing_block(ending: str) -> None:
+    """The session itself survives the partition. So a block that ends for a reason of its own releases the lock."""
+    outcomes = []
+
+    async def back_up() -> None:
+        try:
+            await asyncio.sleep(2.5 if ending == "own error" else 60)
+            raise KeyError
+        finally:
+            await asyncio.sleep(3 if "cleanup" in ending else 0)
+
+    async def main(node: vsync.Node) -> None:
+        locks = tools.Semaphores(service := tools.Service(node, "s", rejoin="exclusion" not in ending))
+        async with service, tools.Session(node) as session:
+            if node.number == 3 and not outcomes:
+                outcomes.append("begun")
+                with contextlib.suppress(KeyError, TimeoutError):
+                    async with asyncio.timeout(10), locks.hold("door", free_on_failure=False, session=session):
+                        await back_up()
+            if node.number == 1:
+                await asyncio.sleep(1)
+                (outcome,) = await asyncio.gather(locks.acquire("door"), return_exceptions=True)
+                outcomes.append(type(outcome))
+            await service.serve()
+
+    async def partition(cluster) -> None:
+        await asyncio.sleep(1.5)
+        cluster.cut(3)
+        await asyncio.sleep(2.5)
+        cluster.heal()
+
+    simulate(main, faults=partition, seconds=12)
+    assert outcomes == ["begun", tools.Abandoned if "exclusion" in ending else int]
+
+
+@pytest.mark.parametrize("names_session", [False, True])
+def test_the_loss_of_an_enclosing_session_abandons_a_lock_of_another_owner(names_session: bool) -> None:
+    """The lease lasts throughout."""
+
+    async def main(node: vsync.Node) -> None:
+        locks = tools.Semaphores(service := tools.Service(node, "s"))
+        async with service, tools.Session(node) as outer:
+            with contextlib.suppress(tools.LockLost):
+                async with (
+                    tools.Session(node) as inner,
+                    locks.hold("door", free_on_failure=False, session=outer if names_session else None),
+                ):
+                    inner._keeper.end("a service has lost its state")
+                    await asyncio.Event().wait()
+            await locks.acquire("door")
+
+    with pytest.raises(tools.Abandoned):
+        simulate(main, nodes=1, seconds=5)
+
+
 @cluster_test(worlds=ONE_WORLD)
 async def test_a_snapshot_does_not_wait_for_the_transaction_of_its_task(live: Live) -> None:
     """That includes the stores which a transaction reaches by `on`."""
