@@ -259,3 +259,24 @@ async def test_an_idle_worker_learns_that_its_session_was_closed(live: Live) -> 
         with pytest.raises(vsync.Excluded, match="closed"):
             await asyncio.wait_for(worker, 10)
         await until(lambda: not member.tool._hosted.data.claims)
+
+
+@pytest.mark.parametrize("error", [SystemExit(), KeyError("bad job"), asyncio.CancelledError()], ids=repr)
+def test_the_end_of_a_job_is_logged_although_its_error_ends_the_last_member(error: BaseException) -> None:
+    """After the restart, the job is ready or has failed, but is not taken."""
+
+    async def main(node: vsync.Node) -> tuple[int, ...] | None:
+        for is_restarted in (False, True):
+            queue = tools.Queue(service := tools.Service(node, "s"), "q", str)
+            tools.Recovery(service)
+            with contextlib.suppress(type(error)):
+                async with service:
+                    if is_restarted:
+                        return tuple(await queue.counts())
+                    await queue.put("job", attempts=1)
+                    async with queue.take():
+                        raise error
+        return None
+
+    counts = simulate(main, nodes=1, directories=True, seconds=5).results[1]
+    assert counts == ((0, 0, 1) if isinstance(error, Exception) else (1, 0, 0))
