@@ -273,7 +273,7 @@ def test_a_stopped_member_begins_no_action_while_it_deletes_its_keys() -> None:
 
 
 def test_a_member_that_stays_as_the_last_holder_of_the_schedule_runs_its_actions() -> None:
-    """No other member may ever come, so one that fails does not stop the later ones."""
+    """No other member may ever come, so it waits for one only after the first action that fails."""
     ran = []
 
     def act(what: str) -> None:
@@ -285,11 +285,12 @@ def test_a_member_that_stays_as_the_last_holder_of_the_schedule_runs_its_actions
         scheduler = tools.Scheduler(clock := tools.Clock(service := Service(node, "s")), "jobs", act)
         async with service:
             await scheduler.set("failing job", await clock.now() + 0.5, "report")
+            await scheduler.set("another", await clock.now() + 0.75, "report")
             await scheduler.set("job", await clock.now() + 1, "backup")
             raise tools.LockLost("the lease is lost")
 
     simulate(main, nodes=1, seconds=13)
-    assert ran == ["report", "backup"]
+    assert ran == ["report", "report", "backup"]
 
 
 def test_an_action_that_fails_after_a_lost_lock_has_ended_its_block_is_left_to_the_next_member() -> None:
