@@ -146,3 +146,24 @@ async def test_acquire_in_a_session_waits_until_the_member_is_back(live: Live) -
         token = await waiting
         assert locks.held() == {"door": [token]}
         locks.release("door")
+
+
+@one_node
+async def test_a_member_that_is_away_lists_and_frees_locks_in_a_session(live: Live) -> None:
+    """It does so as a client."""
+    (old,), client = await services(live, build, 1)
+    async with old.node.spawn() as failing:
+        await tools.Semaphores(tools.Client(failing, "s")).acquire("left", free_on_failure=False)
+    *_, locks = build(service := tools.Service(client.node, "s", rejoin=True))
+    async with service, tools.Session(client.node) as session:
+        async with locks.hold("door", session=session) as token:
+            service._member.hooks.before_joining.append(asyncio.Event().wait)
+            exclude(client.node)
+            await until(lambda: service._member.status.is_away)
+            assert locks.held() == {"door": [token]}
+        assert locks.held() == {}
+        with pytest.raises(tools.Abandoned):
+            await old.tool[2].acquire("left")
+        locks.free("left")
+        async with locks.hold("left") as token:
+            assert locks.held() == {"left": [token]}
