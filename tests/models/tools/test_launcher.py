@@ -3,6 +3,8 @@
 import asyncio
 import contextlib
 import os
+import signal
+import subprocess
 import sys
 
 import pytest
@@ -11,6 +13,9 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from vsync import tools
 from vsync.testing import simulate
+from vsync.tools.coordination import commands
+
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux lists the processes of a session")
 
 
 @cluster_test(worlds=("real", "real daemons"))
@@ -154,15 +159,44 @@ def test_a_launcher_drains_for_as_long_as_it_is_told(
     assert caplog.text.count("drain_seconds") == (1 if drain_seconds else 0)
 
 
+@pytest.mark.parametrize("system", [pytest.param("own group", marks=on_linux), "same group", "no /proc"])
 @cluster_test(size=1, worlds=("real",))
-async def test_a_command_is_stopped_with_its_children(live: Live) -> None:
-    """The child of a shell gets SIGTERM, and the time to clean up."""
+async def test_a_command_is_stopped_with_its_children(live: Live, system: str) -> None:
+    """The child of a shell gets SIGTERM, and the time to clean up; also in a process group of its own."""
     (node,), file = await live.start(), live.folder / "child"
+    if system == "no /proc":
+        live.patch.setattr(commands, "PROCESSES", live.folder / "absent")
+    parent = ("timeout 20 " if system == "own group" else "") + 'sh -c "$0" "$1"; true'
     child = """trap 'sleep 0.1; echo stopped > "$0"; exit' TERM; touch "$0"; sleep 20 & wait"""
-    async with tools.Launcher(node, {"script": ["sh", "-c", 'sh -c "$0" "$1"; true', child, str(file)]}):
+    async with tools.Launcher(node, {"script": ["sh", "-c", parent, child, str(file)]}):
         script = await tools.start_program(node, "script")
         await until(file.exists)
         assert (await script.stop(), file.read_text()) == (-15, "stopped\n")
+
+
+@on_linux
+def test_a_zombie_does_not_count_as_running() -> None:
+    """Nobody waits for the orphans of a command if the launcher is process 1."""
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE, start_new_session=True) as command:
+        assert commands._signal_session(command.pid, signal.SIGKILL)
+        os.waitid(os.P_PID, command.pid, os.WEXITED | os.WNOWAIT)
+        assert not commands._signal_session(command.pid, 0)
+
+
+@pytest.mark.parametrize("has_groups", [True, False])
+@cluster_test(size=1, worlds=("real",))
+async def test_a_command_ends_without_process_groups_and_if_it_ignores_sigterm(live: Live, has_groups: bool) -> None:
+    """Windows has none."""
+    (node,), file = await live.start(), live.folder / "ready"
+    if has_groups:
+        live.patch.setattr(commands, "TERMINATE_SECONDS", 0.1)
+    else:
+        live.patch.delattr(os, "killpg")
+    script = "trap '' TERM; " * has_groups + 'touch "$0"; exec sleep 20'
+    async with tools.Launcher(node, {"script": ["sh", "-c", script, str(file)]}):
+        command = await tools.start_program(node, "script")
+        await until(file.exists)
+        assert await command.stop() == (-9 if has_groups else -15)
 
 
 @pytest.mark.parametrize("calls", [False, True])

@@ -12,7 +12,7 @@ Tools that need no service of the application:
 - ``news``: ``News``: publish and subscribe. The subscribers of a subject are a group, and postings are not stored.
 - ``monitors``: ``watching``, which calls functions when a process or a site joins, leaves or fails.
 - ``launcher``: ``Launcher``, ``launch`` and ``start_program``: starting registered programs at the least loaded node,
-  stopping them, and restarting failed ones with backoff.
+  stopping them, and restarting failed ones with backoff. ``commands`` runs those that are not functions.
 
 Tools that are added to a service:
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-import os
 import signal
 import traceback
 from collections import Counter
@@ -21,8 +20,9 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.host.waiters import pause, time_limit
+from vsync.node.host.waiters import pause
 from vsync.node.values.events import T
+from vsync.tools.coordination import commands
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import Work
 from vsync.tools.rpc.caller import Caller
@@ -38,7 +38,6 @@ from vsync.types import Address
 NAME: Final = OWN + "launchers"
 BACKOFF_SECONDS: Final = (0.1, 10)
 """The pause before a restart doubles from the first to the second, while a program fails soon after its start."""
-TERMINATE_SECONDS: Final = 5
 ENDED_MAX: Final = 1000
 """How many exit statuses a launcher remembers."""
 FULL: Final = "the launcher has reached its limit"
@@ -79,6 +78,9 @@ class Launcher(Service):
     Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
     ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones.
 
+    Each command leads a session of the operating system. Stopping a running command stops all of that session on Linux,
+    the command's process group on other Unix systems, and only the command itself on Windows.
+
     Args:
         node: An open node.
         programs: The programs by name. Each is an ``async`` function, which gets a process of its own at this site, or
@@ -112,7 +114,7 @@ class Launcher(Service):
         self.processes: list[Node] = []
         self._limit = limit
         self._launched = 0  # how many programs are running for ``launch``
-        self._member.entries.cancel_seconds += TERMINATE_SECONDS
+        self._member.entries.cancel_seconds += commands.TERMINATE_SECONDS
         self._member.hooks.background += [partial(self._supervise, self._known(name)) for name in always]
         self.entry(self._load, name="load")
         self._runs: dict[str, _Run] = {}  # by the id of the request
@@ -201,11 +203,9 @@ class Launcher(Service):
                 work: Work = partial(_without_exit, partial(program, node, *arguments))
             else:
                 words = [word for each in program for word in (arguments if each is ... else [each])]
-                run.child = child = await asyncio.create_subprocess_exec(
-                    *words, stdin=asyncio.subprocess.DEVNULL, start_new_session=True
-                )
-                running.push_async_callback(_terminate, child)
-                work = partial(_wait_for, child)
+                run.child = child = await commands.start(words)
+                running.push_async_callback(commands.stop, child)
+                work = partial(commands.wait_for, child)
             on_start()
             with stray_cancellation_as_error():
                 await work()
@@ -265,7 +265,7 @@ class Launched:
     async def stop(self) -> int:
         """End the program, and wait for that. A function is cancelled; a command gets SIGTERM, and SIGKILL after 5 s.
 
-        The signals go to the command's process group, and so also to the processes that it has started.
+        The signals also go to the processes that it has started, within the limits that ``Launcher`` states.
 
         Returns:
             Its exit status, as for ``wait``.
@@ -331,34 +331,3 @@ async def _at_least_loaded(node: Node, program: str, at: str, start: Callable[[A
             starting[member] -= 1
             if not starting[member]:
                 del starting[member]
-
-
-async def _wait_for(child: asyncio.subprocess.Process) -> None:
-    if code := await child.wait():
-        raise ChildProcessError(f"the command exited with code {code}")
-
-
-async def _terminate(child: asyncio.subprocess.Process) -> None:
-    """End a running command with its process group: a shell passes no signal on to the program for which it waits."""
-    if child.returncode is not None:
-        return
-    is_running = _signal_group(child, signal.SIGTERM)
-    try:
-        with contextlib.suppress(TimeoutError):
-            async with time_limit(TERMINATE_SECONDS):
-                await child.wait()
-                while is_running := _signal_group(child, 0):  # only a parent can wait for a process
-                    await pause(0.05)
-    finally:
-        if is_running:
-            _signal_group(child, signal.SIGKILL)
-    await child.wait()
-
-
-def _signal_group(child: asyncio.subprocess.Process, number: int) -> bool:
-    """Send a signal to the process group of a command, and return whether any process got it."""
-    try:
-        os.killpg(child.pid, number)
-    except (ProcessLookupError, PermissionError):
-        return False
-    return True
