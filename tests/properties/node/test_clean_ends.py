@@ -1,10 +1,12 @@
-"""A program that is told to stop leaves no ephemeral keys in its log."""
+"""A program that is told to stop ends without an error, and leaves no ephemeral keys in its log."""
 
+import asyncio
 import subprocess
 import sys
 
 import pytest
 
+import vsync
 from vsync.testing.local import free_addresses
 
 pytestmark = pytest.mark.sockets
@@ -37,3 +39,20 @@ def test_the_next_run_can_claim_a_key_after_ctrl_c_and_after_sys_exit(tmp_path):
     command = [sys.executable, "-c", PROGRAM, *free_addresses(1)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, cwd=tmp_path)
     assert (done.stdout.split(), done.returncode) == (["True"] * 3, 0), done.stderr
+
+
+def run_cancelling(victim):
+    async def main(node):
+        helper = asyncio.create_task(asyncio.Event().wait())
+        (asyncio.current_task() if victim == "main" else helper).cancel()
+        await helper
+
+    (address,) = free_addresses(1)
+    return vsync.run(main, address=address, cluster=[address], failure_seconds=30)
+
+
+def test_a_cancellation_is_a_clean_end_only_if_it_is_that_of_main():
+    """Any code may cancel that. The ``CancelledError`` of another task is a failure."""
+    assert run_cancelling("main") is None
+    with pytest.raises(RuntimeError, match="main raised CancelledError"):
+        run_cancelling("helper")
