@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from pathlib import Path
 
 import pytest
@@ -171,6 +172,27 @@ def test_a_log_is_located_when_its_service_is_first_entered(directory, spawns, t
 
     asyncio.run(asyncio.wait_for(main(), 10))
     assert list(tmp_path.iterdir()) == [home]
+
+
+@pytest.mark.sockets
+@pytest.mark.parametrize("order", ["012", "102", "210"])
+def test_the_first_process_that_is_opened_decides_where_the_paths_of_its_site_begin(order, tmp_path, monkeypatch):
+    """That may be a spawned one. The program changes its directory before each."""
+    (address,) = free_addresses(1)
+    monkeypatch.chdir(tmp_path)
+
+    async def main() -> None:
+        nodes = [Node(address=address, cluster=[address], directory="data")]
+        for _ in range(2):
+            nodes.append(nodes[-1].spawn())
+        async with contextlib.AsyncExitStack() as blocks:
+            for number in order:
+                (tmp_path / number).mkdir()
+                monkeypatch.chdir(tmp_path / number)
+                await blocks.enter_async_context(nodes[int(number)])
+
+    asyncio.run(asyncio.wait_for(main(), 60))
+    assert list(tmp_path.glob("**/data")) == [tmp_path / order[0] / "data"]
 
 
 def test_a_list_in_place_of_one_address_is_called_a_list() -> None:
