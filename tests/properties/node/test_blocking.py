@@ -587,6 +587,7 @@ def test_a_forked_child_is_told_that_it_holds_nothing(socket: str) -> None:
         with pytest.raises(TimeoutError):
             next(changes := blocking.Map(client, "m").watch(timeout=0.05))
         blocks = [election.lead(), queue.take(), blocking.Semaphores(client).hold("door")]
+        session = blocking.Session(node).open()
         with blocking.Service(node, "b") as service:
             events = [block.__enter__()[1] for block in blocks]
             if not os.fork():
@@ -596,7 +597,14 @@ def test_a_forked_child_is_told_that_it_holds_nothing(socket: str) -> None:
                 for block in blocks:
                     with pytest.raises(tools.LockLost, match="fork"):
                         block.__exit__(None, None, None)
-                for call in (changes.__next__, service.serve):
+                for call in (
+                    changes.__next__,
+                    service.serve,
+                    session.use,
+                    queue.take(session=session, timeout=5).__enter__,
+                    blocking.Semaphores(client).hold("gate", session=session, timeout=5).__enter__,
+                    lambda: blocking.Map(client, "m").put("key", 1, ephemeral=session),
+                ):
                     with pytest.raises(vsync.Excluded, match="fork"):
                         call()
                 raise SystemExit
