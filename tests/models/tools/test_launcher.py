@@ -142,6 +142,16 @@ async def test_a_stopped_launcher_waits_for_a_job_but_not_for_ever(live: Live) -
     assert not launcher.processes
 
 
+@cluster_test(size=2, worlds=("virtual",))
+async def test_a_stopped_launcher_takes_a_job_of_its_own_process_only_as_the_last(live: Live) -> None:
+    """The other one comes first, although it runs more programs."""
+    one, two = await live.start()
+    programs = {"job": lambda node: asyncio.sleep(5)}
+    async with tools.Launcher(one, programs) as launcher, tools.Launcher(two, programs, limit=2):
+        launcher.stop()
+        assert [await tools.launch(one, "job") for _ in range(3)] == [two.address, two.address, one.address]
+
+
 @pytest.mark.parametrize("drain_seconds", [5, None])
 def test_a_launcher_drains_for_as_long_as_it_is_told(
     drain_seconds: float | None, caplog: pytest.LogCaptureFixture

@@ -40,6 +40,8 @@ BACKOFF_SECONDS: Final = (0.1, 10)
 """The pause before a restart doubles from the first to the second, while a program fails soon after its start."""
 ENDED_MAX: Final = 1000
 """How many exit statuses a launcher remembers."""
+STOPPING_LOAD: Final = 1 << 30
+"""What a stopping launcher adds to its load, so that callers try it last."""
 FULL: Final = "the launcher has reached its limit"
 STOPPING: Final = "the launcher is stopping"
 """After an error that begins with one of these two, the program has not started, so another launcher can be tried."""
@@ -76,7 +78,8 @@ class Launcher(Service):
     """A supervisor that starts registered programs at its node for ``launch``, and restarts some when they fail.
 
     Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
-    ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones.
+    ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones. It
+    still starts one for its own process if no other launcher can.
 
     Each command leads a session of the operating system. Stopping a running command stops all of that session on Linux,
     the command's process group on other Unix systems, and only the command itself on Windows.
@@ -131,7 +134,8 @@ class Launcher(Service):
         return name
 
     def _load(self, request: Request[str]) -> int | None:
-        return self._launched if request.body in self.programs else None
+        load = self._launched + (STOPPING_LOAD if self._is_stopped else 0)
+        return load if request.body in self.programs else None
 
     async def _start(self, request: Request[tuple[Address, str]]) -> None:
         launcher, name = request.body
