@@ -408,3 +408,16 @@ async def test_a_ttl_does_not_count_between_the_loading_of_its_key_and_the_join(
         assert await loaded.get("key") == 1
         await asyncio.sleep(0.4)
         assert await loaded.get("key") is None
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_keys_expire_after_a_running_member_has_loaded_a_saved_state(live: Live) -> None:
+    """Both those of that state, and later ones."""
+    (member,), _ = await services(live, lambda service: tools.Map(service, "m", int), 1)
+    await member.tool.put("saved", 1, ttl=1)
+    saved = member.save()
+    await asyncio.sleep(2)
+    member.load(saved)
+    await member.tool.put("later", 1, ttl=1)
+    await asyncio.sleep(3)
+    assert await member.tool.scan() == {}

@@ -51,6 +51,8 @@ class LifetimeKeeper:
         """The oldest member ends the keys that are due. All look again later, in case it fails first."""
         while True:
             keys = await self._deadlines().due(KEYS_AT_ONCE)
+            if not keys:
+                continue
             if self._is_oldest:
                 with contextlib.suppress(CallFailed, NotUpgraded):
                     await self._expire(keys)

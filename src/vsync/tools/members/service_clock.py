@@ -57,8 +57,12 @@ class Deadlines:
         return entry[0] - self.clock.now() if entry and entry[1] == version else None
 
     async def due(self, at_most: int) -> list[tuple[str, int]]:
-        """Wait until keys are due, and return them. They are due again shortly, unless they are ended."""
-        while not (keys := [(key, of) for end, of, key in self.in_order[:at_most] if end <= self.clock.counted]):
+        """Return the keys that are due, which are due again shortly unless they are ended.
+
+        If there are none, first wait for the next round. A replica may have other deadlines by then, so ask again.
+        """
+        keys = [(key, of) for end, of, key in self.in_order[:at_most] if end <= self.clock.counted]
+        if not keys:
             await self.clock.has_counted.wait()
         for key, version in keys:
             self.begin(key, version, RETRY_SECONDS)
