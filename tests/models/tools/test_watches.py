@@ -180,3 +180,20 @@ async def test_a_watch_that_rides_out_an_exclusion_does_not_fail_the_next_call(l
     live.cuts.clear()
     await reader
     assert await values.get("k") == 2
+
+
+@pytest.mark.parametrize("is_member", [True, False])
+@one_node
+async def test_a_reader_that_needs_minutes_for_a_page_is_not_compacted(live: Live, is_member: bool) -> None:
+    """The changes that come meanwhile leave the history, and only its backlog has them."""
+    (member,), client = await services(live, build, 1)
+    map = member.tool if is_member else build(client)
+    await map.transact({}, dict.fromkeys("abcdefg", 1))
+    changes = map.watch(after=0)
+    await anext(changes)
+    for value in range(20):
+        await map.put("later", value)
+    for _ in "bcdefg":
+        await asyncio.sleep(20)
+        await anext(changes)
+    assert (await anext(changes))[:2] == ("later", 0)

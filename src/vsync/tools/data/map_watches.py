@@ -3,6 +3,9 @@
 A watch keeps its position at the reader. It reads the changes after its revision from the map's history, and waits when
 there are none. So it continues without a gap when members fail, or restart from their logs.
 
+A page can last a slow reader for minutes, and its member would take it for gone (``map_backlogs``). So a read
+repeats the request for the next page if that has become old, and nobody waits for the answer.
+
 A watch sees only the changes under its prefix, so the last change of a transaction that it returns need not be the
 transaction's last. It is the one whose successor belongs to a later transaction, or after which there is none yet.
 """
@@ -10,18 +13,25 @@ transaction's last. It is the one whose successor belongs to a later transaction
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import deque
-from typing import TYPE_CHECKING, Generic, Self
+from typing import TYPE_CHECKING, Final, Generic, Self
 
+from vsync.errors import VsyncError
+from vsync.node.client.inputs import replays_before
 from vsync.node.values.events import T
 from vsync.tools.data.map_data import Page, Row, Since
 from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.replies import Unanswered
 
 if TYPE_CHECKING:
     from vsync.tools.data.maps import Map, Record
+
+REMIND_SECONDS: Final = 5
+"""How old the last request of a watch may be before a read repeats it."""
 
 
 class Watch(Generic[T]):
@@ -36,6 +46,8 @@ class Watch(Generic[T]):
         self._page = Page([], False, 0 if epoch is None else after or 0, epoch)  # the last one
         self._reading = asyncio.Lock()
         self._unread: deque[Row] = deque()
+        self._asked: float | None = None  # when its member was last asked; None until the first read after a fetch
+        self._reminding: asyncio.Task[None] | None = None
 
     @property
     def revision(self) -> int | None:
@@ -58,6 +70,8 @@ class Watch(Generic[T]):
             row = self._unread.popleft()
             ends_transaction = not self._unread or _are_apart(row, self._unread[0])
         self._returned = row.revision
+        if self._unread and not replays_before("a watch reminds its member"):
+            self._remind_if_due()
         self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
         record = self._map._record(row)
         if not ends_transaction:
@@ -70,6 +84,23 @@ class Watch(Generic[T]):
             return self._page.is_last or self._unread[0].following == 0
         return bool(self._unread)
 
+    def _remind_if_due(self) -> None:
+        now = asyncio.get_running_loop().time()
+        if self._asked is None:
+            self._asked = now
+        elif now - self._asked >= REMIND_SECONDS and (not self._reminding or self._reminding.done()):
+            self._asked = now
+            self._reminding = NodeSessions.of(self._map._hosted.client.node).promise(self._remind())
+
+    async def _remind(self) -> None:
+        hosted = self._map._hosted
+
+        async def ask(caller: Caller) -> None:
+            await hosted.item_for(caller).read(Since(self._prefix, self._fetched), returns=Page, linearizable=True)
+
+        with contextlib.suppress(VsyncError):  # the next fetch reports what lasts
+            await reconnecting(hosted.client, ask)
+
     async def _fetch(self, caller: Caller) -> None:
         """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
         hosted, revision = self._map._hosted, self._fetched
@@ -79,6 +110,7 @@ class Watch(Generic[T]):
             _, revision = await hosted.wait(self._prefix, revision, caller=caller)
         page = await item.read(Since(self._prefix, revision), returns=Page, linearizable=True)
         self._map._epochs.note_epoch(page.epoch)
+        self._asked = None
         if not group.is_gone:  # else what was skipped may not have been logged, and its revisions may be given again
             self._page = self._map._same_map(self._page, page)
             self._fetched = page.reached

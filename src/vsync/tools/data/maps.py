@@ -367,7 +367,8 @@ class Map(Generic[T]):
         change. The changes of a transaction come one by one, so use a copy only after one that ``ends_transaction``.
 
         A watch that keeps reading is not compacted by a large transaction, a burst, or the changes of other keys. Its
-        member keeps up to about 28 MiB for it beyond the history, until it has not asked for 30 seconds.
+        member keeps up to about 28 MiB for it beyond the history, until it has not asked for 30 seconds. A read asks if
+        the last request is five seconds old.
 
         Args:
             prefix: The prefix.
