@@ -314,3 +314,33 @@ def test_a_holder_is_told_if_the_last_member_fails_while_another_joins() -> None
         simulate(main, faults=faults, seconds=6)
         groups_continue.append(len(groups) == 1 and len(starts) == 2)
     assert any(groups_continue)
+
+
+def test_main_puts_its_ephemeral_keys_again_after_a_forced_recovery_and_after_no_other_restart() -> None:
+    """The second restart is an ordinary one, in the era that the first has begun."""
+    runs = []
+
+    async def main(node: vsync.Node) -> None:
+        if node.number < 4:
+            tools.Map(service := tools.Service(node, "s"), "m", int)
+            tools.Recovery(service, nodes=node.cluster[:3])
+            await service.serve()
+        runs.append(await tools.Map(tools.Client(node, "s", wait=True), "m", int).put("key", 1, ephemeral=True))
+        await asyncio.Event().wait()
+
+    async def restarts(cluster) -> None:
+        for forces in (True, False):
+            await asyncio.sleep(4)
+            cluster.crash(1, 2, 3, only="application")
+            await asyncio.sleep(1)
+            if forces:
+                cluster.start(3)
+                await asyncio.sleep(1)
+                await cluster.run_at(4, tools.force_recovery(cluster.nodes[4], "s"))
+                await asyncio.sleep(1)
+                for number in (1, 2):
+                    await cluster.lose_files(number, "s.log*")
+            cluster.start(*((1, 2) if forces else (1, 2, 3)))
+
+    simulate(main, nodes=4, faults=restarts, seconds=17, directories=True, daemons=True)
+    assert len(runs) == 2

@@ -22,6 +22,7 @@ its transactions are in ``vsync.tools.locking``.
 - ``map_history``: the recent changes that watches read, and how many of them are kept.
 - ``map_backlogs``: the older changes that a member keeps for the watches that are reading from it.
 - ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
+- ``map_eras``: how the holder of keys with ``ephemeral=True`` notices that a forced recovery may have lost them.
 - ``queues``: the handle ``Queue``, and the block of a worker.
 - ``queue_outcomes``: whether a job whose block was interrupted is given back, or has failed.
 - ``queue_claims``: a worker's messages: it waits in line, starts a job in its session, and reports the end.

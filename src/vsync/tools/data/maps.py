@@ -33,6 +33,7 @@ from vsync.tools.data.map_data import (
     holds,
 )
 from vsync.tools.data.map_epochs import Epochs
+from vsync.tools.data.map_eras import watch_eras
 from vsync.tools.data.map_upkeep import (
     is_timed,
     keep_counting_down,
@@ -487,7 +488,10 @@ class Map(Generic[T]):
         if given is None:
             remedy = "pass ephemeral=session, or the key outlasts the session and has a timeout of its own"
             warn_if_not_held(self._hosted.client.node, "ephemeral=True", remedy)
-        return (await self._hosted.session_for_keys(given)).name
+        session = await self._hosted.session_for_keys(given)
+        if given is None:
+            watch_eras(self._hosted, session)
+        return session.name
 
     async def _row(self, key: str, linearizable: bool = True) -> Row | None:
         return next(iter((await self._read(Get(_checked_key(key)), linearizable)).rows or ()), None)

@@ -178,6 +178,13 @@ class NodeSessions:
         for key in self._of_this_run:
             self.open[key].end("the application has restarted")
 
+    def doubt_keys(self, reason: str) -> None:
+        """Have the application put its keys again, if it can be restarted. Their session continues otherwise."""
+        log = Log(self.node.settings.address or self.node.settings.socket)
+        log.warning("keys with ephemeral=True may be lost", reason=reason)
+        if self.restarts_put_keys and self.node._restart_application:
+            self.node._restart_application(LockLost(f"its ephemeral keys may be lost: {reason}"))
+
     def promise(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run the work of a call that has already returned. The node waits for it before it closes."""
         task = asyncio.create_task(work)

@@ -1,0 +1,57 @@
+"""How the holder of keys with ``ephemeral=True`` learns that a logged service has continued from older data.
+
+A web server puts its address, all members fail, and an operator forces a recovery from a log that lacks the key. A
+``Session`` would notice, since the members have forgotten its results (``members.session_calls``). A default session has
+none. So when it finds a new group, it reads the map's revision, which shows the era.
+
+Nothing says which keys the old log had. So the application puts them all again, and the session does not end before
+that: where nobody restarts the application, the keys that have survived must stay.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from typing import Final
+from weakref import WeakSet
+
+from vsync.errors import VsyncError
+from vsync.node.client.inputs import replays_before
+from vsync.node.values.eras import first_count
+from vsync.node.values.watermark_names import STARTS
+from vsync.tools.data.hosted import Hosted
+from vsync.tools.data.map_data import Get, MapData, Page
+from vsync.tools.members.keeping.keeper import SessionKeeper
+from vsync.tools.members.session_calls import CHECK_SECONDS
+from vsync.tools.members.sessions import NodeSessions
+from vsync.tools.rpc.enclosing import inside
+from vsync.tools.rpc.replies import EntryFailed
+
+_WATCHED: Final = WeakSet[SessionKeeper]()
+
+
+def watch_eras(hosted: Hosted[MapData], session: SessionKeeper) -> None:
+    """Report each new era for as long as a default session lasts."""
+    is_member = hosted.service and not hosted.service._member.status.rejoins  # its block ends with the group
+    if not is_member and session not in _WATCHED and not replays_before("a default session looks for a new era"):
+        _WATCHED.add(session)
+        with inside(()):
+            session.keep_running(_keep_watching(hosted, session))
+
+
+async def _keep_watching(hosted: Hosted[MapData], session: SessionKeeper) -> None:
+    service = hosted.client.name
+    known: object = None  # the group that has the keys
+    starts = 0  # of the service, in that group. An era has the number of a start, so a later one is greater.
+    while True:
+        with contextlib.suppress(VsyncError):
+            caller = await session.ready(service)
+            group = caller.process.system, (await caller.watches.of(service)).address
+            if group != known:
+                if known:
+                    with contextlib.suppress(EntryFailed), caller.repeating():  # a filter may allow only writes
+                        page = await hosted.item_as(caller).read(Get(""), returns=Page)
+                        if page.revision >= first_count(starts + 1):
+                            NodeSessions.of(hosted.client.node).doubt_keys(f"{service!r} has begun a new era")
+                known, starts = group, (await caller.process.raise_watermark(STARTS + service, 0)).value
+        await asyncio.sleep(CHECK_SECONDS)
