@@ -20,7 +20,8 @@ class Semaphores(_Hosted[tools.Semaphores]):
 
     Each call may also raise the errors of ``Node.run``.
 
-    A semaphore is held by a thread, so deadlocks among threads are detected as those among tasks are.
+    A semaphore is held by a thread, so deadlocks among threads are detected as those among tasks are. At a member,
+    that needs all of a thread's locks to be in sessions, or none.
 
     Args:
         client: A blocking ``Service`` that has not joined yet, to keep a replica; or a blocking ``Client``.

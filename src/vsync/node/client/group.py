@@ -73,7 +73,10 @@ class Group(Generic[T]):
 
     @property
     def brought_state(self) -> bool:
-        """Whether this member kept its own state: it created the group, or all members that had the state are gone."""
+        """Whether this member kept its own state: it created the group, or all members that had the state are gone.
+
+        It is also true for each member that has joined without a ``state``, since none is sent to that.
+        """
         return self._membership.brought_state
 
     @property
@@ -188,7 +191,7 @@ class Group(Generic[T]):
         """Leave the group before the ``async with`` block ends. Iteration stops after this member's last event.
 
         A member gives its state only to the joiners whose views it has read. So if it is the last one with the state,
-        it should call this, and read until the events end.
+        it should call this, and read until the events end. The process can join again once the block has ended.
 
         Raises:
             Excluded: This member has failed.
@@ -209,4 +212,4 @@ class Group(Generic[T]):
         with self._reporting:
             self._process.raise_if_ended()
         if self._membership.is_leaving:
-            raise Refused(f"this process has left {self.name!r}: join the group again")
+            raise Refused(f"this process has left {self.name!r}: end that block, and join the group again")
