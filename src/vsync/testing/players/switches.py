@@ -37,6 +37,10 @@ SWITCHES: Final = {
     "the blocks that show one status share its group": "0.9.0",
     "a joiner tries the empty credentials": "0.9.0",
     "a member repeats its request once the new rules are confirmed": "0.9.0",
+    "a job that has raised waits for the members": "0.9.0",
+    "a last holder waits only once for a successor": "0.9.0",
+    "a watch reminds its member": "0.9.0",
+    "a default session looks for a new era": "0.9.0",
 }
 """For each change, the first release that has it."""
 

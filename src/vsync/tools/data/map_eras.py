@@ -1,8 +1,8 @@
 """How the holder of keys with ``ephemeral=True`` learns that a logged service has continued from older data.
 
 A web server puts its address, all members fail, and an operator forces a recovery from a log that lacks the key. A
-``Session`` would notice, since the members have forgotten its results (``members.session_calls``). A default session has
-none. So when it finds a new group, it reads the map's revision, which shows the era.
+``Session`` would notice, since the members have forgotten its results (``members.session_calls``). A default session
+has none. So when it finds a new group, it reads the map's revision, which shows the era.
 
 Nothing says which keys the old log had. So the application puts them all again, and the session does not end before
 that: where nobody restarts the application, the keys that have survived must stay.
