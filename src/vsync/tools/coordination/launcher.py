@@ -20,7 +20,6 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.host.waiters import pause
 from vsync.node.values.events import T
 from vsync.tools.coordination import commands
 from vsync.tools.members.service import Service
