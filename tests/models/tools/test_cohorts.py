@@ -87,3 +87,61 @@ async def test_an_action_without_a_timeout_survives_a_rolling_restart(live: Live
     assert ended == [(1, 2)]
     await restart_all()
     assert ended == [(1, 2)]
+
+
+@pytest.mark.parametrize("end", ["exclusion", "divergence", "leaving"])
+@cluster_test(2, worlds=("virtual",))
+async def test_the_late_reply_of_a_former_member_does_not_silence_its_successor(live: Live, end: str) -> None:
+    """The caller ignores that reply, even if its sender has joined again. So it needs the successor's."""
+    begun = []
+
+    def build(service: Service) -> None:
+        tools.coordinated(service, name="render")(lambda request: (request.defer(), begun.append(request)))
+
+    one, two = await live.start()
+    first = serving(await one.spawn().__aenter__(), build, rejoin=True)
+    await until(lambda: first.members)
+    second = serving(two, build)
+    await until(lambda: len(second.members) == 2)
+    call = asyncio.create_task(tools.Client(one, "s").call("render"))
+    await until(lambda: begun)
+    if end == "exclusion":
+        first.node._process.line.fail("excluded")
+    elif end == "divergence":
+        first._member.exclude("it has diverged")
+    else:
+        first.task.cancel()
+    await asyncio.sleep(2)
+    late, successors = begun
+    late.reply("late")
+    await asyncio.sleep(1)
+    successors.reply("done")
+    assert await asyncio.wait_for(call, 1) == "done"
+
+
+@pytest.mark.parametrize("change", ["name", "multicast", "plain entry", "body", "filter", "participants"])
+@cluster_test(2, worlds=("virtual",))
+async def test_a_cohort_takes_over_from_one_that_refuses_before_the_action(live: Live, change: str) -> None:
+    """In a rolling restart, only the member with the new release refuses the request of an old client."""
+
+    def text(request: Request[str]) -> str:
+        return "new"
+
+    def new(service: Service) -> None:
+        if change == "plain entry":
+            service.entry(text, name="pay", requires="abcast")
+            return
+        if change == "filter":
+            service.filter(lambda request: False)
+        tools.coordinated(
+            service,
+            name="other" if change == "name" else "pay",
+            requires="abcast" if change == "multicast" else None,
+            participants=lambda request: request.body["who"] if change == "participants" else request.members,
+        )(text if change == "body" else lambda request: "new")
+
+    (old,), client = await services(live, lambda s: tools.coordinated(s, name="pay")(lambda request: "old"), 1)
+    await client.call("pay", 5)
+    serving(await client.node.spawn().__aenter__(), new)
+    await until(lambda: len(old.members) == 2)
+    assert await asyncio.wait_for(client.call("pay", 5), 1) == "old"

@@ -24,7 +24,8 @@ NOBODY: Final = Address(0, 1)
 class Request(Generic[T]):
     """A request, as the service passes it to an entry. ``Request[T]`` has a body that was decoded as ``T``.
 
-    An entry usually answers by returning a value. Each member answers once; further answers are dropped.
+    An entry usually answers by returning a value. Each member answers once; further answers are dropped. So is the
+    answer of a member that has left the service since it got the request, even if it has joined again.
 
     Attributes:
         body: The argument of the call.
@@ -59,6 +60,7 @@ class Request(Generic[T]):
         self._is_update = False  # whether it must succeed at all members or at none
         self._process = process
         self._post: Callable[[Route, object], None] = process.post  # sends the answer
+        self._is_void: Callable[[], bool] = bool  # whether the membership to which it was delivered has ended
 
     @property
     def id(self) -> str:
@@ -131,7 +133,7 @@ class Request(Generic[T]):
         heir: Address | None = None,
     ) -> None:
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
-        if to and not self.is_answered:
+        if to and not self.is_answered and not self._is_void():
             number, quorum, instead_of = self._ask.number, self._quorum, self._instead_of
             answer = Answer(
                 self.sender, number, what, raw(body), quorum, self._is_last, heir, instead_of, self._service

@@ -13,10 +13,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 
 from msgspec import Raw
 
-from vsync.node import Message, Unreadable, View
+from vsync.node import Group, Message, Unreadable, View
+from vsync.node.client.inputs import replays_before
 from vsync.node.values.events import Event
 from vsync.node.values.sick_members import Hang
 from vsync.tools.members.interface import MemberInterface
@@ -41,6 +43,7 @@ class Dispatcher:
         """Begin a membership. The requests that its process has sent before will never be served here."""
         self.members = ()
         self.last_own_request = self._member.watch.last_request
+        self._is_void = partial(self._has_left, self._member.group)
 
     async def keep_reading(self) -> None:
         """Dispatch the events of the group until the membership ends."""
@@ -83,7 +86,7 @@ class Dispatcher:
         """Return a request to this service that was delivered to these members."""
         member = self._member
         request: Request = Request(ask, sender, members, member.process, member.name)
-        request._post = member.doubts.post
+        request._post, request._is_void = member.doubts.post, self._is_void
         return request
 
     def served(self, asks: list[Ask], sender: Address, results: list[Raw], failure: BaseException | None) -> None:
@@ -99,6 +102,17 @@ class Dispatcher:
             last = self._request(asks[-1], sender)
             last._is_update, last._post = True, member.replies.post
             member.entries._failed(last, failure)
+
+    def _has_left(self, group: Group) -> bool:
+        """Whether a membership has ended. Raises ``Excluded`` then, if this member is excluded and not back yet.
+
+        A caller ignores the answer of a member that it has seen leave. So no cohort may get that answer either: it
+        would take the request for answered, and the caller would wait for ever.
+        """
+        if not (group._membership.is_leaving or group._process.ended):
+            return False
+        self._member.status.check_not_excluded()
+        return not replays_before("only a member answers, and its cohorts hear of each refusal")
 
     def _may_run(self, ask: Ask) -> bool:
         """Whether a request may begin a run, which skips the filters and the checks of ``Entries``."""
