@@ -77,7 +77,7 @@ class ReplyBatch:
 
     def _add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""
-        self._hold(partial(self._member.entries.run, lambda request: result, request, None))
+        self._hold(partial(self._member.entries.reply, request, result))
 
     def post(self, route: Route, answer: object) -> None:
         """Send the error of an update. With a log it is held like a reply, since it can show earlier updates."""
