@@ -1,10 +1,11 @@
 """What ``Service.entry`` takes as a handler, and how that is run."""
 
 import asyncio
+from datetime import timedelta
 
 import pytest
 
-from vsync import tools
+from vsync import Refused, tools
 from vsync.testing import simulate
 from vsync.tools import Request, Service
 
@@ -32,3 +33,16 @@ def test_an_async_entry_that_never_waits_is_answered_with_eager_tasks() -> None:
         service.entry(price, name="e")
 
     assert call_once(build) == 7
+
+
+@pytest.mark.parametrize("declare", [Service.entry, tools.coordinated, tools.external])
+@pytest.mark.parametrize("seconds", [timedelta(seconds=1), "1"])
+def test_a_timeout_that_is_no_number_is_refused(declare, seconds) -> None:
+    """The task of the entry could not begin, and would never answer."""
+
+    def build(service: Service) -> None:
+        with pytest.raises(Refused, match="pass a number"):
+            declare(service, name="e", seconds=seconds)(lambda request: asyncio.sleep(0, "late"))
+        declare(service, name="e", seconds=1)(lambda request: "done")
+
+    assert call_once(build) == "done"
