@@ -2,7 +2,9 @@
 
 import asyncio
 from datetime import timedelta
+from functools import partial
 
+import msgspec
 import pytest
 
 from vsync import Refused, tools
@@ -46,3 +48,40 @@ def test_a_timeout_that_is_no_number_is_refused(declare, seconds) -> None:
         declare(service, name="e", seconds=1)(lambda request: "done")
 
     assert call_once(build) == "done"
+
+
+class Order(msgspec.Struct):
+    count: int
+
+
+def kind_of_body(database: "Unresolved", request: "Request[Order]") -> str:  # noqa: F821
+    return type(request.body).__name__
+
+
+class Shop:
+    def __call__(self, request: "Request[Order]") -> str:
+        return kind_of_body(self, request)
+
+
+def unresolved(database, request: "Request[Unresolved]") -> str:  # noqa: F821
+    return kind_of_body(database, request)
+
+
+def duck_typed(database, request: object) -> str:
+    return kind_of_body(database, request)
+
+
+@pytest.mark.parametrize("declare", [Service.entry, tools.coordinated, tools.external])
+@pytest.mark.parametrize(
+    ("handler", "kind"),
+    [
+        (partial(kind_of_body, {}), "Order"),
+        (Shop(), "Order"),
+        (partial(Shop()), "Order"),
+        (partial(unresolved, {}), "dict"),
+        (partial(duck_typed, {}), "dict"),
+    ],
+)
+def test_any_callable_gets_its_body_as_it_is_annotated(declare, handler, kind: str) -> None:
+    """One that is no function is still accepted if its annotation is of no use."""
+    assert call_once(lambda service: declare(service, name="e")(handler), Order(1)) == kind
