@@ -1,6 +1,7 @@
 """What ``Service.entry`` takes as a handler, and how that is run."""
 
 import asyncio
+import contextlib
 from datetime import timedelta
 from functools import partial
 
@@ -85,3 +86,16 @@ def duck_typed(database, request: object) -> str:
 def test_any_callable_gets_its_body_as_it_is_annotated(declare, handler, kind: str) -> None:
     """One that is no function is still accepted if its annotation is of no use."""
     assert call_once(lambda service: declare(service, name="e")(handler), Order(1)) == kind
+
+
+@pytest.mark.parametrize("by_gather", [False, True])
+def test_a_block_that_outlasts_the_task_that_entered_it_is_warned_of(by_gather: bool, caplog) -> None:
+    """Nothing can interrupt it."""
+
+    async def main(node):
+        async with contextlib.AsyncExitStack() as stack:
+            entering = stack.enter_async_context(tools.Election(node, "boss").lead())
+            await (asyncio.gather(entering) if by_gather else entering)
+
+    simulate(main, nodes=1)
+    assert caplog.text.count("has entered a block has ended") == by_gather
