@@ -21,6 +21,7 @@ from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.values import calls
 from vsync.node.values.events import no_group
+from vsync.tools.rpc.envelopes import Ask
 from vsync.tools.rpc.replies import Unanswered
 from vsync.types import Address
 
@@ -43,6 +44,7 @@ class GroupWatch:
     entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
     is_gated: bool = False  # whether all these members have said so in their ``Answers``
     last_request: int = 0  # the number of this process's last request to the group
+    on_request: Callable[[Ask], None] | None = None  # while it is a member: called for each request that it will get
     ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
 
 

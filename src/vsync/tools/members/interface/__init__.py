@@ -7,11 +7,12 @@ Afterwards it sends requests to the group, and waits for conditions. For example
     ...
     await member.until(lambda: len(views) >= 3)
 
-``vsync.tools.members.member`` implements it, and so does the double in ``tests/support/scripted_member.py``. Four of
+``vsync.tools.members.member`` implements it, and so does the double in ``tests/support/scripted_member.py``. Five of
 its parts are in this package:
 
 - ``hooks``: the functions of tools that a member calls, and when it calls them.
-- ``life``: what a request gets while it joins, serves and stops, and how it finishes its work.
+- ``life``: its phases from serving to leaving, and what a request gets in each.
+- ``own_work``: what it finishes before it leaves.
 - ``status``: whether it is a member now, and if not, which error a call gets.
 - ``dispatcher``: passes the events of the group to the entries and the hooks.
 """

@@ -1,0 +1,128 @@
+"""A member's *own work*: all that it has begun, and finishes before it leaves after a drain.
+
+- The tasks of the application's ``async`` entries and of its coordinated actions (``Entries.is_work``).
+- The tasks without a timeout that a tool runs for the member's own process, such as a program that it has launched.
+- The coordinated actions that it has deferred, since a cohort would run them again.
+- The running actions of a ``Scheduler``.
+- The requests that its process has sent to the service, and that have yet to come back to it.
+
+Work is over only when its answer has been sent, and a doubt can hold that back (``divergence``).
+
+``life`` decides which work a member begins, and how long it waits for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
+
+from vsync.node import Excluded, Refused
+from vsync.node.client.inputs import replays_before
+from vsync.tools.rpc.envelopes import OWN, Ask
+from vsync.tools.rpc.request import Request
+
+if TYPE_CHECKING:
+    from vsync.tools.members.interface import MemberInterface
+
+End = asyncio.Future[None]
+"""A piece of work, as the task that does it, or as a future that is done when it is."""
+
+
+class OwnWork:
+    """What one member has begun."""
+
+    def __init__(self, member: MemberInterface) -> None:
+        self.scheduled: set[End] = set()
+        self.deferred: dict[Request, End] = {}
+        self._member = member
+        self._ignored = WeakSet[asyncio.Future[Any]]()
+        self._last_request = self._last_send = 0  # the numbers of its last own request, and last one without replies
+        member.hooks.on_close.append(self._closed)
+
+    # -- What it has begun ----------------------------------------------------------------------
+
+    def for_requests(self) -> dict[End, Request]:
+        """Return the work that it has begun for requests."""
+        is_work = self._member.entries.is_work
+        work = {end: request for request, end in self.deferred.items()}
+        for task, request in self._member.entries.tasks.items():
+            if request and (is_work(request.entry) or self._is_launched(request)):
+                work[task] = request
+        return {end: work[end] for end in self.unfinished(work)}
+
+    def launched(self) -> list[End]:
+        """Return the part of it that only a tool can decline."""
+        return [end for end, request in self.for_requests().items() if self._is_launched(request)]
+
+    def running(self) -> list[End]:
+        """Return all work that has begun."""
+        return self.unfinished([*self.for_requests(), *self.scheduled])
+
+    def unfinished(self, ends: Iterable[End]) -> list[End]:
+        """Return those that have not ended, and are still waited for."""
+        return [each for each in ends if not each.done() and each not in self._ignored]
+
+    async def finish(self) -> None:
+        """Wait until there is none, not only for what there is now. ``life`` sees to it that less and less begins."""
+        while self._has_requests_in_flight() or self.running():
+            with contextlib.suppress(Excluded, Refused):  # it is gone, and so are its requests
+                await self._member.until(lambda: not self._has_requests_in_flight())
+            if running := self.running():
+                await asyncio.wait(running)
+        if not replays_before("a drained member waits for its requests in flight and its answers"):
+            with contextlib.suppress(Excluded, Refused):
+                await self._member.doubts.settled()
+
+    def _is_launched(self, request: Request) -> bool:
+        is_tools = request.entry in self._member.entries.always_served
+        return is_tools and request._seconds is None and request.sender == self._member.group.me
+
+    def _has_requests_in_flight(self) -> bool:
+        """A send would be lost in silence. A call gets an error, so it does not keep a member through a partition."""
+        member = self._member
+        if not self._last_request or member.status.is_excluded:
+            return False
+        last = self._last_request if member.process.has_majority else self._last_send
+        return member.dispatcher.last_own_request < last
+
+    # -- How it learns of that ------------------------------------------------------------------
+
+    def sent(self, ask: Ask) -> None:
+        """Count a request of this process to its service. The tools' upkeep is no work."""
+        if not ask.entry.startswith(OWN):
+            self._last_request = ask.number
+            if not ask.wants_replies:
+                self._last_send = ask.number
+
+    @contextlib.contextmanager
+    def scheduled_action(self) -> Iterator[None]:
+        """Count the action that runs in this block."""
+        ended: End = asyncio.get_running_loop().create_future()
+        self.scheduled.add(ended)
+        try:
+            yield
+        finally:
+            self.scheduled.remove(ended)
+            ended.set_result(None)
+
+    def defer(self, request: Request) -> None:
+        """Count a coordinated action until it is ``answered``."""
+        if self._member.entries.is_work(request.entry):
+            self.deferred[request] = asyncio.get_running_loop().create_future()
+
+    def answered(self, request: Request) -> None:
+        """Note that this member has answered an action, or passed it on."""
+        if request in self.deferred:
+            self.deferred.pop(request).set_result(None)
+
+    def ignore(self, ends: Iterable[asyncio.Future[Any]]) -> None:
+        """Wait for these no more."""
+        self._ignored.update(ends)
+
+    def _closed(self) -> None:
+        for request in list(self.deferred):
+            self.answered(request)
+        self._last_request = self._last_send = 0

@@ -1,0 +1,155 @@
+"""A drained member finishes and answers all of its own work."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from support.node_clusters import Live, cluster_test
+from support.services import services
+from vsync import tools
+from vsync.testing import simulate
+from vsync.tools import Request, Service
+
+
+def reject(request: Request) -> None:
+    raise ValueError("no funds")
+
+
+async def keep_rejecting(client: tools.Client) -> None:
+    """The members are then in doubt nearly all the time, and hold back their answers."""
+    while True:
+        with contextlib.suppress(tools.CallFailed):
+            await client.send("withdraw")
+        await asyncio.sleep(0.001)
+
+
+@pytest.mark.parametrize("declare", [Service.entry, tools.coordinated, tools.external])
+@cluster_test(2, worlds=("virtual",))
+async def test_it_sends_its_last_answer_although_updates_are_being_rejected(live: Live, declare) -> None:
+    """Otherwise a cohort would run the action again, or the caller would lack this member's share."""
+
+    def build(service: Service) -> None:
+        service.entry(reject, name="withdraw", requires="abcast", updates=True)
+
+        @declare(service)
+        async def pay(request: Request) -> int:
+            if request.rank == 1:
+                service.stop()
+                await asyncio.sleep(0.05)
+            return request.rank
+
+    (_, b), client = await services(live, build, 2)
+    rejecting = asyncio.create_task(keep_rejecting(client))
+    assert 1 in (await client.ask("pay")).bodies
+    await b.task
+    rejecting.cancel()
+
+
+@cluster_test(2, worlds=("virtual",))
+async def test_rejected_updates_do_not_leave_an_action_in_doubt_that_it_has_not_begun(live: Live) -> None:
+    """Its farewell is not held back with the answers that decline."""
+
+    def build(service: Service) -> None:
+        service.entry(reject, name="withdraw", requires="abcast", updates=True)
+        tools.external(service, name="pay")(lambda request: "paid")
+
+    (_, b), client = await services(live, build, 2)
+    rejecting = asyncio.create_task(keep_rejecting(client))
+    asyncio.get_running_loop().call_later(0.02, b.stop)
+    async with asyncio.TaskGroup() as calls:
+        while not b.task.done():
+            calls.create_task(client.call("pay"))
+            await asyncio.sleep(0.002)
+    rejecting.cancel()
+
+
+@pytest.mark.parametrize("end", ["return", "sigterm"])
+@pytest.mark.parametrize("how", ["send", "call", "client", "single"])
+def test_it_runs_an_own_request_that_is_in_flight_at_the_stop(how: str, end: str) -> None:
+    """No other member is left to do that."""
+    credits = []
+
+    async def main(node) -> None:
+        service = Service(node, "s")
+
+        @service.entry
+        async def credit(request: Request) -> int:
+            await asyncio.sleep(1)
+            credits.append(1)
+            return 1
+
+        async with service:
+            single = tools.Destinations(node, [("s", service.me)])
+            caller = {"client": tools.Client(node, "s"), "single": single}.get(how, service)
+            sending = asyncio.create_task((caller.call if how == "call" else caller.send)("credit"))
+            await asyncio.sleep(0)
+            if end == "sigterm":
+                asyncio.current_task().cancel()
+                with contextlib.suppress(asyncio.CancelledError):
+                    await service.serve()
+            service.stop()
+            await service.serve()
+        await sending
+
+    simulate(main, nodes=1)
+    assert credits == [1]
+
+
+def test_an_own_call_does_not_keep_it_through_a_partition() -> None:
+    async def main(node) -> None:
+        service = Service(node, "s")
+        counter = tools.Counter(service, "n")
+        async with service:
+            await asyncio.sleep(2.5)
+            adding = asyncio.create_task(counter.add())
+            await asyncio.sleep(10)
+            service.stop()
+            await service.serve()
+        adding.cancel()
+        left.append(node.number)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.cut(1)
+        await asyncio.sleep(15)
+        assert 1 in left
+
+    left = []
+    simulate(main, faults=faults, seconds=18)
+
+
+@pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 20)])
+def test_a_drain_waits_for_the_programs_that_its_process_launches_meanwhile(limit: int | None, seconds: int) -> None:
+    """No other launcher could take them."""
+
+    async def job(node, seconds: str) -> None:
+        await asyncio.sleep(int(seconds))
+
+    async def main(node) -> int:
+        now = asyncio.get_running_loop().time
+        async with tools.Launcher(node, {"job": job}, drain_seconds=limit) as launcher:
+            start = now()
+            await tools.start_program(node, "job", "5")
+            launcher.stop()
+            draining = asyncio.create_task(launcher.serve())
+            await tools.start_program(node, "job", "150")
+            await draining
+        return round(now() - start)
+
+    assert simulate(main, nodes=1, seconds=160).results == {1: seconds}
+
+
+@pytest.mark.parametrize("seconds", [50, 130])
+@cluster_test(1, worlds=("virtual",), seconds=200)
+async def test_a_drain_says_once_what_it_waits_for_after_a_minute(live: Live, seconds: int) -> None:
+    def build(service: Service) -> None:
+        service.entry(lambda request: asyncio.sleep(request.body), name="report", seconds=None)
+
+    (member,), client = await services(live, build, 1)
+    await client.send("report", seconds)
+    await asyncio.sleep(0.1)
+    member.stop()
+    await member.task
+    lines = [each.fields["entries"] for each in live.caplog.records if "still waiting for its running" in each.message]
+    assert lines == [["report"]] * (seconds > 60)
