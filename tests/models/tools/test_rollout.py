@@ -8,6 +8,7 @@ import vsync
 from support.node_clusters import Live, Log, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.tools.rpc.envelopes import ENTRIES
 
 
 def old(service):
@@ -214,3 +215,47 @@ async def test_a_session_from_before_the_logs_survives_a_restart_if_its_keys_do(
     holder.cancel()
     with pytest.raises(asyncio.CancelledError if is_rolled_out else tools.LockLost):
         await holder
+
+
+def account(*entries: str):
+    """Return how to build a member whose state is a list, to which each of these entries appends."""
+
+    def build(service):
+        service.states["the application"] = log = Log()
+        for name in entries:
+            service.entry(lambda request: log.append(request.body), name=name, requires="abcast", updates=True)
+        return log
+
+    return build
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_new_updating_entry_is_used_once_all_members_have_it(live: Live) -> None:
+    """A member's call waits, and a client's is refused, whichever member it asks. The old entry works meanwhile."""
+    (a, b, c), client = await services(live, account("deposit"))
+    c = await replace(c, account("deposit", "bonus"))
+    early = asyncio.create_task(c.ask("bonus", 2))
+    b = await replace(b, account("deposit", "bonus"))
+    await b.ask("deposit", 1)
+    for node in (a.node, b.node, c.node, client.node):
+        with pytest.raises(vsync.Refused, match="unknown entry"):
+            await tools.Client(node, "s").send("bonus", 0)
+    a = await replace(a, account("deposit", "bonus"))
+    await early
+    await asyncio.sleep(0.1)
+    await client.ask("bonus", 3)
+    assert [each.tool for each in (a, b, c)] == [[1, 2, 3]] * 3
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_joiner_lists_the_updating_entries_that_all_members_have(live: Live) -> None:
+    """Also for a client that asks before the joiner has heard from the members. An unused entry can be removed."""
+    (a, b), client = await services(live, account("deposit", "unused"), 2)
+    b.stop()
+    await b.task
+    b, lists = serving(b.node, account("deposit")), []
+    while not lists or len(lists[-1]) < 2:
+        lists.append(await client.ask(ENTRIES))
+    assert all("deposit" in each for replies in lists for each in replies.bodies)
+    await b.ask("deposit", 1)
+    assert (a.tool, b.tool) == ([1], [1])

@@ -44,6 +44,7 @@ SWITCHES: Final = {
     "only a member answers, and its cohorts hear of each refusal": "0.9.0",
     "an update has succeeded even if its result cannot be sent": "0.9.0",
     "a drained member waits for its requests in flight and its answers": "0.9.0",
+    "a joiner compares its updating entries with those of the members": "0.9.0",
 }
 """For each change, the first release that has it."""
 

@@ -56,7 +56,7 @@ class WaitingClients:
             # A reply to a site that has crashed again would be logged as a multicast without destinations.
             if not self._must_wait(node) and str(requests[0].sender.at) in self._member.service.node.status()["sites"]:
                 for request in self._waiting.pop(node):
-                    request.reply(self._member.entries.required)
+                    request.reply(self._member.rollout.usable_entries())
 
     def _must_wait(self, node: str) -> bool:
         """The clients at a daemon that stays up need not wait, however often the member's process crashes."""
