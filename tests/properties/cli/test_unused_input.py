@@ -207,15 +207,31 @@ def test_an_edit_that_no_model_reads_does_not_pass_as_unchanged(vsync: CommandLi
 
 
 @pytest.mark.java
-def test_the_run_to_a_failed_assertion_is_told_but_not_as_a_violation(vsync: CommandLine, tmp_path: Path) -> None:
-    steps = 'Init == x = 0\nNext == x\' = 7\nNear == Assert(x = 0, "too far")'
+@pytest.mark.parametrize(("check", "code"), [('Assert(x = 0, "too far")', 1), ('x = 0 \\/ x = "too far"', 2)])
+def test_a_failed_assertion_is_told_as_a_violation_but_no_other_error(
+    vsync: CommandLine, tmp_path: Path, check: str, code: int
+) -> None:
+    """Each has its run, and its message."""
+    steps = f"Init == x = 0\nNext == x' = 7\nNear == {check}"
     (tmp_path / "A.tla").write_text(f"---- MODULE A ----\nEXTENDS TLC\nVARIABLE x\n{steps}\n====\n")
     (tmp_path / "A.cfg").write_text("INIT Init NEXT Next INVARIANT Near\n")
-    assert vsync("models", tmp_path / "A.cfg", "--cores", "1", "--counterexamples", tmp_path) == 2
-    assert "too far" in " ".join(vsync.err.split())
+    assert vsync("models", tmp_path / "A.cfg", "--cores", "1", "--counterexamples", tmp_path) == code
+    assert "too far" in " ".join((vsync.out + vsync.err).split())
     for told in (vsync.out, (tmp_path / "A.txt").read_text()):
         assert "x = 7" in told
-        assert "violate" not in told
+        assert ("violate" in told) is (code == 1)
+
+
+@pytest.mark.java
+def test_a_violation_without_a_run_says_so_and_is_not_as_expected(vsync: CommandLine, tmp_path: Path) -> None:
+    """The assertion fails while TLC computes the initial states."""
+    steps = 'Init == x = 0 /\\ Assert(x = 1, "too near")\nNext == x\' = 7'
+    (tmp_path / "A.tla").write_text(f"---- MODULE A ----\nEXTENDS TLC\nVARIABLE x\n{steps}\n====\n")
+    (tmp_path / "A.cfg").write_text("INIT Init NEXT Next\n")
+    assert vsync("models", tmp_path / "A.cfg", "--cores", "1") == 1
+    assert "no run to show for A. The Assert in line 4 of module A fails" in " ".join(vsync.out.split())
+    assert vsync("models", tmp_path / "A.cfg", "--cores", "1", "--json") == 1
+    assert not vsync.json["models"][0]["as_expected"]
 
 
 @pytest.mark.parametrize(

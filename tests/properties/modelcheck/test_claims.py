@@ -12,6 +12,7 @@ from rich.console import Console
 from support.command_line import CommandLine
 from vsync.cli.modelcheck import edit_verdict, model_report
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
+from vsync.modelcheck.catalog.findings import story_of
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.reports import results_table
 from vsync.modelcheck.catalog.resuming import OwnResults
@@ -318,9 +319,10 @@ def test_each_mode_keeps_what_a_model_prints(tmp_path: Path) -> None:
 @pytest.mark.java
 @pytest.mark.sockets
 def test_the_distributed_mode_reports_a_failed_assertion(tmp_path: Path) -> None:
-    """It is an error of the model, on which both modes agree."""
+    """Both modes agree on it."""
     files = light(tmp_path, "Fails", 'Fails == i = "green" /\\ [][Next /\\ Assert(NotRedInv, "too red")]_i')
-    assert "too red" in run_distributed(*files, workers=1, brief=True).message
+    result = run_distributed(*files, workers=1, brief=True)
+    assert ("too red" in result.message, len(result.counterexample)) == (True, 3)
 
 
 @pytest.mark.java
@@ -329,3 +331,37 @@ def test_liveness_under_a_view_gets_a_warning(tmp_path: Path) -> None:
     files = light(tmp_path, "Spec VIEW NotAmberInv PROPERTY Returns", 'Returns == []<>(i = "amber")')
     (warning,) = run_tlc(*files, brief=True).warnings
     assert "VIEW" in warning
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("spec", "verdict"), [("Fair", TlcVerdict.HOLDS), ("Serves", TlcVerdict.TEMPORAL)])
+def test_a_violation_of_liveness_counts_only_without_symmetry(tmp_path: Path, spec: str, verdict: TlcVerdict) -> None:
+    """With fairness, each who waits is served. Under the symmetry, TLC loses track of who that is."""
+    clients = r"""CONSTANT Clients
+Go(c, old, new) == i[c] = old /\ i' = [i EXCEPT ![c] = new]
+Serves == i = [c \in Clients |-> "idle"] /\ [][\E c \in Clients : Go(c, "idle", "waits") \/ Go(c, "waits", "done")]_i
+Fair == Serves /\ \A c \in Clients : WF_i(Go(c, "waits", "done"))
+Served == \A c \in Clients : i[c] = "waits" ~> i[c] = "done"
+Alike == Permutations(Clients)"""
+    files = light(tmp_path, f"{spec} CONSTANT Clients = {{a, b}} SYMMETRY Alike PROPERTY Served", clients)
+    result = run_tlc(*files, brief=True)
+    assert result.verdict is verdict
+    assert "without SYMMETRY" in result.warnings[-1]
+
+
+@pytest.mark.java
+def test_a_loop_that_no_action_closes_is_not_told_as_a_counterexample(tmp_path: Path) -> None:
+    """The property holds, but the view takes red for green. The evaluation does not know fairness, hence a warning."""
+    result = checked(tmp_path, "Spec VIEW NotAmberInv PROPERTY Stays", 'Stays == <>[](i = "red")')
+    conclusion = story_of(result).conclusion
+    assert "its run does not show that" in conclusion.finding
+    assert "No action leads from the last state back" in conclusion.argument[0]
+    assert "VIEW" in result.warnings[-1]
+
+
+@pytest.mark.java
+def test_a_run_that_satisfies_the_formula_is_not_told_as_a_counterexample(tmp_path: Path) -> None:
+    """Here the last state of TLC's run is cut off."""
+    result = checked(tmp_path, "Spec INVARIANT NotRedInv")
+    cut = attrs.evolve(result, tlc=attrs.evolve(result.tlc, counterexample=result.tlc.counterexample[:-1]))
+    assert story_of(cut).conclusion.argument[0] == "NotRedInv is true of this run."

@@ -51,12 +51,27 @@ def test_a_model_may_use_registers_while_it_is_watched(tmp_path: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize(("spec", "value"), [("Misapplies", "77"), ("Mistyped", '"idle"'), ("Asserts", "OutOfMemory")])
+@pytest.mark.parametrize(("spec", "value"), [("Misapplies", "77"), ("Mistyped", '"idle"')])
 def test_an_evaluation_error_names_the_wrong_value(tmp_path: Path, spec: str, value: str) -> None:
     """A mistake in a formula is no crash of TLC, and its message is passed on whole."""
     result = check(tmp_path, spec)
     assert result.verdict is TlcVerdict.EVALUATION_ERROR
     assert value in reason_of_failure(result.message)
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"workers": 2}, {"random": RandomRuns(runs=1, steps=5, seed=1)}],
+    ids=["search", "workers", "random"],
+)
+def test_a_failed_assertion_is_a_violation_with_its_run(tmp_path: Path, options: dict[str, Any]) -> None:
+    """The run ends in the state in which it fails. Its message is no sign that TLC has crashed."""
+    result = check(tmp_path, "Asserts", **options)
+    assert (result.verdict, result.verdict.violated) == (TlcVerdict.ASSERTION, True)
+    assert [state.text for state in result.counterexample] == ["x = 0", "x = 1"]
+    assert result.message.endswith('fails, with the message "OutOfMemory".')
+    assert result.printed == ()
 
 
 def test_a_function_may_have_ranges() -> None:

@@ -17,11 +17,14 @@ import pytest
 from vsync import locate
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 from vsync.modelcheck.tlc import tlc, tlc_output
+from vsync.modelcheck.tlc.distributed import can_be_distributed
 from vsync.modelcheck.tlc.tlc import (
     Listed,
     Progress,
     TlcResult,
+    TlcRun,
     TlcVerdict,
+    check_start,
     find_jar,
     find_java,
     read_config,
@@ -222,11 +225,11 @@ ERRORS = {
         TlcVerdict.EVALUATION_ERROR,
         "Evaluating invariant Broken failed",
     ),
-    "an assertion in an action": (
-        COUNTER,
-        "SPECIFICATION Wrong\n",
+    "an assertion in an assumption": (
+        COUNTER.replace("Small ==", 'ASSUME Assert(FALSE, "too few")\nSmall =='),
+        "SPECIFICATION Spec\n",
         TlcVerdict.EVALUATION_ERROR,
-        "one is too many",
+        "too few",
     ),
 }
 
@@ -334,6 +337,33 @@ def test_contradictions_are_rejected(done: tlc_output.Done) -> None:
     """If output and exit code disagree, there is no verdict."""
     with pytest.raises(EngineError, match="TLC gave no verdict"):
         parsed(done)
+
+
+def test_a_warning_decides_no_verdict() -> None:
+    """Even if another version of TLC has an error with its code."""
+    warnings = [(code, 3, "Careful.") for code in (2229, 2257, 2270)]
+    assert parsed(framed(*warnings, SUCCESS, STATISTICS, FINISHED)).verdict is TlcVerdict.HOLDS
+    assert parsed(framed(*warnings, VIOLATION, STATISTICS, FINISHED, exit_code=12)).violated == "Small"
+
+
+def test_a_false_postcondition_is_a_violation_unless_the_search_has_failed() -> None:
+    """A newer TLC also evaluates it after an error, on the part that it has searched."""
+    false = (2404, 1, "Postcondition Done at line 9, col 9 to line 9, col 13 of module Counter is false.")
+    result = parsed(framed(false, STATISTICS, FINISHED, exit_code=10))
+    assert (result.verdict.violated, result.violated) == (True, "Done")
+    assert parsed(framed(false, VIOLATION, STATISTICS, FINISHED, exit_code=12)).violated == "Small"
+    failed = (2111, 1, "Evaluating invariant Small failed.")
+    assert parsed(framed(failed, false, STATISTICS, FINISHED, exit_code=76)).verdict is TlcVerdict.EVALUATION_ERROR
+
+
+@pytest.mark.java
+def test_a_postcondition_is_only_about_the_whole_search(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The check of the start must not get it: the bundled TLC would fail on it. The distributed mode would skip it."""
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", str(find_jar()))
+    module, configuration = write(spec, COUNTER), config(spec, "SPECIFICATION Spec\nPOSTCONDITION Done\n")
+    run = TlcRun(module=module, config=configuration, options=(), heap_mb=256, deadline=None, library=(), stop=None)
+    assert check_start(run).verdict is TlcVerdict.HOLDS
+    assert not can_be_distributed(configuration)
 
 
 def test_a_newer_tlc_may_print_values_in_messages_and_over_several_lines() -> None:

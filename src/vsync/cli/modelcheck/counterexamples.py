@@ -27,6 +27,9 @@ def report(results: Sequence[ModelResult], arguments: argparse.Namespace, termin
 
     Returns the fields that it adds to the JSON object of the command.
     """
+    for result in results:
+        if result.tlc and result.tlc.verdict.violated and not findings.found(result):
+            terminal.show(Text(f"TLC has no run to show for {result.model.name}. {visible(result.tlc.message)}"))
     violated = [result for result in results if findings.found(result)]
     told = _tell(violated[0], arguments, terminal) if len(results) == 1 and violated else {}
     if arguments.counterexamples is not None:

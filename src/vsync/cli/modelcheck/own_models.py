@@ -27,7 +27,7 @@ from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.reports import results_json
-from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_empty, refuse_other_text
+from vsync.modelcheck.catalog.running import ModelResult, differences_from, modules_of, refuse_empty, refuse_other_text
 from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
@@ -74,7 +74,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
-    failure = next((reason for result in results for reason in result.reasons), None)
+    failure = next((reason for result in results if result.tlc is None for reason in result.reasons), None)
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=failure)
 
 
@@ -169,13 +169,15 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
     if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
         failed = [ModelResult(model=model, tlc=tlc, reasons=())]
         terminal.show(*model_report.messages(failed))
-        if tlc.counterexample:  # the run that leads to a failed Assert, for example
+        if tlc.counterexample:  # the run that leads to the error
             counterexamples.report(failed, arguments, terminal)
         raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
-    return ModelResult(model=model, tlc=tlc, reasons=(), never_reached=never_reached(events, tlc))
+    return ModelResult(
+        model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)
+    )
 
 
 def _failure_message(model: Model, tlc: TlcResult) -> str:
@@ -212,7 +214,7 @@ def _parse_error(tlc: TlcResult) -> str:
 
 
 def _describe(result: ModelResult) -> Text:
-    sentences = [f"{result.model.name} {verdict_of(result)}.", *result.reasons]
+    sentences = [f"{result.model.name} {verdict_of(result)}.", *(() if result.tlc else result.reasons)]
     return Text(" ".join(sentences), style=model_report.style_of(result))
 
 

@@ -12,6 +12,7 @@ from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
+from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 __all__ = ["Step", "described_steps", "found", "introduction", "story_of", "write_counterexample", "write_trace"]
 
@@ -91,7 +92,7 @@ def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
 
 def _lines(result: ModelResult, story: Story) -> Iterator[str]:
     assert result.tlc is not None, "only a finished run has a counterexample"
-    verdict = f"violates {result.tlc.violated}" if result.tlc.violated else verdict_of(result)
+    verdict = "violates Deadlock" if result.tlc.verdict is TlcVerdict.DEADLOCK else verdict_of(result)
     yield f"{result.model.name} {verdict}. {introduction(result)}".rstrip()
     for step in story.steps:
         yield f"\n{step.state}  {step.told}\n     {step.variables}"

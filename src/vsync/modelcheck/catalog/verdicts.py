@@ -6,6 +6,7 @@ remark, which comes after it.
 
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.tlc.newer_features import AT_THE_END
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 
@@ -16,6 +17,8 @@ def verdict_of(result: ModelResult) -> str:
         return "was not checked"
     if tlc.verdict is TlcVerdict.DEADLOCK:
         return "reaches a deadlock"
+    if tlc.verdict is TlcVerdict.ASSERTION:
+        return "violates an assertion"
     if tlc.verdict.violated:
         return f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"
     if not formulas_of(model) and not model.reaches:
@@ -50,7 +53,8 @@ def remark_on(result: ModelResult) -> str:
 def formulas_of(model: Model) -> tuple[str, ...]:
     """Returns what a model checks."""
     listed = model.configuration.listed
-    return (*listed.invariants, *listed.properties, *(["no deadlock"] if model.deadlock else []))
+    at_the_end = (name for section in AT_THE_END for name in model.configuration.sections.get(section, ()))
+    return (*listed.invariants, *listed.properties, *at_the_end, *(["no deadlock"] if model.deadlock else []))
 
 
 def bounds_of(model: Model) -> tuple[str, ...]:

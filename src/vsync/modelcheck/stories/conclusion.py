@@ -58,6 +58,11 @@ DEADLOCK: Final = Conclusion(
 )
 
 
+def without_formula(finding: str, *argument: str) -> Conclusion:
+    """Returns a conclusion that does not argue about the parts of a formula."""
+    return Conclusion(finding=finding, rule="", argument=argument, source="formula")
+
+
 def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequence[Fact]) -> Conclusion | None:
     """Returns the argument of `vsync explain`, if the trace violates the guarantee within which the formula fails.
 

@@ -13,7 +13,7 @@ import attrs
 from vsync.check.narration import Names
 from vsync.errors import InputError
 from vsync.modelcheck.stories.argument import FormulaArgument
-from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, from_trace
+from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, from_trace, without_formula
 from vsync.modelcheck.stories.sentences import StepTeller
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_header, with_lists_as_groups
@@ -29,6 +29,7 @@ FIRST = "at first"
 FOREVER = "for ever"
 """Stands in place of an action for the way in which an infinite run continues."""
 FORBIDDEN = "THE BUG: the correct module forbids this step."
+_DOUBT = "If the model has a VIEW, or a formula uses TLCGet or random choices, check it again without these."
 FIRST_VARIABLES_MAX = 80
 """If a run begins without events, its first variables are told, unless they are nested or take more characters."""
 
@@ -155,7 +156,12 @@ class Counterexample:
     def _conclusion(self, evaluation: Evaluation, is_wanted: bool) -> Conclusion:
         if self.tlc.verdict is TlcVerdict.DEADLOCK:
             return DEADLOCK
+        if self.tlc.verdict is TlcVerdict.ASSERTION:
+            return without_formula("At the end of this run, an assertion fails.", self.tlc.message)
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
+        if evaluation.flaw:
+            finding = f"TLC reports that {violated} is violated, but its run does not show that."
+            return without_formula(finding, evaluation.flaw, _DOUBT)
         argument = FormulaArgument(
             evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
         )

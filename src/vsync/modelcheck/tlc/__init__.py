@@ -9,6 +9,7 @@ These modules add to a plain run:
 
 - `reached` reports whether a run met the cases that its model is for. A model in which no process can ever crash
   satisfies every guarantee about crashes.
+- `assertions` gets the run to a failed Assert, which TLC does not print.
 - `caveats` warns where a success says less than it seems to, as for an invariant that is listed as a property.
 - `steps` finds the action of each step of a counterexample, and the reason why its formula is false. It starts
   `evaluator_process`, which takes the formulas apart as `expressions`, and answers with `facts`. For a failed
@@ -20,6 +21,7 @@ These modules add to a plain run:
 TLC 2.15 can report success wrongly, and much of this package guards against that. With several workers it misses
 violations of temporal properties, so such a run is started again with one. Its distributed mode ignores temporal
 properties, so it is not used for them. That mode and random runs skip the assumptions, so `tlc.check_start` comes
-before them. Success counts only if TLC's message and its exit code agree. The top of `tlc`
+before them. Under SYMMETRY it also reports violations of liveness that are none, so these are checked again without.
+Success counts only if TLC's message and its exit code agree. The top of `tlc`
 lists the options of Java that are needed for the same reason.
 """

@@ -1,4 +1,4 @@
-"""Finds the cases in which TLC reports success, has checked less than the configuration suggests, and does not warn."""
+"""Finds the cases in which TLC's verdict says less than the configuration suggests, and TLC does not warn."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -22,6 +22,9 @@ def with_caveats(
 ) -> TlcResult:
     """Returns the result of a model, with a warning for each way in which its properties were only partly checked."""
     properties = configuration.listed.properties
+    if result.verdict is TlcVerdict.TEMPORAL and "VIEW" in configuration.sections and not is_random:
+        doubt = "Liveness may seem violated only because the VIEW merges different states. Check it without the VIEW."
+        return attrs.evolve(result, warnings=(*result.warnings, doubt))
     if result.verdict is not TlcVerdict.HOLDS or not properties:
         return result
     modules = modules_used(module, library)

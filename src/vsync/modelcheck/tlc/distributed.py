@@ -6,7 +6,8 @@ it.
 
 In TLC 2.15, this mode
 
-- silently ignores temporal properties, so models with a property are checked in the ordinary mode;
+- silently ignores temporal properties, so models with a property are checked in the ordinary mode, as are those with
+  a postcondition;
 - evaluates no ASSUME, so the ordinary mode checks these first;
 - leaves the warnings about steps, and what these print, in the output of the workers;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
@@ -31,9 +32,10 @@ import attrs
 
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.tla.configurations import Configuration, read_config
 from vsync.modelcheck.tlc.caveats import with_start
 from vsync.modelcheck.tlc.engine_process import outputs_in
+from vsync.modelcheck.tlc.newer_features import AT_THE_END
 from vsync.modelcheck.tlc.tlc import (
     Progress,
     TlcResult,
@@ -61,7 +63,7 @@ _REPORT_MS: Final = 500
 
 def can_be_distributed(config: Path) -> bool:
     """Whether the distributed mode can check everything that this configuration lists."""
-    return not read_config(config).properties
+    return not Configuration.read(config).sections.keys() & {"PROPERTIES", *AT_THE_END}
 
 
 def run_distributed(

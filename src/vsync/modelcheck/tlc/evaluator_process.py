@@ -57,10 +57,13 @@ def answer(question: Question) -> Answer:
     )
     steps = [_calls_of_step(run, index) for index in range(len(run.states))]
     facts: list[Fact] = []
+    holds = False
     formula = defined(run, f"{MODULE}Violated", len(run.states) - 1 if question.is_invariant else 0)
     with suppress(jpype.JException):  # for example, the formula has a fairness condition
-        facts = [] if formula.truth else list(_why(formula))
-    return Answer(steps=[calls for _, calls in steps], facts=facts, allowed=[allowed for allowed, _ in steps])
+        holds = formula.truth
+        facts = [] if holds else list(_why(formula))
+    allowed = [each for each, _ in steps]
+    return Answer(steps=[calls for _, calls in steps], facts=facts, allowed=allowed, holds=holds)
 
 
 # ------------------------------------------------------------------------------------------- why a step is allowed

@@ -91,12 +91,14 @@ class Fact(msgspec.Struct, frozen=True, kw_only=True):
 class Answer(msgspec.Struct, frozen=True, kw_only=True):
     """For each state, the outermost definitions that are true of the step from it; and why the formula is false.
 
-    `allowed` says for each step whether the next-state relation is true of it; None if TLC cannot tell.
+    `allowed` says for each step whether the next-state relation is true of it; None if TLC cannot tell. `holds` says
+    that the formula is true of the run after all.
     """
 
     steps: list[list[Call]]
     facts: list[Fact]
     allowed: list[bool | None] = []
+    holds: bool = False
 
 
 class StuckTraces(msgspec.Struct, kw_only=True):
@@ -130,3 +132,12 @@ class Obstacle(msgspec.Struct, kw_only=True):
     sides: list[Term]
     terms: list[Term]
     state: dict[str, str] = {}
+
+
+class Algorithm(msgspec.Struct, frozen=True, kw_only=True):
+    """The `lines` of a module without tabs, and the place after its `--algorithm` or `--fair`, counted from 0."""
+
+    lines: list[str]
+    line: int
+    column: int
+    is_fair: bool

@@ -16,7 +16,9 @@ _NEWER_TLC: Final = (
     "The bundled TLC is version 2.15, of January 2020. For a newer one, download tla2tools.jar from "
     "https://github.com/tlaplus/tlaplus/releases, and set VSYNC_TLA2TOOLS to its path."
 )
-_SECTIONS: Final = ("POSTCONDITION", "POSTCONDITIONS", "_PERIODIC", "_POSSIBLE", "_RL_REWARD")
+AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
+"""The sections with formulas that TLC evaluates once, about its whole search."""
+_SECTIONS: Final = (*AT_THE_END, "_PERIODIC", "_RL_REWARD")
 _STANDARD: Final = re.compile(r"TLCExt|Json|_\w+")
 _COMMUNITY: Final = re.compile(
     r"(?:Sequences|FiniteSets|Bags)Ext|Functions|Folds|Relation|(?:Undirected)?Graphs|GraphViz|IOUtils|CSV|SVG|Bitwise"

@@ -26,6 +26,7 @@ import attrs
 
 from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.tla_source import modules_used, read_module, resolve
+from vsync.modelcheck.tlc import assertions
 
 WATCH: Final = "VsyncWatches"
 """The name of the module that TLC runs."""
@@ -84,6 +85,7 @@ def watching(
     formulas = {name: name for name in reaches} | {each.label: f"VsyncPremises!{each.label}" for each in premises}
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
     lines.append(f"{NO_STATE} == ~ ENABLED TRUE")  # TLC refuses a constraint that is the constant FALSE
+    lines.append(assertions.DEFINITION)
     config = []
     for number, (name, formula) in enumerate(formulas.items(), FIRST_REGISTER):
         text = f'"{_PREFIX}{name}"'

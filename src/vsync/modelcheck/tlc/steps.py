@@ -70,6 +70,7 @@ class Evaluation:
         forbidden: The steps that only a planted bug allows, by the numbers of the states to which they lead. None if
             there is no such bug, or if TLC cannot tell.
         specifying: The definitions behind the SPECIFICATION or INIT of the model.
+        flaw: Why the run does not show the violation that TLC reports, as a sentence; empty if no reason is known.
     """
 
     steps: tuple[Taken, ...]
@@ -78,6 +79,7 @@ class Evaluation:
     modules: Mapping[str, Module]
     forbidden: tuple[int, ...] | None = None
     specifying: frozenset[Definition] = frozenset()
+    flaw: str = ""
 
 
 def evaluated(
@@ -110,7 +112,19 @@ def evaluated(
         modules=modules,
         forbidden=_forbidden(module, correct, tlc, answer, library) if correct else None,
         specifying=specifying,
+        flaw=_flaw(tlc, answer),
     )
+
+
+def _flaw(tlc: TlcResult, answer: Answer) -> str:
+    """Returns why a run is no counterexample, if it is none. Under a VIEW, TLC may join the pieces of several runs."""
+    if answer.holds and tlc.verdict.is_about_the_run and tlc.violated:
+        return f"{tlc.violated} is true of this run."
+    *earlier, back = answer.allowed
+    # If earlier steps seem forbidden too, the actions make random choices, which cannot be repeated.
+    if tlc.loops_to not in (None, len(tlc.counterexample)) and back is False and all(earlier):
+        return f"No action leads from the last state back to that after step {tlc.loops_to}."
+    return ""
 
 
 def _forbidden(
@@ -137,7 +151,7 @@ def _forbidden(
 
 def _ask(module: Path, config: Path, tlc: TlcResult, next_state: str, library: Sequence[Path]) -> Answer:
     """Runs the process that evaluates the formulas. Raises EngineError or OSError if it gives no answer."""
-    formula = None if tlc.verdict is TlcVerdict.DEADLOCK else tlc.violated
+    formula = tlc.violated if tlc.verdict.is_about_the_run else None
     with scratch_directory("vsync-steps-") as scratch:
         for name, text in _files(module.stem, config, tlc.counterexample, next_state, formula):
             (scratch / name).write_text(text, encoding="utf-8")
