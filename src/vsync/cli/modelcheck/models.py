@@ -58,6 +58,7 @@ from vsync.modelcheck.catalog.running import (
 )
 from vsync.modelcheck.catalog.selection import Selection
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.catalog.unread import look_at_unchanged
 
 LONG_RUN_MODELS = 100
 """With more models than this, a line is printed as each one finishes."""
@@ -191,7 +192,7 @@ def _changed(path: Path, models: Sequence[Model], arguments: argparse.Namespace,
     changed = CheckedModels(path, models, module_folders()).changed()
     if not arguments.list and not arguments.export:
         names = {model.name for model in changed}
-        for warning in unread_files.of_unchanged([model for model in models if model.name not in names]):
+        for warning in look_at_unchanged([model for model in models if model.name not in names]):
             terminal.say(warning, "yellow")
     return changed
 

@@ -27,7 +27,14 @@ from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.reports import results_json
-from vsync.modelcheck.catalog.running import ModelResult, differences_from, modules_of, refuse_empty, refuse_other_text
+from vsync.modelcheck.catalog.running import (
+    ModelResult,
+    differences_from,
+    modules_of,
+    refuse_empty,
+    refuse_other_text,
+    with_warnings_on,
+)
 from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
@@ -175,6 +182,7 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
+    tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
         model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)
     )

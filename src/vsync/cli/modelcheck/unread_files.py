@@ -5,11 +5,9 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from vsync.cli.layout import command
-from vsync.errors import EngineError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.unread import (
     edited_checkout,
-    refuse_malformed,
     smallest_readers,
     unlisted_configurations,
     unread_edits,
@@ -24,14 +22,6 @@ def ignored_checkout(directory: Path | None) -> str:
         return ""
     option = command("--spec-directory", os.path.relpath(spec))
     return f"{spec} differs from the bundled specification, and is not being read. To check it, add {option}"
-
-
-def of_unchanged(models: Sequence[Model]) -> Iterator[str]:
-    """Yield warnings about the modules of the models that `--changed` skips. Raises InputError if one is malformed."""
-    try:
-        refuse_malformed(models)
-    except EngineError as error:  # the record can be read without Java
-        yield f"The edited modules were not parsed: {error}"
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:

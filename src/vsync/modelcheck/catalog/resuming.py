@@ -18,7 +18,7 @@ import msgspec
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelResult, modules_of
+from vsync.modelcheck.catalog.running import ModelResult, modules_of, with_warnings_on
 from vsync.modelcheck.catalog.toml_files import replace_file
 from vsync.modelcheck.tlc.caveats import with_caveats
 from vsync.modelcheck.tlc.reached import Premise
@@ -62,7 +62,9 @@ class OwnResults:
             folders = model.sources.search_path(self._library)
             tlc = attrs.evolve(tlc, warnings=(_WITHOUT_WARNINGS,))
             tlc = with_caveats(tlc, model.module, model.configuration, folders, is_random=False)
-        files = tuple(module.path.resolve() for module in modules_of(model, self._library))
+        modules = modules_of(model, self._library)
+        tlc = with_warnings_on(modules, model, tlc)  # an edit of a comment keeps the digest
+        files = tuple(module.path.resolve() for module in modules)
         return ModelResult(
             model=model.with_snapshot(),
             tlc=attrs.evolve(tlc, files=files),

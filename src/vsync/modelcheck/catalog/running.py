@@ -25,6 +25,7 @@ from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_t
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.newer_features import advice_on
+from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
@@ -214,6 +215,12 @@ def refuse_empty(model: Model, tlc: TlcResult) -> None:
         )
 
 
+def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
+    """Returns a result with the warnings about the parts of its modules that TLC does not look at."""
+    warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules))
+    return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
+
+
 def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from what `model` expects; empty if it does not."""
     if model.verdict == "violated":
@@ -355,7 +362,7 @@ class _Runner:
         )
         refuse_other_text(tlc, modules)
         refuse_empty(model, tlc)
-        tlc = attrs.evolve(tlc, warnings=(*tlc.warnings, *numbering_warnings(model, modules)))
+        tlc = with_warnings_on(modules, model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
         if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:

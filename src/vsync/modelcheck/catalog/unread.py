@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from vsync.errors import InputError
+from vsync.errors import EngineError, InputError
 from vsync.folders import files_below
 from vsync.locate import PACKAGE, module_folders, spec_directory
 from vsync.modelcheck.catalog.export import exported_config
@@ -22,6 +22,7 @@ from vsync.modelcheck.tla.configurations import Configuration, text_of
 from vsync.modelcheck.tla.older_copies import digest_of, is_released
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module, reading_once
+from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import watched_modules
 from vsync.modelcheck.tlc.tlc import sany
 
@@ -95,11 +96,11 @@ def _files_below(directory: Path, pattern: str) -> list[Path]:
 
 
 @reading_once()
-def refuse_malformed(models: Sequence[Model]) -> None:
-    """Parses the modules of models that are not run, if the author has edited any that they use.
+def look_at_unchanged(models: Sequence[Model]) -> list[str]:
+    """Returns warnings on the edited modules of models that are not run, because their digests are the same.
 
-    A digest covers neither the order of the definitions nor the unused ones, so it stays the same after some edits
-    that break a module. Raises InputError for those, and EngineError if the parser cannot be run.
+    A digest covers neither comments, where PlusCal stands, nor the order of the definitions, nor the unused ones. So
+    these models are parsed. Raises InputError if one is malformed.
     """
     library = module_folders()
     files: dict[tuple[Path, Sources], set[Path]] = {}
@@ -113,10 +114,15 @@ def refuse_malformed(models: Sequence[Model]) -> None:
     for (root, sources), used in files.items():
         if used & written:
             by_folder[root.parent, sources].append(root)
+    warnings = list(stale_translations(map(read_module, sorted(written))))
     for (folder, sources), roots in by_folder.items():
-        parsed = sany(*roots, library=sources.search_path(library), timeout_seconds=None)
+        try:
+            parsed = sany(*roots, library=sources.search_path(library), timeout_seconds=None)
+        except EngineError as error:  # the record can be read without Java
+            return [*warnings, f"The edited modules were not parsed: {error}"]
         if not parsed.ok:
             raise InputError(f"a module in {folder}, or one that it uses, does not parse: {parsed.message}")
+    return warnings
 
 
 def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:

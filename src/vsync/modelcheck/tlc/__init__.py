@@ -10,6 +10,7 @@ These modules add to a plain run:
 - `reached` reports whether a run met the cases that its model is for. A model in which no process can ever crash
   satisfies every guarantee about crashes.
 - `assertions` gets the run to a failed Assert, which TLC does not print.
+- `pluscal` warns of an algorithm that was not translated again, by the checksums from `pluscal_process`.
 - `caveats` warns where a success says less than it seems to, as for an invariant that is listed as a property.
 - `steps` finds the action of each step of a counterexample, and the reason why its formula is false. It starts
   `evaluator_process`, which takes the formulas apart as `expressions`, and answers with `facts`. For a failed

@@ -33,14 +33,14 @@ def for_tlc(configuration: str) -> str:
     An option of TLC stands for CHECK_DEADLOCK. ALIAS only changes how states are printed, and a story needs them whole.
     """
     for section in Configuration.parse(configuration).sections:
-        if section in _SECTIONS and _is_bundled():
+        if section in _SECTIONS and is_bundled():
             raise InputError(f"the configuration has a section {section}, which needs a newer TLC. {_NEWER_TLC}")
     return without_sections(configuration, "CHECK_DEADLOCK", "ALIAS")
 
 
 def advice_on(failure: str, modules: Iterable[Module]) -> str:
     """Returns what to do if TLC's output of a failed run may be due to its age, after a space; else nothing."""
-    newer = f" {_NEWER_TLC}" if _is_bundled() else ""
+    newer = f" {_NEWER_TLC}" if is_bundled() else ""
     if missing := re.search(r"Cannot find source file for module (\w+)", failure):
         name = missing[1]
         if _PROOFS.fullmatch(name):
@@ -55,5 +55,6 @@ def advice_on(failure: str, modules: Iterable[Module]) -> str:
     return ""
 
 
-def _is_bundled() -> bool:
+def is_bundled() -> bool:
+    """Whether models are checked with the TLC that comes with vsync."""
     return not os.environ.get("VSYNC_TLA2TOOLS")
