@@ -234,7 +234,8 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
         if name not in reached_in(tlc.printed):
             reasons.append(f"{name} is never false: the model does not reach that case")
         elif model.reaching_runs > 1 and runs < model.reaching_runs:
-            reasons.append(f"{name} is false in {runs} runs, not {model.reaching_runs}: raise `runs` or `steps`")
+            advice = "the first two steps of a run do not count. Raise `runs` or `steps`, or remove `reaching_runs`"
+            reasons.append(f"{name} is false in {runs} runs, not {model.reaching_runs}: {advice}")
     return tuple(reasons)
 
 
