@@ -4,6 +4,7 @@ Begin with `tlc.run_tlc`. It copies a module and its configuration into a scratc
 run Java there. That module ends the process and removes the directory however the run ends, also on Ctrl-C.
 `tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `unassigned`
 explains the errors that come from a variable without a value. `newer_features` deals with what this TLC is too old for.
+`installation` finds Java and the jar.
 
 These modules add to a plain run:
 
