@@ -17,7 +17,8 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
 
 - ``virtual_loop`` is the asyncio event loop in which virtual time advances: when nothing is ready to run, its clock
   jumps to the next timer. It knows to which simulated process each callback belongs, and can pause or kill one.
-  ``waiting_tasks`` tells it where the tasks of a killed process wait, and with which exceptions.
+  ``endings/`` has its rules for ending the tasks of a killed process, and for the assertions that fail a run.
+  ``waiting_tasks`` tells them where a task waits, and with which exceptions.
 - ``virtual_network`` simulates TCP connections and local sockets, with buffers and seeded delays.
 - ``virtual_disk`` gives the disk of each host a latency and a size.
 - ``cluster`` changes the node list, and loses or restores files. It builds on ``processes/``, which starts, crashes and

@@ -45,12 +45,6 @@ def kinds() -> tuple[type[BaseException], ...]:
     return (Exception, pytest.fail.Exception) if (pytest := sys.modules.get("pytest")) else (Exception,)
 
 
-def is_pytest_failure(error: BaseException) -> bool:
-    """Whether this is the exception of ``pytest.fail``, or a group that contains one."""
-    pytest = sys.modules.get("pytest")
-    return bool(pytest and BaseExceptionGroup("", [error]).subgroup(pytest.fail.Exception))
-
-
 @contextlib.contextmanager
 def without_warnings() -> Iterator[None]:
     """Silence the nodes, which would log each fault of each run."""

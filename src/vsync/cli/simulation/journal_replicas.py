@@ -56,13 +56,6 @@ class ReplayedReplicas:
 
         return watched_main
 
-    def recorded_error_behind(self, error: BaseException | None) -> BaseException | None:
-        """Return the error of the run, if this one is it, contains it, or has replaced it during a cleanup."""
-        if error is None or summary_of(error) == self._failure.error:
-            return error
-        parts = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
-        return next(filter(None, map(self.recorded_error_behind, (*parts, error.__context__))), None)
-
     def conclude(self, steps: Iterable[ToldStep], *, calls_differ: bool, with_bodies: bool) -> list[Text]:
         """Compare the members, once all journals have been replayed, and return what to tell the user."""
         recorded = self._failure.error

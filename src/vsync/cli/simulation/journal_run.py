@@ -96,13 +96,6 @@ class JournalRun(Observer):
             failure = end if end.code else None
         except task_errors() as error:
             failure = error
-        if self._replicas and not (failure or self._replay.is_stopped):  # `pytest.fail` fails a run from any task
-            recorded = map(self._replicas.recorded_error_behind, self._replay.unhandled_errors)
-            failure = next(filter(None, recorded), None)
-        if self._replicas and not (failure or self._replay.is_stopped or self._replay.has_returned):
-            failure = self._replicas.recorded_error_behind(self._replay.last_error)
-            if failure:
-                self._print(Text("The journal ends during a cleanup. If you now catch this error, you need a new run."))
         if not self._stop and (unread := self._reads.unread_target()):
             self._stop = unread
             self._print(text_of(unread), Text("The application never reads this event."))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any, Final, Literal, TypeVar
@@ -21,15 +22,9 @@ from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
 from vsync.node.storage.database import StorageError
 from vsync.node.values.settings import Settings
-from vsync.testing.failures import is_pytest_failure
+from vsync.testing.endings.assertions import is_failed_assertion
 from vsync.testing.hosts import Hosts, address_of
-from vsync.testing.processes.exceptions import (
-    failure_behind,
-    hidden_by_stop,
-    is_failed_assertion,
-    task_errors,
-    unless_excluded,
-)
+from vsync.testing.processes.exceptions import MainTask, failure_behind, hidden_by_stop
 from vsync.testing.virtual_disk import VirtualDisk
 from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
@@ -47,15 +42,13 @@ SHUTDOWN_SECONDS_MAX: Final = 30
 class _Running:
     """A running process, its network attachments, and the function that stops it without telling anybody.
 
-    ``stopping`` is set when it has been sent SIGTERM. ``failures_of_main`` are kept from the end of ``main`` until the
-    node has closed, since a cancellation may replace the exception meanwhile.
+    ``stopping`` is set when it has been sent SIGTERM.
     """
 
     process: VirtualProcess
     plugs: tuple[Plug, ...]
     abort: Callable[[], None]
     stopping: asyncio.Event = field(factory=asyncio.Event)
-    failures_of_main: list[BaseException] = field(factory=list)
 
     def failure_behind(self, error: BaseException, name: str) -> BaseException | None:
         """Return the failure, if any, behind the exception that ends the current task, which runs ``name``."""
@@ -100,6 +93,7 @@ class NodeProcesses(Hosts):
         self._running: dict[tuple[int, Part], _Running] = {}
         self._main_tasks: dict[tuple[int, Part], asyncio.Task[None]] = {}
         self._killed: dict[tuple[int, Part], VirtualProcess] = {}
+        self._dead: list[VirtualProcess] = []  # those that may have yet to cancel their tasks
         self._were_paused: set[int] = set()  # the nodes that were paused since their applications last tried to start
         self._disks: dict[int, VirtualDisk] = {}  # by host
         self._errors: list[BaseException] = []
@@ -241,7 +235,8 @@ class NodeProcesses(Hosts):
             where = "" if node is None else f"{how}at node {node}, "
             if not self._errors:
                 self._timeline.failed_node = node
-            error.add_note(f"{where}after {asyncio.get_running_loop().time():.3f} s")
+            loop = asyncio._get_running_loop()
+            error.add_note(f"{where}after {loop.time():.3f} s" if loop else f"{where}at the end of the run")
             self._errors.append(error)
             self._timeline.stop()
 
@@ -312,6 +307,7 @@ class NodeProcesses(Hosts):
             running.process.kill()
             running.process.run(running.abort)
             self._killed[key] = running.process
+            self._dead = [each for each in (*self._dead, running.process) if each.tasks]
 
     def _settings_of(self, number: int) -> Settings:
         own: dict[str, Any] = {"address": self._address(number), "trace": self._folder / f"{self._hosts[number]}.jsonl"}
@@ -329,7 +325,7 @@ class NodeProcesses(Hosts):
         return settings_of(self._settings | own, {})
 
     def _start_daemon(self, number: int) -> None:
-        async def serve() -> None:
+        async def serve(task: MainTask) -> None:
             async with daemon:
                 supervisor = daemon.site.supervisor
                 while not (supervisor.failure and process in process.disk.refused):
@@ -346,18 +342,13 @@ class NodeProcesses(Hosts):
         has_started = has_returned = False
         process, stopping = VirtualProcess(), asyncio.Event()
 
-        async def main(node: Node) -> None:
+        async def main(task: MainTask, node: Node) -> None:
             nonlocal has_started, has_returned
             if process.is_killed:  # an ``Excluded`` has replaced the cancellation
                 raise asyncio.CancelledError
             if not has_returned:
                 has_started = True
-                try:
-                    result = await self._main(node)
-                except task_errors() as error:
-                    if (failure := unless_excluded(running.failure_behind(error, "main"))) is not None:
-                        running.failures_of_main.append(failure)
-                    raise
+                result = await task.call(partial(self._main, node))
                 has_returned = True
                 if self.nodes.get(number, node) is node:  # else it has crashed, and its successor is running
                     self.results[number] = result
@@ -365,13 +356,14 @@ class NodeProcesses(Hosts):
             if not stopping.is_set():  # else it has caught the cancellation, and its process is to exit
                 await asyncio.Event().wait()  # the others may need this node for their majority
 
-        async def serve() -> None:
-            if self.has_directories and (predecessor := self._killed.get((number, "application"))):
-                await predecessor.end_cleanups()
+        async def serve(task: MainTask) -> None:
+            predecessor = self._killed.get((number, "application"))
+            if self.has_directories and predecessor and predecessor.dead:
+                await predecessor.dead.hurry()
             while not stopping.is_set():
                 self._were_paused.discard(number)
                 try:
-                    await served(main, node, stopping.is_set)
+                    await served(partial(main, task), node, stopping.is_set)
                 except InputError:
                     was_silent = number not in self.sites or self.is_suspended(number) or number in self._were_paused
                     if has_started or not self.has_daemons or not was_silent:
@@ -389,19 +381,9 @@ class NodeProcesses(Hosts):
             node._recorder.records_reads = True
         self.nodes[number] = node
         self.results.pop(number, None)
-        running = _Running(process, (plug,), node.abort, stopping)
-        self._launch(number, "application", running, serve)
+        self._launch(number, "application", _Running(process, (plug,), node.abort, stopping), serve)
 
-    def _launch(self, number: int, part: Part, running: _Running, serve: Callable[[], Awaitable[None]]) -> None:
-        async def report_errors() -> None:
-            try:
-                await serve()
-            except task_errors() as error:
-                if (failure := running.failure_behind(error, "main")) is not None:
-                    report(failure)
-                elif running.failures_of_main:
-                    report(running.failures_of_main[0])
-
+    def _launch(self, number: int, part: Part, running: _Running, serve: Callable[[MainTask], Awaitable[None]]) -> None:
         def report(error: BaseException) -> None:
             process = running.process
             is_removed = process in self._killed_when_removed if process.is_killed else self._is_removed(number)
@@ -418,17 +400,11 @@ class NodeProcesses(Hosts):
                 self._timeline.fault([number], verb, rest)
                 self._kill([number], only=part if self.has_daemons and part == "application" else None)
 
-        def report_pytest_failure(error: BaseException) -> bool:
-            """It is no ``Exception``, so it ends a task of a tool without reaching ``main``."""
-            if not is_pytest_failure(error):
-                return False
-            self._fail(error, number)
-            return True
-
         if number in self.wire_versions and (part == "daemon" or not self.has_daemons):
             self.sites[number].supervisor.version_max = self.wire_versions[number]
         self._running[number, part] = running
         running.process.disk = self._disk(number)
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
-        running.process.on_error = report_pytest_failure
-        self._main_tasks[number, part] = running.process.run(asyncio.create_task, report_errors())
+        running.process.on_failure = lambda error: self._fail(error, number)
+        task = MainTask(running.process, running.stopping.is_set, report)
+        self._main_tasks[number, part] = running.process.run(asyncio.create_task, task.run(partial(serve, task)))

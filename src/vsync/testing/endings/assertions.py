@@ -1,0 +1,194 @@
+"""A failed assertion fails the run, unless the program retrieves the error while its process is alive.
+
+asyncio's own record, by which it logs "exception was never retrieved", is not enough. ``cancel`` clears it, and so does
+``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when it ends a
+task. The program has retrieved it once it has been raised again, as by ``await``, or the program has asked for it: with
+``exception()``, or as a result of ``gather``.
+
+A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
+has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import weakref
+from collections.abc import Callable, Iterator
+from types import FrameType, TracebackType
+from typing import Any, Protocol
+
+from attrs import define
+
+from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, may_catch_assertion
+
+
+def is_pytest_failure(error: BaseException) -> bool:
+    """Whether this is the exception of ``pytest.fail``, or a group that contains one."""
+    pytest = sys.modules.get("pytest")
+    return bool(pytest and BaseExceptionGroup("", [error]).subgroup(pytest.fail.Exception))
+
+
+def is_failed_assertion(error: BaseException) -> bool:
+    """Return whether this comes from ``assert`` or ``pytest.fail``, or is a group with such an exception."""
+    return is_pytest_failure(error) or BaseExceptionGroup("", [error]).subgroup(AssertionError) is not None
+
+
+class Process(Protocol):
+    """What these rules need of a simulated process."""
+
+    is_killed: bool
+    on_failure: Callable[[BaseException], object]
+
+    def raised_while_alive(self, error: BaseException) -> BaseException | None: ...
+
+
+@define
+class TaskRecord:
+    """What the loop knows of a task. ``handled`` is the exception that it was handling when it began its last wait."""
+
+    process: Process | None = None
+    creator: Callable[[], asyncio.Task[Any] | None] = lambda: None
+    handled: BaseException | None = None
+
+
+def record_of(task: Any) -> TaskRecord:
+    """Return the record of a task. It is kept in the task, which may come from a factory of the application."""
+    if not hasattr(task, "_vsync_record"):
+        task._vsync_record = TaskRecord()
+    record: TaskRecord = task._vsync_record
+    return record
+
+
+def assertions_in_flight(task: asyncio.Task[Any]) -> list[BaseException]:
+    """Return the failed assertions with which a task waits, at the end of a block or in a handler."""
+    errors, handled = errors_leaving_blocks(task), record_of(task).handled
+    if handled is not None and handled.__traceback__ and handled.__traceback__.tb_frame in frames_of(task):
+        errors.append(handled)  # else the whole simulation runs in the ``except`` block of this exception
+    return [*filter(is_failed_assertion, errors)]
+
+
+@define
+class _Unretrieved:
+    error: BaseException
+    process: Process | None
+    traceback: TracebackType | None = None  # with which it has ended a task; raising it again makes a longer one
+    group: Any = None  # the ``TaskGroup`` that has taken it, and raises it at the end of its block
+
+    @property
+    def was_raised_again(self) -> bool:
+        if self.group is not None:
+            return not self.group._errors
+        return self.traceback is not None and self.error.__traceback__ is not self.traceback
+
+
+class Assertions:
+    """The failed assertions of one event loop. Those of no process go to ``on_failure``."""
+
+    def __init__(self) -> None:
+        self.on_failure: Callable[[BaseException], object] = lambda error: None
+        self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
+        self._late: list[BaseException] = []  # those that have failed after their process was killed
+        self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
+        self._bound_for_tools = weakref.WeakKeyDictionary[asyncio.Task[Any], BaseException]()  # interrupted, by task
+
+    def ended(self, future: Any) -> None:
+        """Record the error of a task, if it is a failed assertion that nobody has read yet."""
+        if future._log_traceback and is_failed_assertion(future._exception):
+            earlier = self._unretrieved.get(id(future._exception))  # a future of ``gather`` has it from a child
+            process = record_of(future).process or (earlier.process if earlier else None)
+            error = self.counting(future._exception, process)
+            if error is not None and not (process and process.is_killed and self._were_awaited(error)):
+                for part in _parts_of(error):
+                    self._unretrieved.pop(id(part), None)
+                self._unretrieved[id(error)] = _Unretrieved(error, process, error.__traceback__)
+
+    def retrieved(self, error: BaseException) -> None:
+        """Note that the program has got this error."""
+        self._unretrieved.pop(id(error), None)
+
+    def taken_by(self, group: asyncio.TaskGroup, error: BaseException) -> None:
+        """Note that this is the error of a child of a task group."""
+        if id(error) in self._unretrieved:
+            self._unretrieved[id(error)].group = group
+
+    def interrupted(self, task: asyncio.Task[Any]) -> None:
+        """Record the assertions that a cancellation of this task may replace, unless they might have been caught."""
+        process = record_of(task).process
+        for each in assertions_in_flight(task):
+            error = self.counting(each, process)
+            if error is not None and not self._may_be_caught(error, task):
+                self._unretrieved[id(error)] = _Unretrieved(error, process)
+
+    def lost_by_tool(self, error: BaseException, process: Process | None) -> None:
+        """Fail the run for an assertion that a tool has caught and tells nobody, or that this error has replaced."""
+        task = asyncio.current_task()
+        replaced = self._bound_for_tools.pop(task, None) if task else None
+        failure = self.counting(error, process)
+        if failure is None:
+            failure = replaced
+        if failure is not None:
+            self.fail(failure, process)
+
+    def counting(self, error: BaseException, process: Process | None) -> BaseException | None:
+        """Return this error if it is a failed assertion, without what has failed after the process was killed."""
+        if not is_failed_assertion(error) or any(error is each for each in self._late):
+            return None
+        early = process.raised_while_alive(error) if process else error
+        if early is None or not is_failed_assertion(early):
+            self._late.append(error)
+            return None
+        return early
+
+    def fail(self, error: BaseException, process: Process | None) -> None:
+        """End the run with an error."""
+        entry = self._unretrieved.pop(id(error), None)
+        owner = entry.process if entry else process
+        (owner or self).on_failure(error)
+
+    def errors_of(self, process: Process) -> list[BaseException]:
+        """Return the assertions that a process has yet to retrieve."""
+        entries = self._unretrieved.values()
+        return [each.error for each in entries if each.process is process and not each.was_raised_again]
+
+    def settle(self, process: Process | None = None) -> None:
+        """Fail the run for what this process has not retrieved, because it is dead; by default, for all."""
+        for each in [*self._unretrieved.values()]:
+            if process is None or each.process is process:
+                if each.was_raised_again or (each.group and self._may_be_caught(each.error, each.group._parent_task)):
+                    self.retrieved(each.error)
+                else:
+                    self.fail(each.error, each.process)
+
+    def _were_awaited(self, error: BaseException) -> bool:
+        """The crash has cancelled the task that would have caught these."""
+        awaited = {id(part) for each in self._awaited for part in _parts_of(each)}
+        return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in _parts_of(error))
+
+    def _may_be_caught(self, error: BaseException, task: Any) -> bool:
+        raised_in, first = error.__traceback__, task
+        while task is not None:
+            frames = frames_of(task)
+            for frame in reversed(_down_to_application(frames)):
+                lines = {frame.f_lineno, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else None
+                if may_catch_assertion((frame, line) for line in lines or [frame.f_lineno]):
+                    if not is_own(frame):  # the tool decides whether anybody learns of it
+                        self._bound_for_tools[task] = error
+                    if task is not first:
+                        self._awaited.append(error)
+                    return True
+            is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
+            task = record_of(task).creator() if is_awaited else None
+        return False
+
+
+def _down_to_application(frames: list[FrameType]) -> list[FrameType]:
+    """Return the application's frames, and those that have called the first of them. The others only clean up."""
+    own = [*filter(is_own, frames)]
+    return frames[: frames.index(own[0])] + own if own else frames[:1]
+
+
+def _parts_of(error: BaseException) -> Iterator[BaseException]:
+    yield error
+    for each in error.exceptions if isinstance(error, BaseExceptionGroup) else ():
+        yield from _parts_of(each)
