@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from vsync import Excluded, tools
 from vsync.testing import simulate
-from vsync.tools.durability.status_groups import showing
+from vsync.tools.durability.status_groups import StatusGroups
 
 moments = st.sampled_from([0, 0.001, 0.005, 0.02, 0.3])
 
@@ -17,16 +17,17 @@ moments = st.sampled_from([0, 0.001, 0.005, 0.02, 0.3])
 def test_blocks_may_overlap_in_any_way(blocks):
     """Each begins at some time, lasts a while, and may be cancelled, also while its process joins or leaves."""
 
-    async def block(node, after, seconds, limit):
+    async def block(node, showing, after, seconds, limit):
         await asyncio.sleep(after)
-        async with asyncio.timeout(limit or None), showing(node, "vsync.status"):
+        async with asyncio.timeout(limit or None), showing("vsync.status"):
             await asyncio.sleep(seconds)
             assert await node.lookup("vsync.status")
 
     async def main(node):
         await node.ready()
         if node.number == 1:
-            ends = await asyncio.gather(*(block(node, *each) for each in blocks), return_exceptions=True)
+            showing = StatusGroups(tools.Service(node, "s")._member).showing
+            ends = await asyncio.gather(*(block(node, showing, *each) for each in blocks), return_exceptions=True)
             assert all(each is None or isinstance(each, TimeoutError) for each in ends), ends
             await asyncio.sleep(0.2)
             return await node.lookup("vsync.status")

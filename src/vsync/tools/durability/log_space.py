@@ -31,7 +31,7 @@ from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_cla
 from vsync.node.values.events import NO_SPACE_FOR
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability.driver import MachineDriver
-from vsync.tools.durability.status_groups import showing
+from vsync.tools.durability.status_groups import StatusGroups
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.interface import MemberInterface
@@ -259,7 +259,7 @@ class LogSpace:
         if self._lags:
             node = self._member.service.node
             sick = SickMember(self._member.name, node.address, "full_disk")
-            await shown.enter_async_context(showing(node, sick.lagging_group))
+            await shown.enter_async_context(self._member.share(StatusGroups).showing(sick.lagging_group))
         else:
             await shown.aclose()
 
@@ -314,7 +314,7 @@ class LogSpace:
         if self._is_raised:
             event = "the disk is nearly full, so only deletions are taken: delete data, or free or enlarge the disk"
             member.log.warning(event, group=member.name, log=self._file.path, free=bytes_text(self._budget.free))
-            await shown.enter_async_context(showing(member.service.node, NO_SPACE_FOR + member.name))
+            await shown.enter_async_context(member.share(StatusGroups).showing(NO_SPACE_FOR + member.name))
         else:
             member.log.info("the disk has room again", group=member.name, log=self._file.path)
             await shown.aclose()

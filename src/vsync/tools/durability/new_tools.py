@@ -70,7 +70,7 @@ class NewTools:
         if self._lacked and self._driver.listing().has_half(Mark(nodes=tuple(nodes), holders=machine.replica.holders)):
             with contextlib.suppress(CallFailed):  # an older release does not say
                 replies = await lobby.ask(OWN_TOOLS, returns=list[str])
-                if {lobby.node.address_of(reply.sender) for reply in replies} >= set(nodes):
+                if {self._member.service.node.address_of(reply.sender) for reply in replies} >= set(nodes):
                     self._lacked -= self._lacked.intersection(*replies.bodies)
 
     def restart(self, items: Collection[str]) -> None:

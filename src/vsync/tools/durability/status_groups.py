@@ -1,7 +1,7 @@
 """A member shows a status to the operator by being in a group whose name tells it, since every node knows all groups.
 
 Several blocks may have a reason to show the same status, such as a disk that is slow and then hangs. A process can join
-a group only once, so it counts the blocks: it joins for the first, and leaves after the last.
+a group only once, so the member counts the blocks: it joins for the first, and leaves after the last.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ import contextlib
 from collections import defaultdict
 from collections.abc import AsyncIterator
 
-from vsync.node import Node
 from vsync.node.client.inputs import replays_before
-from vsync.tools.rpc.caller import Caller
+from vsync.tools.members.interface import MemberInterface
+from vsync.types import Address
 
 
 class _Status:
@@ -23,30 +23,32 @@ class _Status:
         self.membership: contextlib.AsyncExitStack | None = None
 
 
-class _Statuses(defaultdict[str, _Status]):
-    """Those of one process, by the names of their groups. They end with it."""
+class StatusGroups:
+    """The statuses that one member shows."""
 
-    def __init__(self) -> None:
-        super().__init__(_Status)
+    def __init__(self, member: MemberInterface) -> None:
+        self._node = member.service.node
+        self._statuses = defaultdict[str, _Status](_Status)  # by the name of the group
+        self._process: Address | None = None  # that is in those groups
 
-
-@contextlib.asynccontextmanager
-async def showing(node: Node, group: str) -> AsyncIterator[None]:
-    """Be in the group of a status during the block."""
-    status = Caller.of(await node._running()).share(_Statuses)[group]
-    if replays_before("the blocks that show one status share its group"):
-        status = _Status()
-    status.blocks += 1
-    try:
-        async with status.changing:
-            if not status.membership:
-                membership = contextlib.AsyncExitStack()
-                await membership.enter_async_context(node.join(group))
-                status.membership = membership
-        yield
-    finally:
-        status.blocks -= 1
-        if not status.blocks and status.membership:
-            membership, status.membership = status.membership, None
+    @contextlib.asynccontextmanager
+    async def showing(self, group: str) -> AsyncIterator[None]:
+        """Be in the group of a status during the block."""
+        process = (await self._node._running()).address
+        if process != self._process or replays_before("the blocks that show one status share its group"):
+            self._statuses.clear()  # the memberships have ended with the last process
+        self._process, status = process, self._statuses[group]
+        status.blocks += 1
+        try:
             async with status.changing:
-                await membership.aclose()
+                if not status.membership:
+                    joined = contextlib.AsyncExitStack()
+                    await joined.enter_async_context(self._node.join(group))
+                    status.membership = joined
+            yield
+        finally:
+            status.blocks -= 1
+            if not status.blocks and status.membership:
+                joined, status.membership = status.membership, None
+                async with status.changing:
+                    await joined.aclose()
