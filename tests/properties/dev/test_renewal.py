@@ -145,7 +145,7 @@ def clocks(folder: Path, modulus: int, seconds: float = 1000) -> None:
 
 
 @pytest.mark.java
-def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path: Path, vsync) -> None:
+def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path: Path, vsync, capsys) -> None:
     """A wrong edit stays refuted however often the script runs, and an edit that is undone needs no slow model."""
     gate = Record(name="gate", examine=lambda: model_results.for_the_gate(tmp_path))
     release = Record(name="release", examine=lambda: model_results.for_a_release(tmp_path), sources=(gate,))
@@ -165,6 +165,7 @@ def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path:
     clocks(tmp_path, 3)
     assert renew([gate])
     assert (states(), [work.parts for work in release.examine()]) == ([3, None], [("Slow",)])
+    capsys.readouterr()
     assert vsync("models", "--spec-directory", tmp_path, "--json") == 0
     assert vsync.json["affected_not_run"] == ["Slow"]
     assert renew([gate, release])

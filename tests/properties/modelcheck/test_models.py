@@ -522,7 +522,7 @@ def runner() -> Iterator[_Runner]:
 def test_models_of_ci_are_as_expected(name: str, runner: _Runner) -> None:
     """TLC says of the specification what the lists of models say. A planted bug is argued from its run."""
     result = runner.run(IN_CI[name], workers=1)
-    assert result.reasons == ()
+    assert (result.reasons, result.warnings) == ((), ())
     if name in TOLD:
         story = story_of(result, library=module_folders())
         assert story.conclusion.source == TOLD[name]

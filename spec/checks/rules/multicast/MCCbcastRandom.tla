@@ -24,17 +24,17 @@ HeardInv ==
         /\ current[q] <= current[p] => \A r \in DOMAIN time[p] :
                 heard[p][q][r] <= IF current[q] = current[p] THEN time[q][r] ELSE 0
 
-IsAtRest == crashed \cap Members(LastView) = {} /\ ~ ENABLED <<\E p \in Process : Reaction(p)>>_all
+AllRest == crashed \cap Members(LastView) = {} /\ ~ ENABLED <<\E p \in Process : Reaction(p)>>_all
 
 (* Progress. When no step is left, the members have installed the last view *)
 (* and delivered the same in it, and a call of `flush` returns.             *)
 NothingWaitsInv ==
-    IsAtRest => \A p, q \in Members(LastView) :
+    AllRest => \A p, q \in Members(LastView) :
         current[p] = Len(views) /\ time[p] = time[q] /\ net[p][q] = <<>> /\ Flushed(p)
 
 (* They have also freed all messages. (In a later view, a report may have   *)
 (* come too early to count.)                                                *)
-MemoryFreedInv == Len(views) = 1 /\ IsAtRest => \A p \in Members(LastView) : received[p] = {}
+MemoryFreedInv == Len(views) = 1 /\ AllRest => \A p \in Members(LastView) : received[p] = {}
 
 SometimesForgetsInv == \A p \in Process : Places(p, "deliver") = {} \/ received[p] # {}
 =============================================================================
