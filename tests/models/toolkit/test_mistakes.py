@@ -11,6 +11,7 @@ from models.api.searching import error_of, first_failure, printed_program
 from vsync import tools
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.claims import SemaphoresMachine
+from vsync.tools.members.interface.own_work import OwnWork
 from vsync.tools.members.replica import Replica
 from vsync.tools.rpc.replies import CallMachine
 
@@ -55,6 +56,12 @@ MISTAKES = {
         'self._hand_over, "gbcast"',
         'self._hand_over, "cbcast"',
         ["start(tools=['rpc'])", "migrate()"],
+    ),
+    "a member leaves while it holds its last answer back": (
+        OwnWork.finish,
+        "await self._member.doubts.settled()",
+        "pass",
+        ["start(tools=['cohorts'])", "stop(0, rejections=True, before=[(3, 'cohorts.act', {'seconds': 1})])"],
     ),
     "a join overtakes the withdrawal of a successor": (
         tools.Migration.__init__,
