@@ -362,7 +362,7 @@ class ScriptedMember(MemberInterface):
             take=self._take_replies, add=lambda each, _: world.unanswered.append(each), send=world.replied.extend
         )
         self.rollout = SimpleNamespace(
-            guard=noting("guard"), pending=set(), starts={}, states_of_application=noting("states")
+            guard=noting("guard"), pending=set(), starts={}, states_of_application=noting("states"), usable_entries=dict
         )
         self.caller = SimpleNamespace(
             ask=self._ask,
