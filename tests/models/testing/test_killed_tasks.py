@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from vsync import Excluded, tools
 from vsync.testing import replay, simulate
 
 
@@ -40,7 +41,7 @@ async def nested(group) -> None:
 @pytest.mark.parametrize("around", [lambda work: work, asyncio.gather])
 @pytest.mark.parametrize("work", [waiting, sending, nested])
 def test_a_loop_that_swallows_every_cancellation_ends(work, around, tmp_path) -> None:
-    """A debugger or a coverage tool has its trace function back afterwards."""
+    """The trace function of a debugger or a coverage tool stays as it is."""
 
     async def main(node) -> None:
         async with node.join("g") as group:
@@ -49,6 +50,165 @@ def test_a_loop_that_swallows_every_cancellation_ends(work, around, tmp_path) ->
     trace = sys.gettrace()
     simulate_and_replay(main, tmp_path)
     assert sys.gettrace() is trace
+
+
+async def in_service(node, make, use) -> None:
+    tool = make(service := tools.Service(node, "s"))
+    async with service:
+        await stubborn(lambda: paced(use(tool)))
+
+
+async def paced(call) -> None:
+    await call
+    await asyncio.sleep(0.3)
+
+
+async def enter(block) -> None:
+    async with block:
+        pass
+
+
+async def in_group(node, use) -> None:
+    async with node.join("g") as group:
+        await stubborn(lambda: paced(use(group)))
+
+
+CALLS = {
+    "put": lambda node: in_service(node, lambda s: tools.Map(s, "m"), lambda m: m.put("k", 1)),
+    "get": lambda node: in_service(node, lambda s: tools.Map(s, "m"), lambda m: m.get("k")),
+    "add": lambda node: in_service(node, lambda s: tools.Counter(s, "c"), lambda c: c.add(1)),
+    "take": lambda node: in_service(node, lambda s: tools.Queue(s, "q"), lambda q: enter(q.take())),
+    "hold": lambda node: in_service(node, tools.Semaphores, lambda locks: enter(locks.hold("l"))),
+    "serve": lambda node: in_service(node, lambda s: s, lambda s: s.serve()),
+    "enter": lambda node: stubborn(lambda: paced(enter(tools.Service(node, "s")))),
+    "session": lambda node: stubborn(lambda: paced(enter(tools.Session(node)))),
+    "join": lambda node: stubborn(lambda: paced(enter(node.join("g")))),
+    "ready": lambda node: stubborn(lambda: paced(node.ready())),
+    "read": lambda node: in_group(node, anext),
+    "flush": lambda node: in_group(node, lambda group: group.flush()),
+    "configure": lambda node: in_group(node, lambda group: group.configure("k", "v")),
+}
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_a_loop_around_any_call_of_a_dead_node_ends(call: str, tmp_path) -> None:
+    """The call fails at once, so the loop never waits again."""
+    simulate_and_replay(CALLS[call], tmp_path)
+
+
+def test_a_client_whose_cleanup_replaces_the_cancellation_ends(tmp_path) -> None:
+    """It logs each error and goes on. Its outer ``finally`` block still runs."""
+    ended = []
+
+    async def main(node) -> None:
+        async with node.join("g") as group:
+            try:
+                while True:
+                    with contextlib.suppress(Exception):
+                        await group.abcast("begun")
+                        try:
+                            await asyncio.sleep(0.3)
+                        finally:
+                            await group.abcast("done")
+            finally:
+                ended.append(node.number)
+
+    simulate_and_replay(main, tmp_path)
+    assert ended == [1, 1]
+
+
+def test_a_parked_task_does_no_further_work_and_lets_its_node_restart() -> None:
+    """It is in the block of a service, whose log it never closes."""
+    beats = []
+
+    async def main(node) -> None:
+        counter = tools.Counter(service := tools.Service(node, "s"), "starts")
+        tools.Recovery(service)
+        async with service:
+            start = await counter.add(1)
+
+            async def beat() -> None:
+                await asyncio.sleep(0.3)
+                beats.append(start)
+
+            await stubborn(beat)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.crash(1)
+        beats.clear()
+        cluster.start(1)
+
+    simulate(main, nodes=1, faults=faults, directories=True, seconds=5)
+    assert set(beats) == {2}
+
+
+def test_a_cleanup_may_wait_in_a_loop_and_make_calls_that_fail() -> None:
+    """So may the code after a handler that has caught the cancellation."""
+    steps = []
+
+    async def main(node) -> None:
+        async with node.join("g") as group:
+            with contextlib.suppress(asyncio.CancelledError):
+                try:
+                    await asyncio.sleep(100)
+                finally:
+                    for step in range(50):
+                        with contextlib.suppress(Excluded):
+                            await group.abcast("goodbye")
+                        await asyncio.sleep(0.01)
+                        steps.append(step)
+            await asyncio.sleep(0.1)
+            steps.append(50)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.crash(1)
+        await asyncio.sleep(1)
+
+    simulate(main, nodes=1, faults=faults)
+    assert steps == [*range(51)]
+
+
+def test_a_task_that_is_started_again_and_again_ends(tmp_path) -> None:
+    """A supervisor replaces each worker that ends."""
+
+    async def main(node) -> None:
+        def start(ended=None) -> None:
+            asyncio.create_task(stubborn(lambda: waiting(None))).add_done_callback(start)
+
+        start()
+        await asyncio.sleep(100)
+
+    simulate_and_replay(main, tmp_path)
+
+
+def test_a_task_factory_is_that_of_one_process_whose_crash_ends_its_tasks() -> None:
+    """The other nodes do not get it."""
+    made, beats = [], []
+
+    def factory(loop, work, **options):
+        made.append(work.__name__)
+        return asyncio.Task(work, loop=loop, **options)
+
+    async def heartbeat(node) -> None:
+        while True:
+            beats.append(node.number)
+            await asyncio.sleep(0.1)
+
+    async def main(node) -> None:
+        if node.number == 3:
+            asyncio.get_running_loop().set_task_factory(factory)
+        await asyncio.sleep(0.1)
+        await asyncio.wait([asyncio.create_task(heartbeat(node))])
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.crash(3)
+        beats.clear()
+
+    simulate(main, faults=faults, seconds=1)
+    assert (made.count("heartbeat"), set(beats)) == (1, {1, 2})
 
 
 def test_a_loop_may_end_itself_when_it_is_cancelled(tmp_path) -> None:

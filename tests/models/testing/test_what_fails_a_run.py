@@ -393,6 +393,74 @@ def test_search_takes_on_trace_as_simulate_does() -> None:
     assert len(traces) == 2
 
 
+def test_more_nodes_than_a_cluster_can_have_are_refused() -> None:
+    """They would never be ready."""
+    with pytest.raises(InputError, match="at most nodes=128"):
+        simulate(idle, nodes=129)
+
+
+async def overdraw() -> None:
+    raise AssertionError("overdrawn")
+
+
+async def wait_and_ignore() -> None:
+    await asyncio.wait([asyncio.create_task(overdraw())], return_when=asyncio.FIRST_EXCEPTION)
+
+
+async def give_up_on_a_shield() -> None:
+    asyncio.shield(overdraw()).cancel()
+
+
+async def cancel_when_done() -> None:
+    task = asyncio.create_task(overdraw())
+    await asyncio.sleep(0)
+    task.cancel()
+
+
+async def ask_in_a_callback() -> None:
+    asyncio.create_task(overdraw()).add_done_callback(lambda task: task.exception())
+
+
+async def gather_nested() -> None:
+    await asyncio.gather(asyncio.gather(overdraw()), asyncio.shield(overdraw()), return_exceptions=True)
+
+
+async def ask_for_the_result() -> None:
+    (task,), _ = await asyncio.wait([asyncio.create_task(overdraw())])
+    with contextlib.suppress(AssertionError):
+        task.result()
+
+
+@pytest.mark.parametrize("place", ["main", "faults"])
+@pytest.mark.parametrize(
+    ("work", "is_retrieved"),
+    [(each, False) for each in (wait_and_ignore, give_up_on_a_shield, cancel_when_done)]
+    + [(each, True) for each in (ask_in_a_callback, gather_nested, ask_for_the_result)],
+)
+def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, place: str) -> None:
+    """It does not count if asyncio looks at the error, and tells nobody."""
+    main, faults = (lambda node: work(), None) if place == "main" else (idle, lambda cluster: work())
+    with contextlib.nullcontext() if is_retrieved else pytest.raises(AssertionError, match="overdrawn"):
+        simulate(main, nodes=1, faults=faults, on_trace=len)
+
+
+def test_an_update_that_an_assertion_rejects_does_not_fail_the_run() -> None:
+    """Not even if it wants no reply."""
+
+    async def main(node) -> None:
+        service = tools.Service(node, "bank")
+
+        @service.entry(requires="abcast", updates=True)
+        def withdraw(request) -> None:
+            raise AssertionError("overdrawn")
+
+        async with service:
+            await service.send("withdraw")
+            await asyncio.sleep(0.2)
+
+    simulate(main, nodes=1)
+
+
 async def idle(node) -> None:
     pass
 

@@ -157,7 +157,7 @@ class Group(Generic[T]):
             Refused: This member has left, or an argument is not a string.
             Excluded: This member has failed.
         """
-        self._require_member()
+        await self._require_member()
         with self._reporting:
             await self._process.ask(calls.Configure(self.name, key, value))
 
@@ -172,7 +172,7 @@ class Group(Generic[T]):
             Refused: The process is a member already or is known to have failed, or this member has left.
             Excluded: This member has failed.
         """
-        self._require_member()
+        await self._require_member()
         with self._reporting:
             await self._process.ask(calls.Add(self.name, process))
 
@@ -183,7 +183,7 @@ class Group(Generic[T]):
             Excluded: This is the normal outcome, as for all other members.
             Refused: This member has left.
         """
-        self._require_member()
+        await self._require_member()
         with self._reporting:
             await self._process.ask(calls.Kill(self.name))
 
@@ -197,7 +197,7 @@ class Group(Generic[T]):
             Excluded: This member has failed.
         """
         with self._reporting:
-            self._process.raise_if_ended()
+            await self._process.check_running()
         if not self._membership.is_over:
             self._membership.is_leaving = True
             with self._reporting:
@@ -208,8 +208,8 @@ class Group(Generic[T]):
         """The number of events that have arrived, read or not."""
         return self._membership.event_count
 
-    def _require_member(self) -> None:
+    async def _require_member(self) -> None:
         with self._reporting:
-            self._process.raise_if_ended()
+            await self._process.check_running()
         if self._membership.is_leaving:
             raise Refused(f"this process has left {self.name!r}: end that block, and join the group again")

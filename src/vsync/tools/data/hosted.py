@@ -274,6 +274,7 @@ class Hosted(Generic[W]):
         if not self.service or not self._is_local(caller):
             client = self.item_as(caller).client if caller else self.client
             return await client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
+        await self.service._member.status.begin_call()
         self.service._member.status.check_open()
         result = await self._wait_here(topic, since)
         await self.service._member.until(lambda: not self._is_closed)

@@ -8,6 +8,7 @@ tools raises ``Excluded``, although the node starts another process. The excepti
 from __future__ import annotations
 
 from vsync.node import Excluded, Refused
+from vsync.node.host.waiters import count_failed_call
 from vsync.tools.rpc.caller import Caller
 
 
@@ -42,6 +43,12 @@ class Status:
             raise Excluded(self.exclusion)
         if self.caller and self.caller.process.ended:
             raise Excluded(self.caller.process.ended)
+
+    async def begin_call(self) -> None:
+        """``check_not_excluded`` for the start of an ``async`` call. It waits only in a dead simulated process."""
+        if self.is_excluded:
+            await count_failed_call()
+            self.check_not_excluded()
 
     def check_open(self) -> None:
         """Raise ``Excluded`` or ``Refused``, unless this is a member."""
