@@ -14,6 +14,7 @@ from typing import Any, Final
 from vsync.blocking.threads import Outcome, start_thread, wait_for_any
 from vsync.node import Node
 from vsync.node.host.forks import leak_on_fork
+from vsync.node.host.tasks import start_task
 from vsync.node.values.events import Excluded, T
 from vsync.node.values.settings import Settings
 
@@ -122,13 +123,13 @@ class NodeThread:
 
     def _begin(self, call: Call[T], work: Work[T], context: contextvars.Context) -> None:
         if not self._is_stopping.is_set():
-            call.task = asyncio.create_task(self._work(work), context=context)
+            call.task = start_task(self._work(work), context=context)
             call.task.add_done_callback(partial(self._report, call))
 
     async def _work(self, work: Work[T]) -> T:
         if self._opening is None or (self._opening.done() and self._opening.exception()):
             opening = Node(self._settings).__aenter__()
-            self._opening = asyncio.create_task(opening, context=contextvars.Context())  # it outlasts this caller
+            self._opening = start_task(opening, context=contextvars.Context())  # it outlasts this caller
         return await work(await asyncio.shield(self._opening))
 
     def _report(self, call: Call[T], task: asyncio.Task[T]) -> None:

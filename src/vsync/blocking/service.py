@@ -15,6 +15,7 @@ from vsync.blocking.node import Node
 from vsync.blocking.node_thread import awaited
 from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
+from vsync.node.host.tasks import start_task
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools.members.interface import ENDING
@@ -234,7 +235,7 @@ class _Member:
             self.finished.set(None)
 
     async def _keep_serving(self, node: asynchronous.Node) -> None:
-        self._task = task = asyncio.create_task(served(self._run_process, node.spawn(), lambda: self._is_leaving))
+        self._task = task = start_task(served(self._run_process, node.spawn(), lambda: self._is_leaving))
         task.add_done_callback(lambda task: self._has_left.set())
         try:
             await asyncio.shield(task)

@@ -24,20 +24,6 @@ def call_once(build, body=None):
     return simulate(main, nodes=1).results[1]
 
 
-@pytest.mark.skipif(not hasattr(asyncio, "eager_task_factory"), reason="eager tasks came with Python 3.12")
-def test_an_async_entry_that_never_waits_is_answered_with_eager_tasks() -> None:
-    """Its task has ended before ``create_task`` returns."""
-
-    async def price(request: Request) -> int:
-        return 7
-
-    def build(service: Service) -> None:
-        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
-        service.entry(price, name="e")
-
-    assert call_once(build) == 7
-
-
 @pytest.mark.parametrize("declare", [Service.entry, tools.coordinated, tools.external])
 @pytest.mark.parametrize("seconds", [timedelta(seconds=1), "1"])
 def test_a_timeout_that_is_no_number_is_refused(declare, seconds) -> None:

@@ -13,6 +13,7 @@ from typing import Final
 
 from vsync.node.host.forks import close_on_fork
 from vsync.node.host.log import Log
+from vsync.node.host.tasks import start_task
 from vsync.node.net.resolver import Endpoint
 
 BACKLOG: Final = 1024
@@ -102,7 +103,7 @@ class Acceptor:
         self._accept, self._log, self._connections_max = accept, log, connections_max
         self._tls, self._refusal = tls, refusal
         self._loop = asyncio.get_running_loop()
-        self._listening = {end: self._loop.create_task(self._keep_accepting(end)) for end in listening}
+        self._listening = {end: start_task(self._keep_accepting(end)) for end in listening}
         self._accepted: list[socket.socket] = []  # some may be closed by now
         self._refused: list[socket.socket] = []
         self._handshakes: dict[asyncio.Task[None], None] = {}  # the oldest first
@@ -145,7 +146,7 @@ class Acceptor:
             del self._handshakes[oldest]
             oldest.cancel()
         self._accepted.append(end)
-        task = self._loop.create_task(self._establish(end))
+        task = start_task(self._establish(end))
         self._handshakes[task] = None
         task.add_done_callback(lambda task: self._handshakes.pop(task, None))
 

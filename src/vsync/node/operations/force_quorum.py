@@ -11,6 +11,7 @@ from typing import Any
 from attrs import frozen
 
 from vsync.errors import InputError
+from vsync.node.host.tasks import start_task
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.site.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
@@ -78,7 +79,7 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
             "no voter is left, and nodes without a vote cannot continue alone: start a voter, or see `vsync restore`"
         )
     asked = [status_of(at, network) for at in status["cluster"] if at not in left]
-    answers: list[Any] = await asyncio.gather(*asked, return_exceptions=True)
+    answers: list[Any] = await asyncio.gather(*map(start_task, asked), return_exceptions=True)
     if running := [each["address"] for each in answers if isinstance(each, dict) and each["view"]]:
         raise InputError(
             f"forcing quorum could cause split brain, because a site is still running at {', '.join(running)}: "

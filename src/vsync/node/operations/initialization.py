@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from vsync.errors import InputError
+from vsync.node.host.tasks import start_task
 from vsync.node.lifecycle.roster import first_list, restored_at
 from vsync.node.net.network import Network, describe_error
 from vsync.node.net.requests import answer_of
@@ -167,7 +168,7 @@ async def _ask_all(addresses: list[str], request: Create, network: Network) -> l
         except _NoAnswer as error:
             return error
 
-    return await asyncio.gather(*map(try_to_ask, addresses))
+    return await asyncio.gather(*(start_task(try_to_ask(address)) for address in addresses))
 
 
 async def _ask(address: str, request: Create, network: Network) -> Candidate:

@@ -24,6 +24,7 @@ from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node.host.log import Log
+from vsync.node.host.tasks import start_task
 from vsync.node.lifecycle.interface import Effect
 from vsync.node.lifecycle.machine import WAS_REMOVED, LifecycleMachine
 from vsync.node.lifecycle.roster import first_list, node_at, numbers_of
@@ -113,7 +114,7 @@ class Enrolment:
         if addresses and not others:
             self._problems[""] = f"{', '.join(self._settings.contacts)} has no address but that of this node"
             self._problems[""] += ". To enter a cluster that runs, name one of its nodes in the setting join"
-        asking = [asyncio.create_task(self._ask(address, Nodes())) for address in others]
+        asking = [start_task(self._ask(address, Nodes())) for address in others]
         try:
             for next_answer in asyncio.as_completed(asking):
                 address, answer = await next_answer

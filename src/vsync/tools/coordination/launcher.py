@@ -20,6 +20,7 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
+from vsync.node.host.tasks import start_task
 from vsync.node.values.events import T
 from vsync.tools.coordination import commands
 from vsync.tools.members.service import Service
@@ -258,7 +259,7 @@ class Launched:
         # The launcher keeps a task for each request, so all waits share one: a caller may poll with a timeout.
         if not self._waiting or self._waiting.done():
             with inside(()):  # the next wait may be in another session
-                self._waiting = asyncio.create_task(self._launcher.call("wait", (self._id, False), returns=int))
+                self._waiting = start_task(self._launcher.call("wait", (self._id, False), returns=int))
             self._waiting.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
         waiting = self._waiting
         async with until_next_loss(self._launcher.node):

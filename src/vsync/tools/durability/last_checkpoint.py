@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.durability.marks import Mark
+from vsync.node.host.tasks import start_task
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.durability.retained import items_of, load_item
 from vsync.tools.logs.log import CHUNKS, Batch, LogFile, Staging, Summary, parts_of, records_of
@@ -46,7 +47,7 @@ async def _stop(writer: LogWriter, file: LogFile) -> None:
     is_killed = getattr(asyncio.get_running_loop(), "is_killed", lambda: False)  # a simulated crash cancels tasks, too
     if sampled("stop is clean", lambda: not is_killed(), False):
         # In a task that has been cancelled, a timeout of Python 3.11.2 does not raise ``TimeoutError``.
-        await asyncio.create_task(_compact_or_warn(writer, file))
+        await start_task(_compact_or_warn(writer, file))
 
 
 async def _compact_or_warn(writer: LogWriter, file: LogFile) -> None:

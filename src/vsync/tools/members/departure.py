@@ -20,6 +20,7 @@ import contextlib
 from typing import TYPE_CHECKING, Final
 
 from vsync.node import Excluded, Refused
+from vsync.node.host.tasks import start_task
 from vsync.tools.rpc.enclosing import inside
 from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
@@ -100,7 +101,7 @@ class Departure:
         """Return when this drained member may leave, or after ``SECONDS``."""
         if not self._can_log_for_others():
             return
-        asking = asyncio.create_task(self._ask_until_not_needed())
+        asking = start_task(self._ask_until_not_needed())
         try:
             while not asking.done() and self._can_log_for_others():  # without a majority, no answer comes
                 await asyncio.wait([asking], timeout=RETRY_SECONDS)

@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 from vsync.node import Excluded, Refused
 from vsync.node.client.inputs import sampled
+from vsync.node.host.tasks import start_task
 from vsync.node.host.waiters import time_limit
 from vsync.node.values import calls
 from vsync.node.values.events import PRESENCE, TIMED_OUT
@@ -68,7 +69,7 @@ class SessionExpiry:
         if owner in self._watched and self._watched[owner].done():  # an earlier absence is being timed
             self._forget(owner)
         if self._is_watching and owner not in self._watched:
-            self._watched[owner] = asyncio.create_task(self._notice(owner))
+            self._watched[owner] = start_task(self._notice(owner))
 
     def renew(self, owner: str) -> None:
         """Stop timing the absence of a session, and look for its group again."""
@@ -123,7 +124,7 @@ class SessionExpiry:
     def _expire(self, owner: str) -> None:
         self._forget(owner)
         for item in self._items_of(owner):
-            self._releasing[task := asyncio.create_task(self._release(item, owner))] = owner
+            self._releasing[task := start_task(self._release(item, owner))] = owner
             task.add_done_callback(self._releasing.pop)
 
     async def _release(self, item: str, owner: str) -> None:

@@ -19,6 +19,7 @@ from typing import Any, Final, Self
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.host.log import Log
+from vsync.node.host.tasks import start_task
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.keeping.keeper import CLOSE_SECONDS, CLOSED, SessionKeeper
 from vsync.tools.members.presence import site_of
@@ -187,7 +188,7 @@ class NodeSessions:
 
     def promise(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run the work of a call that has already returned. The node waits for it before it closes."""
-        task = asyncio.create_task(work)
+        task = start_task(work)
         self._promised[task] = None
         task.add_done_callback(self._promised.pop)
         return task
@@ -198,7 +199,7 @@ class NodeSessions:
         self.is_closed = True
         lasting = [each for each in self.open.values() if not each.ended]
         if lasting:
-            await asyncio.gather(*(each.close() for each in lasting))
+            await asyncio.gather(*(start_task(each.close()) for each in lasting))
 
     def abort(self) -> None:
         self.is_closed = True

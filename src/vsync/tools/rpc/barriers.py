@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from contextvars import ContextVar
 from typing import Final
 
+from vsync.node.host.tasks import start_task
 from vsync.node.values.events import Excluded
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY
@@ -48,7 +49,7 @@ async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     await caller.backlog.wait_for_room(watch, _BARRIER)
     barriers = caller.share(_Barriers)
     if watch not in barriers:
-        barrier = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
+        barrier = start_task(_barrier(caller, watch, barriers))
         barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
         barriers[watch] = barrier, []
     barrier, purposes = barriers[watch]
