@@ -444,6 +444,19 @@ def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, pl
         simulate(main, nodes=1, faults=faults, on_trace=len)
 
 
+def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
+    """The test is still alive."""
+
+    async def faults(cluster) -> None:
+        task = cluster.run_at(1, overdraw())
+        await asyncio.sleep(0.1)
+        cluster.crash(1)
+        await asyncio.sleep(0.1)
+        assert isinstance(task.exception(), AssertionError)
+
+    simulate(idle, nodes=1, faults=faults)
+
+
 def test_an_update_that_an_assertion_rejects_does_not_fail_the_run() -> None:
     """Not even if it wants no reply."""
 

@@ -50,6 +50,7 @@ class TaskRecord:
     process: Process | None = None
     creator: Callable[[], asyncio.Task[Any] | None] = lambda: None
     handled: BaseException | None = None
+    is_of_test: bool = False  # whether the test has started it, and may retrieve its error after its process has died
 
 
 def record_of(task: Any) -> TaskRecord:
@@ -98,10 +99,11 @@ class Assertions:
             earlier = self._unretrieved.get(id(future._exception))  # a future of ``gather`` has it from a child
             process = record_of(future).process or (earlier.process if earlier else None)
             error = self.counting(future._exception, process)
+            owner = None if record_of(future).is_of_test else process
             if error is not None and not (process and process.is_killed and self._were_awaited(error)):
                 for part in _parts_of(error):
                     self._unretrieved.pop(id(part), None)
-                self._unretrieved[id(error)] = _Unretrieved(error, process, error.__traceback__)
+                self._unretrieved[id(error)] = _Unretrieved(error, owner, error.__traceback__)
 
     def retrieved(self, error: BaseException) -> None:
         """Note that the program has got this error."""

@@ -22,7 +22,7 @@ from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
 from vsync.node.storage.database import StorageError
 from vsync.node.values.settings import Settings
-from vsync.testing.endings.assertions import is_failed_assertion
+from vsync.testing.endings.assertions import is_failed_assertion, record_of
 from vsync.testing.hosts import Hosts, address_of
 from vsync.testing.processes.exceptions import MainTask, failure_behind, hidden_by_stop
 from vsync.testing.virtual_disk import VirtualDisk
@@ -178,6 +178,7 @@ class NodeProcesses(Hosts):
             KeyError: The node is not running.
         """
         task: asyncio.Task[T] = self._running[number, "application"].process.run(asyncio.create_task, coroutine)
+        record_of(task).is_of_test = True
         return task
 
     def is_suspended(self, number: int, only: Part | None = None) -> bool:
