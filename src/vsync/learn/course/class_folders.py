@@ -81,7 +81,7 @@ class _Entry:
     platform: str = ""
     file: str = ""  # the name that the student gave it
     attempt: str = ""
-    upload: int = 0
+    upload: str = ""
 
     @property
     def may_be_program(self) -> bool:
@@ -107,17 +107,17 @@ def read_class(folder: Path, kind: Kind, *outputs: Path) -> Roster:
             entries.append(_entry(path))
     if not entries:
         raise InputError(f"{folder} has no submissions: put a folder, ZIP file or source file there for each student")
-    # The other platforms put a word of their own into each name, so there is no doubt about them.
-    platforms = {entry.platform for entry in entries} - {"", CANVAS}
-    roster.platforms = sorted(platforms | {CANVAS} if _is_from_canvas(entries, kind) else platforms)
     by_student = defaultdict[str, list[_Entry]](list)
     for entry in entries:
         by_student[entry.student].append(entry)
+    is_from_canvas = _is_from_canvas(entries)  # the other platforms put a word of their own into each name
     for own in by_student.values():
-        if all(entry.platform in roster.platforms for entry in own):
-            _add_together(roster, own, kind)
-        else:
+        platforms = {entry.platform for entry in own}
+        if "" in platforms or (platforms == {CANVAS} and not is_from_canvas and _may_be_of_several(own, kind)):
             _add_apart(roster, own)
+        else:
+            roster.platforms = sorted({*roster.platforms, *platforms})
+            _add_together(roster, own, kind)
     return roster
 
 
@@ -127,25 +127,28 @@ def _entry(path: Path) -> _Entry:
         if match and (platform != CANVAS or path.is_file()):  # Canvas names no folders
             parts = defaultdict(str, match.groupdict(""))
             student, file = parts["name"] + parts["id"], parts["file"] + parts["suffix"]
-            return _Entry(path, student, platform, file, parts["attempt"], int(parts["upload"] or 0))
+            return _Entry(path, student, platform, file, parts["attempt"], parts["upload"])
     return _Entry(path, path.name if path.is_dir() else path.stem.removesuffix(".tar"))
 
 
-def _is_from_canvas(entries: list[_Entry], kind: Kind) -> bool:
-    """Whether some first word of the names that Canvas could have made has no more than one program.
+def _is_from_canvas(entries: list[_Entry]) -> bool:
+    """Whether the names are of several students, with a different number for each student and each upload.
 
-    A teacher's `hw_1_01_ada.py` and `hw_1_02_bo.py` have that form too, but there `hw` has the programs of everybody.
+    A teacher's `hw_1_01_ada.py` and `hw_1_02_bo.py` have the same form, but Canvas writes no zero before a number.
     """
-    by_word = defaultdict[str, list[_Entry]](list)
-    for entry in entries:
-        if entry.platform == CANVAS:
-            by_word[entry.student.partition("_")[0]].append(entry)
-    for own in by_word.values():
-        ranks = [_rank(entry.path, entry.file, kind) for entry in own]
-        has_one_script = [entry.file for entry in own].count(SCRIPT) == 1  # which may run any of the other files
-        if has_one_script or min(ranks) >= Rank.SOURCE or ranks.count(min(ranks)) == 1:
-            return True
-    return False
+    own = [entry for entry in entries if entry.platform == CANVAS]
+    students = [student.split("_") for student in {entry.student for entry in own}]
+    ids, uploads = [number for _, number in students], [entry.upload for entry in own]
+    are_numbered = all(len({*each}) == len(each) for each in (ids, uploads))
+    has_zero = any(number.startswith("0") for number in (*ids, *uploads))
+    return len({name for name, _ in students}) > 1 and are_numbered and not has_zero
+
+
+def _may_be_of_several(entries: list[_Entry], kind: Kind) -> bool:
+    """Whether several files are programs by their content, and neither one usual name nor one script unites them."""
+    names = [entry.file for entry in entries if _rank(entry.path, entry.path.name, kind) < Rank.SOURCE]
+    has_one_script = [entry.file for entry in entries].count(SCRIPT) == 1  # which may run any of the other files
+    return len([name for name in names if name in kind.names] or names) > 1 and not has_one_script
 
 
 def _rank(file: Path, name: str, kind: Kind) -> Rank:
@@ -164,7 +167,9 @@ def _add_together(roster: Roster, entries: list[_Entry], kind: Kind) -> None:
     student = entries[0].student
     latest = max((entry.attempt for entry in entries if entry.may_be_program), default="")
     parts: dict[str, Path] = {}
-    for entry in sorted(entries, key=lambda entry: -entry.upload):  # of two files of one name, the later gets it
+    for entry in sorted(
+        entries, key=lambda entry: -int(entry.upload or 0)
+    ):  # of two files of one name, the later gets it
         if entry.attempt < latest:
             roster.ignored[entry.path] = "there is a later attempt"
         else:

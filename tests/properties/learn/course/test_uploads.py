@@ -94,6 +94,33 @@ def test_the_folder_decides_that_a_students_files_are_from_canvas(names, graded)
     assert unpack(roster.submissions["ada_7"], Path("copy"), NODE).origin == f"ada_7_{graded}"
 
 
+@pytest.mark.parametrize("students", [["ada_7"], ["ada_7", "bo_8"]])
+def test_a_download_from_canvas_may_have_two_usual_names_for_everybody(students):
+    for number, student in enumerate(students, start=1):
+        write(f"class/{student}_{number}0_node.py")
+        for upload, name in enumerate(["links.py", "node.js"], start=1):
+            Path(f"class/{student}_{number}{upload}_{name}").write_text("")
+    roster = read_class(Path("class"), NODE)
+    assert (roster.platforms, [*roster.submissions]) == (["Canvas"], students)
+
+
+@pytest.mark.parametrize(
+    ("ada", "bo", "other"),
+    [
+        ("hw_1_01", "hw_1_02", "extra_2_03_cy.py"),
+        ("hw_1_1", "hw_1_2", "hw_2_3_cy.py"),
+        ("hw_1_1", "hw_1_2", "extra_1_3_cy.py"),
+        ("a_1_1", "a_1_2", "b_2_1_cy.py"),
+        ("hw_1_1", "hw_1_2", "notes_2027_03_01.txt"),
+    ],
+)
+def test_a_teachers_own_names_make_no_archive_a_backup(ada, bo, other):
+    """Canvas could have made each of these names, but not all of them together."""
+    write(f"class/{ada}_ada.py", f"class/{other}", "code/node.py")
+    shutil.make_archive(f"class/{bo}_bo", "zip", "code")
+    assert {f"{ada}_ada.py", f"{bo}_bo.zip"} < {*read_class(Path("class"), NODE).submissions}
+
+
 def test_the_teacher_is_told_how_the_folder_was_read(vsync):
     write(*(f"class/{name}" for name in ("ada_7_1_a.py", "ada_7_2_b.py", "ada_7_3_c.pdf", "bo_8_4_d.pdf", "venv/e")))
     assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1) == 0
