@@ -145,10 +145,16 @@ def _is_from_canvas(entries: list[_Entry]) -> bool:
 
 
 def _may_be_of_several(entries: list[_Entry], kind: Kind) -> bool:
-    """Whether several files are programs by their content, and neither one usual name nor one script unites them."""
-    names = [entry.file for entry in entries if _rank(entry.path, entry.path.name, kind) < Rank.SOURCE]
+    """Whether several files are programs, and neither one usual name nor one script unites them."""
+    names = [entry.file for entry in _programs(entries, kind)]
     has_one_script = [entry.file for entry in entries].count(SCRIPT) == 1  # which may run any of the other files
     return len([name for name in names if name in kind.names] or names) > 1 and not has_one_script
+
+
+def _programs(entries: list[_Entry], kind: Kind) -> list[_Entry]:
+    """Return the uploads to Canvas that are programs by their content, whatever their student has called them."""
+    own = (entry for entry in entries if entry.platform == CANVAS)
+    return [entry for entry in own if _rank(entry.path, entry.path.name, kind) < Rank.SOURCE]
 
 
 def _rank(file: Path, name: str, kind: Kind) -> Rank:
@@ -167,11 +173,13 @@ def _add_together(roster: Roster, entries: list[_Entry], kind: Kind) -> None:
     student = entries[0].student
     latest = max((entry.attempt for entry in entries if entry.may_be_program), default="")
     parts: dict[str, Path] = {}
-    for entry in sorted(
-        entries, key=lambda entry: -int(entry.upload or 0)
-    ):  # of two files of one name, the later gets it
+    programs = _programs(entries, kind)
+    # Of two files of one name, a program gets it, and otherwise the later one.
+    for entry in sorted(entries, key=lambda entry: (entry not in programs, -int(entry.upload or 0))):
         if entry.attempt < latest:
             roster.ignored[entry.path] = "there is a later attempt"
+        elif entry in programs and entry.file in kind.names and entry.file in parts:
+            roster.ignored[entry.path] = f"there is a later upload of {entry.file}"
         else:
             is_free = entry.file and is_copied(entry.file) and entry.file not in parts
             parts[entry.file if is_free else entry.path.name] = entry.path

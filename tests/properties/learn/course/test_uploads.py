@@ -121,6 +121,18 @@ def test_a_teachers_own_names_make_no_archive_a_backup(ada, bo, other):
     assert {f"{ada}_ada.py", f"{bo}_bo.zip"} < {*read_class(Path("class"), NODE).submissions}
 
 
+@pytest.mark.parametrize(
+    ("later", "graded", "ignored"), [("init_ok", "10_node-1.go", ["ada_7_9_node.go"]), ("", "9_node.go", [])]
+)
+def test_of_two_programs_of_one_usual_name_only_the_later_is_taken(later, graded, ignored):
+    """Go could not build both together. A file that is no program replaces none."""
+    write("class/bo_8_3_node.py", "class/ada_7_9_node.go")
+    Path("class/ada_7_10_node-1.go").write_text(later)
+    roster = read_class(Path("class"), NODE)
+    assert unpack(roster.submissions["ada_7"], Path("copy"), NODE).origin == f"ada_7_{graded}"
+    assert [path.name for path in roster.ignored] == ignored
+
+
 def test_the_teacher_is_told_how_the_folder_was_read(vsync):
     write(*(f"class/{name}" for name in ("ada_7_1_a.py", "ada_7_2_b.py", "ada_7_3_c.pdf", "bo_8_4_d.pdf", "venv/e")))
     assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1) == 0
