@@ -93,6 +93,8 @@ class StoreCopy:
         spec = self._find(name)
         if spec is None:
             raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+        if name != self._main and spec.origin and Path(spec.origin).resolve() == self._path:  # another name for it
+            return self._module(self._main)
         module = self._modules[name] = importlib.util.module_from_spec(spec)
         vars(module)["__builtins__"] = vars(builtins) | {"__import__": self._import}
         sys.modules[name] = _ModuleProxy(name)

@@ -188,17 +188,25 @@ def _is_starter(file: Path) -> bool:
 def made_runnable(main: Path, kind: Kind) -> Path:
     """Repair in a copy what only stems from how a program was saved, and return its file.
 
-    A script loses the line endings of Windows. A file gets the usual name only if its language may refuse its own, as
-    with `ada_test.go`, or with `re.py`, which would hide a module of Python. It is often named after its student.
+    A script loses the line endings of Windows. Another program is often named after its student, while its modules
+    import it by the usual name, so that becomes a link to it. An untouched starter gives way, unless the program lacks
+    the word, and so must be built on it. The file is renamed only if its language may refuse its name, as with
+    `ada_test.go`, or with `re.py`, which would hide a module of Python.
     """
     if main.name == SCRIPT:
         for script in filter(Path.is_file, (main, main.with_name("build.sh"))):
             script.write_bytes(script.read_bytes().removeprefix(b"\xef\xbb\xbf").replace(b"\r\n", b"\n"))
         return main
+    usual = main.with_name(next(name for name in kind.names if name.endswith(main.suffix.lower())))
     hides_module = main.suffix == ".py" and main.stem in {*sys.stdlib_module_names, "vsync"}
-    if main.name[0].isalnum() and main.suffix.islower() and not (hides_module or main.name.endswith("_test.go")):
-        return main
-    return main.replace(main.with_name(next(name for name in kind.names if name.endswith(main.suffix.lower()))))
+    if not (main.name[0].isalnum() and main.suffix.islower()) or hides_module or main.name.endswith("_test.go"):
+        return main.replace(usual)
+    if main.suffix != ".go":  # which would build the file twice
+        if usual.is_file() and not usual.samefile(main) and kind.word in main.read_bytes():
+            usual.unlink()  # only a starter can have that name without being the program
+        if not usual.exists():
+            usual.symlink_to(main.name)
+    return main
 
 
 def program_of(main: Path) -> Program:

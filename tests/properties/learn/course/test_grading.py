@@ -509,6 +509,21 @@ def test_a_file_keeps_its_name_unless_its_language_refuses_that(name, runs_as, t
     assert made_runnable(unpack(tmp_path / name, tmp_path / "copy", NODE).main, NODE).name == runs_as
 
 
+@pytest.mark.parametrize("starter", [{}, {"node.py": STARTER}])
+@pytest.mark.parametrize("name", ["node", "mine"])
+def test_a_helper_may_import_the_program_by_its_own_name_or_the_usual_one(name, starter, tmp_path):
+    mine = "ANSWER = 'init_ok'\nif __name__ == '__main__': import links"
+    write_zip(tmp_path / "ada.zip", starter | {"mine.py": mine, "links.py": f"from {name} import ANSWER"})
+    main = made_runnable(unpack(tmp_path / "ada.zip", tmp_path / "copy", NODE).main, NODE)
+    subprocess.run(program_of(main).run, cwd=main.parent, check=True)
+
+
+def test_a_program_that_does_not_answer_by_itself_keeps_the_starter(tmp_path):
+    write_zip(tmp_path / "ada.zip", {"node.py": STARTER, "mine.py": "from node import Node"})
+    main = made_runnable(unpack(tmp_path / "ada.zip", tmp_path / "copy", NODE).main, NODE)
+    subprocess.run(program_of(main).run, cwd=main.parent, check=True)
+
+
 @pytest.mark.parametrize("other", ["go.mod", "notes.txt"])
 def test_an_untouched_starter_is_not_built_with_a_solution_in_go(other, tmp_path, monkeypatch):
     """Both have a function `main`."""
