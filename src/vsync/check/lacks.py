@@ -6,7 +6,8 @@ kinds are detected without that:
 - A log *ends early*, or is missing: its process is a member of a later view than it has installed, and has not crashed.
 - A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
   has no view at all, they show the process in two views.
-- All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast.
+- All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast. That
+  does not follow if both may be in lines that are known to be missing.
 
 A minimised trace lacks most events on purpose, so only what its header declares counts.
 """
@@ -23,7 +24,7 @@ from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Left, Multicasted
 from vsync.traces.joined import ENDING_EARLY
-from vsync.traces.rotated import has_parts, logs_with_gaps, may_lack_logs
+from vsync.traces.rotated import LATE_STARTS, has_parts, logs_with_gaps, may_lack_logs
 from vsync.traces.spans import Span, by_view
 
 MINIMISED: Final = "minimised"
@@ -95,7 +96,7 @@ class Lacks:
         if may_lack_logs(header):
             self.of_strangers |= Lack.LOG
         for spans in () if self.complete else groups:
-            self._add(Lack.GAP, _note_late_starts(compact, spans, ends, numbered=numbered))
+            self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, numbered=numbered))
             self._add(Lack.LOG, _behind_their_views(compact, spans))
 
     def of(self, process: str) -> Lack:
@@ -184,7 +185,7 @@ def members_without_log(compact: CompactTrace) -> frozenset[str]:
 
 
 def _note_late_starts(
-    compact: CompactTrace, spans: list[Span], ends: Collection[EarlyEnd], *, numbered: bool
+    compact: CompactTrace, header: Header, spans: list[Span], ends: Collection[EarlyEnd], *, numbered: bool
 ) -> list[str]:
     """Adds a gap at the beginning of each log that begins late, going by one group; returns their processes."""
     views = by_view(spans)
@@ -208,8 +209,10 @@ def _note_late_starts(
             late.append(span)
     if numbers and numbers[0] > 1:
         first = views[numbers[0]]
-        # The earlier views and the multicast may also be those of a member whose log ends before all of them.
-        is_explained = ends and not {*first[0].view.members} <= {span.log.name for span in spans}
+        # The earlier views and the multicast may also be in what rotation has removed, or be those of a member whose
+        # log ends before all of them.
+        lacks_member = not {*first[0].view.members} <= {span.log.name for span in spans}
+        is_explained = LATE_STARTS in header.configuration or (lacks_member and (ends or may_lack_logs(header)))
         if not is_explained and any(compact.sender[m] == NOBODY for span in first for m in span.delivered[:1]):
             late += first
     for span in late:

@@ -219,6 +219,23 @@ def test_rotation_excuses_only_what_it_may_have_removed(tmp_path, sender, part, 
     assert check_file(tmp_path).holds == holds
 
 
+@pytest.mark.parametrize(
+    ("parts", "allow"),
+    [
+        ({"p 2:pq !b b": 3, "q 2:pq a b": 1}, []),
+        ({"p 3:pqr !b b": 3, "q 2:pq a 3:pqr b": 1, "r 3:pqr b": 1}, []),
+        ({"q 2:pq a !b b": 1}, ["missing-logs"]),
+    ],
+)
+def test_a_whole_log_has_no_gap_because_rotation_has_removed_parts_of_another(parts, allow) -> None:
+    """The earlier views, and the multicast that q delivers first, were in what p has removed."""
+    for log, part in parts.items():
+        rotated = {"rotated": {"log": log[0], "part": part}}
+        path = Path(trace(log, f"{log[0]}.jsonl", run="r", marks_end=True, incomplete=True, configuration=rotated))
+        path.write_text(path.read_text() + json.dumps(end_mark()) + "\n")
+    assert check_file(".", allow=allow).holds
+
+
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
