@@ -99,14 +99,13 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
     runs: list[Run] = []
     by_name: dict[str | None, list[LogFile]] = {}
     for log in logs:
-        if log.lacks_header:
-            runs.append([log])
-        elif not log.stands_alone:
+        if not (log.lacks_header or log.stands_alone):
             by_name.setdefault(log.run, []).append(log)
     for name, alike in by_name.items():
         found = list(_by_processes(alike))
         runs += found if name else _joined_by_folders(_joined_by_messages(found), _folders_of_clusters(found))
-    runs = _with_idle_logs(_joined_to_named(runs)) + [[log] for log in logs if log.stands_alone]
+    runs = [[log] for log in logs if log.lacks_header] + _joined_to_named(runs)
+    runs = _with_idle_logs(runs) + [[log] for log in logs if log.stands_alone]
     places = {log: place for place, log in enumerate(logs)}
     for run in runs:
         run.sort(key=lambda log: (log.lacks_header, places[log]))

@@ -200,6 +200,13 @@ def test_a_log_that_names_no_run_belongs_to_the_run_beside_it(vsync, in_a_folder
     assert [each["file"] for each in vsync.json["files"]] == [f"3 logs of one run (run {n}) in {n}" for n in "12"]
 
 
+def test_an_empty_file_is_not_searched_for_the_multicasts_of_a_run(in_a_folder) -> None:
+    """It is a log that is cut off, also if the deliveries of the run name no sender."""
+    filed({"p": "p 1:pq !m m", "q": "q 1:pq m"}, run="r")
+    Path("r.jsonl").touch()
+    assert check_file(".", allow=["cut-off"]).holds
+
+
 @pytest.mark.parametrize("field", ["promises", "guarantees"])
 def test_a_header_without_a_field_cancels_no_promise(in_a_folder, field) -> None:
     """One with another list does, and the report says so."""
