@@ -9,8 +9,9 @@ Logs whose headers name the same run belong together. Those that name none are p
 2. A log that shares no view with the others, such as a client's, is found by the multicasts that they lack.
 3. A folder with connected logs is that of a cluster, so its other logs are those of nodes that never met these. Checked
    apart, the two sides of such a split brain would both pass.
-4. Logs that are connected in one of the first two ways with a run that has a name belong to that run.
-5. A log without views and deliveries is no run by itself. It belongs to the run in whose folder it lies.
+4. Logs that are connected in one of the first two ways with a run that has a name belong to that run. Of several, it is
+   the one that shares the innermost folder with them, and none if that does not decide.
+5. A log without views and deliveries belongs to the run without a name in whose folder it lies.
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
 """
@@ -276,8 +277,7 @@ def _with_idle_logs(runs: list[Run]) -> list[Run]:
         for folder, is_of_nodes, run in active:
             if not is_of_nodes and not (logs[0].processes and _may_be_one_run(run + logs)):
                 continue
-            is_known = logs[0].processes or not name_of(run)  # a file of protocol steps alone joins no run with a name
-            fits = lacks_header or (is_known and have_distinct_processes(run + logs))
+            fits = lacks_header or (not name_of(run) and have_distinct_processes(run + logs))
             if fits and folder_of(logs).is_relative_to(folder):
                 by_depth.setdefault((len(folder.parts), is_of_nodes), []).append(run)
         nearest = by_depth[max(by_depth)]

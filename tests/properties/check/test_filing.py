@@ -188,8 +188,8 @@ def test_files_that_may_be_one_run_or_two_are_said_to_be_checked_apart(vsync, in
     assert "checked apart" in check_file(".").notes[-1]
 
 
-@pytest.mark.parametrize("client", ["c !m>pq", "c !unheard>pq", "c 1:pqc"])
-def test_a_log_that_names_no_run_belongs_to_the_run_beside_it(vsync, in_a_folder, client) -> None:
+@pytest.mark.parametrize("client", ["c !m>pq", "c 1:pqc"])
+def test_a_log_that_names_no_run_belongs_to_the_run_that_refers_to_it(vsync, in_a_folder, client) -> None:
     """Of two runs that may lack it, the nearer one gets it."""
     view, message = "1:pqc" if ":" in client else "1:pq", "m" * ("!m" in client)
     for run in "12":
@@ -198,6 +198,14 @@ def test_a_log_that_names_no_run_belongs_to_the_run_beside_it(vsync, in_a_folder
     assert vsync("check", ".") == 0
     assert vsync("check", ".", "--json") == 0
     assert [each["file"] for each in vsync.json["files"]] == [f"3 logs of one run (run {n}) in {n}" for n in "12"]
+
+
+@pytest.mark.parametrize("header", [{}, {"profile": "fifo"}, {"guarantees": ["NoDuplication"]}])
+@pytest.mark.parametrize(("order", "holds"), [("a b", True), ("b a", False)])
+def test_a_log_to_which_nothing_refers_changes_no_verdict_on_a_named_run(in_a_folder, header, order, holds) -> None:
+    """Its place alone does not show that it is one of that run's logs."""
+    filed({"p": "p 1:pq !a a !b b", "q": f"q 1:pq {order}"}, run="r", profile="primary")
+    assert check_file(filed({"z": "z !k"}, **header)).holds == holds
 
 
 def test_an_empty_file_is_not_searched_for_the_multicasts_of_a_run(in_a_folder) -> None:
