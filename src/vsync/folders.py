@@ -1,7 +1,7 @@
 """Lists the files in and below a folder that a user names. Traces, models and modules are all found this way.
 
-- A link to a folder is followed, unless it leads to a folder above the named one, which would bring in everything
-  beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
+- A link to a folder is followed, but one to a folder above the named one only if the caller asks for that, since it
+  brings in everything beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
 - A folder that cannot be read is an error, since nobody can tell what would go unchecked. The folders that a file
   system keeps for itself, such as `lost+found`, are not entered.
 - Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them.
@@ -18,7 +18,7 @@ OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN
 """The folders that a file system keeps at the top of a volume."""
 
 
-def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False) -> list[Path]:
+def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwards: bool = False) -> list[Path]:
     """Returns the sorted files in and below a folder whose names match a pattern, such as `*.tla`.
 
     A broken link counts as a file, so that reading it fails. If `folder` is no folder, it has no files.
@@ -27,7 +27,7 @@ def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False) -> li
         InputError: If a folder cannot be read.
     """
     files: list[Path] = []
-    seen = {str(above) for above in Path(os.path.realpath(folder)).parents}
+    seen = set() if upwards else {str(above) for above in Path(os.path.realpath(folder)).parents}
     tops = [str(folder)]
     for top in tops:  # links come last, so that a folder keeps its own name
         for parent, folders, names in os.walk(top, onerror=_refuse):

@@ -35,7 +35,7 @@ def module_folders(directory: Path | None = None) -> tuple[Path, ...]:
     if directory is None and _chosen_folders:
         return _chosen_folders[-1]
     directory = directory or spec_directory()
-    folders = {path.parent for path in files_below(directory, "*.tla")}
+    folders = {path.parent for path in files_below(directory, "*.tla", upwards=True)}
     return (directory, *sorted(folders - {directory}))
 
 

@@ -36,8 +36,15 @@ def test_links_are_followed_and_each_folder_is_listed_once(tmp_path: Path) -> No
     for link, target in {"alias": "own", "linked": "../shared", "up": "..", "own/loop": ".."}.items():
         (tmp_path / "my" / link).symlink_to(target)
     top = tmp_path / "my"
-    assert files_below(top) == [top / "linked/B.tla", top / "own/A.tla"]
-    assert module_folders(top) == (top, top / "linked", top / "own")
+    assert files_below(top, "*.tla") == [top / "linked/B.tla", top / "own/A.tla"]
+
+
+def test_modules_are_also_found_through_a_link_upwards(tmp_path: Path) -> None:
+    """That is how models in a folder of their own get at the modules above it."""
+    _create(tmp_path, "Shared.tla", "more/B.tla", "my/A.tla")
+    top = tmp_path / "my"
+    (top / "lib").symlink_to("..")
+    assert module_folders(top) == (top, top / "lib", top / "lib/more")
 
 
 def test_hidden_files_are_listed_only_on_request(tmp_path: Path) -> None:
