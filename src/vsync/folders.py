@@ -2,8 +2,8 @@
 
 - A link to a folder is followed, but one to a folder above the named one only if the caller asks for that, since it
   brings in everything beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
-- A folder that cannot be read is an error, since nobody can tell what would go unchecked. The folders that a file
-  system keeps for itself, such as `lost+found`, are not entered.
+- A folder that cannot be read is an error, since nobody can tell what would go unchecked. That does not apply to
+  those that a file system keeps for itself, such as `lost+found`.
 - Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them.
 """
 
@@ -21,29 +21,33 @@ OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN
 def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwards: bool = False) -> list[Path]:
     """Returns the sorted files in and below a folder whose names match a pattern, such as `*.tla`.
 
-    A broken link counts as a file, so that reading it fails. If `folder` is no folder, it has no files.
+    A broken link counts as a file, so that reading it fails, and so does a link upwards that is not followed, so that a
+    report can name it. If `folder` is no folder, it has no files.
 
     Raises:
         InputError: If a folder cannot be read.
     """
     files: list[Path] = []
-    seen = set() if upwards else {str(above) for above in Path(os.path.realpath(folder)).parents}
+    above = () if upwards else Path(os.path.realpath(folder)).parents
+    seen = set[Path]()
     tops = [str(folder)]
     for top in tops:  # links come last, so that a folder keeps its own name
         for parent, folders, names in os.walk(top, onerror=_refuse):
-            real = os.path.realpath(parent)
-            if real in seen:
+            real = Path(os.path.realpath(parent))
+            if real in above and fnmatch(Path(parent).name, pattern):
+                files.append(Path(parent))
+            if real in seen or real in above:
                 folders.clear()
                 continue
             seen.add(real)
-            folders[:] = sorted(name for name in folders if name not in OF_THE_VOLUME and (hidden or name[0] != "."))
+            folders[:] = sorted(name for name in folders if hidden or name[0] != ".")
             tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
             files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
     return sorted(files)
 
 
 def _refuse(error: OSError) -> None:
-    if not isinstance(error, FileNotFoundError | NotADirectoryError):
+    if not isinstance(error, FileNotFoundError | NotADirectoryError) and Path(error.filename).name not in OF_THE_VOLUME:
         raise InputError(
             f"{error.filename}: cannot read this folder: {error.strerror}. Make it readable, or name the other folders."
         ) from error

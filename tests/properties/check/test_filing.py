@@ -240,11 +240,12 @@ def test_what_is_unknown_in_a_header_is_named(vsync, in_a_folder, field) -> None
         assert "Casual" in vsync.out
 
 
-def test_the_other_files_of_a_folder_are_mentioned(vsync, in_a_folder) -> None:
-    """One may be a log that has not been imported, or a broken link to a folder."""
+@pytest.mark.parametrize("target", ["gone", ".."])
+def test_the_other_files_of_a_folder_are_mentioned(vsync, in_a_folder, target) -> None:
+    """One may be a log that has not been imported, or a link to a folder that is gone or lies above."""
     filed({"t": "p 1:p"})
     Path("q.log").write_text("view 1 q")
-    Path("run").symlink_to("gone")
+    Path("run").symlink_to(target)
     assert vsync("check", ".") == 0
     assert "q.log and run" in vsync.out
     assert "q.log and run" in check_file(".").notes[-1]

@@ -66,7 +66,8 @@ def test_an_unreadable_folder_is_an_error(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_the_top_of_a_volume_can_be_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Only root can read its `lost+found`."""
+    """Only root can read its `lost+found`, and for root it is a folder like any other."""
     _create(tmp_path, "t.jsonl", "lost+found/1")
+    assert tmp_path / "lost+found/1" in files_below(tmp_path)
     _deny(monkeypatch, "lost+found")
     assert files_below(tmp_path) == [tmp_path / "t.jsonl"]
