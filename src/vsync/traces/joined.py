@@ -33,7 +33,6 @@ from vsync.traces.format import (
     open_trace,
 )
 from vsync.traces.headers import JOINED, common_header
-from vsync.traces.headers import release_numbers as release_numbers
 from vsync.traces.rotated import (
     LATE_STARTS,
     REMOVES,

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from vsync.traces.joined import release_numbers
+from vsync.traces.headers import release_numbers
 
 SWITCHES: Final = {
     "sessions and sick members have their present groups": "0.5.0",
