@@ -114,7 +114,7 @@ def check_file(
 
     required = _names(require)
     options = CheckOptions(
-        guarantees=None if guarantees is None else (*_names(guarantees), *required),
+        guarantees=None if guarantees is None else _names(guarantees),
         promises=required,
         profile=profile,
         without=_names(without),

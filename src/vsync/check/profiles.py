@@ -50,9 +50,9 @@ class CheckOptions:
     """What a caller wants to have checked.
 
     Attributes:
-        guarantees: The names of the only guarantees to check.
+        guarantees: The names of the only guarantees to check, besides `promises`.
         profile: A profile to use instead of the header's.
-        promises: Guarantees to check in addition to those of the profile. They are also required to be checked.
+        promises: Further guarantees to check. They are also required to be checked.
         without: Guarantees to leave out.
         complete: Whether the logs record every crash and leave, even if the header does not say so.
         ends_early: Whether any log may lack its last events, even if its header promises no end mark.

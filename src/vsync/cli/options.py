@@ -69,7 +69,7 @@ def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, als
     Raises InputError for an unknown name.
     """
     also, without = tuple(also), tuple(arguments.without or ())
-    only = None if only is None else (*only, *also)
+    only = None if only is None else tuple(only)
     selected([*(only or ()), *also, *without], None)
     return CheckOptions(
         guarantees=only,

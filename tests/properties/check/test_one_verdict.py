@@ -97,3 +97,11 @@ def test_a_minimised_trace_needs_no_option_to_be_violated(vsync, tmp_path, logs,
     found = {each.guarantee for each in check_file(small).violations}
     assert vsync.json["minimised"]["guarantee"] in found
     assert found.isdisjoint(options.split()[1::2] if "--without" in options else ())
+
+
+@pytest.mark.parametrize("header", [{}, {"guarantees": ["FIFO"]}])
+def test_a_required_guarantee_is_checked_beside_the_only_ones(vsync, tmp_path, header) -> None:
+    """The command and the function pass their options on as they get them."""
+    path = trace(CROSSED, str(tmp_path / "t.jsonl"), profile="fifo", **header)
+    assert check_file(path, ["FIFO"], require=["StrongTotalOrder"]).verdict == "violated: StrongTotalOrder"
+    assert vsync("check", path, "--guarantee", "FIFO", "--require", "StrongTotalOrder") == 1
