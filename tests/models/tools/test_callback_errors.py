@@ -1,6 +1,7 @@
 """A callback that lets a ``CancelledError`` out has failed, as with any other error."""
 
 import asyncio
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -92,3 +93,47 @@ async def test_a_joiner_that_is_cancelled_while_it_loads_is_cancelled(live: Live
     joiner.task.cancel()
     await asyncio.wait([joiner.task])
     assert joiner.task.cancelled()
+
+
+@alone
+async def test_a_caller_gets_one_reason_from_each_kind_of_callback(live: Live) -> None:
+    """It is that of earlier releases, since members remember the reasons of updates, and journals have them."""
+
+    async def later(request) -> None:
+        stray()
+
+    class Data:
+        update = read = staticmethod(stray)
+
+    def build(service: tools.Service) -> None:
+        service.entry(stray)
+        service.entry(later)
+        tools.coordinated(service, name="action")(stray)
+        tools.Replicated(service, "data", Data)
+
+    _, client = await services(live, build, 1)
+    item = tools.Item(client, "data")
+    for call in (*(partial(client.call, name) for name in ("stray", "later", "action")), item.update, item.read):
+        with pytest.raises(tools.EntryFailed, match=r"CancelledError\(\)"):
+            await call(0)
+
+
+@alone
+async def test_a_member_that_reads_its_own_replica_does_not_seem_to_be_cancelled(live: Live) -> None:
+    """No site has to know of ``CancelledError``: it becomes an error where the callback is called."""
+
+    class Data:
+        update = read = staticmethod(stray)
+
+    (member,), _ = await services(live, lambda service: tools.Replicated(service, "data", Data), 1)
+    with pytest.raises(RuntimeError, match="CancelledError"):
+        await member.tool.read(0)
+
+
+@alone
+async def test_the_cancellation_in_a_condition_reaches_the_task_that_waits_for_it(live: Live) -> None:
+    """``until`` raises what its condition raises, as if the task had evaluated that itself."""
+    (node,) = await live.start()
+    async with tools.Service(node, "s") as service:
+        with pytest.raises(asyncio.CancelledError):
+            await service.until(stray)

@@ -4,7 +4,9 @@ Many callbacks must finish before the next event. ``call_synchronously`` calls a
 has yet to be awaited: a lambda, a decorator or a callable object can hide an ``async`` function until then.
 
 A callback that awaits a cancelled task, or takes its result, raises ``CancelledError`` although nobody has cancelled
-the task that runs the callback. That is a failure like any other, and must not end that task silently.
+the task that runs the callback. That is a failure like any other, and must not end that task silently. So it becomes
+a ``StrayCancellation`` here, and ``except Exception`` is enough elsewhere: a plain function is called through ``call``,
+and what may wait runs inside ``stray_cancellation_as_error``.
 """
 
 from __future__ import annotations
@@ -21,11 +23,21 @@ from vsync.node.values.events import Refused, T
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-FAILURES: Final = (Exception, asyncio.CancelledError)
-"""What to catch around a plain function, during which no task can be cancelled."""
-
+_STRAY: Final = "a callback raised CancelledError, but its task was not cancelled: catch it there"
 _STARTED: Final = (asyncio.Future, concurrent.futures.Future)
 _COMMON: Final = frozenset((type(None), bool, int, float, str, bytes, tuple, list, dict))  # these are checked quickly
+
+
+class StrayCancellation(RuntimeError):
+    """Takes the place of the ``CancelledError`` of a callback, which is its ``__cause__``."""
+
+
+def call(function: Callable[..., T], *arguments: object) -> T:
+    """Call a function of the application. No task can be cancelled meanwhile, so each ``CancelledError`` is stray."""
+    try:
+        return function(*arguments)
+    except asyncio.CancelledError as error:
+        raise StrayCancellation(_STRAY) from error
 
 
 def synchronous(function: F, *, may_start_work: bool = False) -> F:
@@ -41,7 +53,7 @@ def call_synchronously(function: Callable[..., T], *arguments: object, may_start
 
     One whose result is not needed ``may_start_work``, and return the task or the future: that runs by itself.
     """
-    result = function(*arguments)
+    result = call(function, *arguments)
     if type(result) in _COMMON or (may_start_work and isinstance(result, _STARTED)):
         return result
     return finished(result)
@@ -59,7 +71,7 @@ def finished(result: T) -> T:
 
 @contextlib.contextmanager
 def stray_cancellation_as_error() -> Iterator[None]:
-    """Raise ``RuntimeError`` in place of a ``CancelledError``, unless this task is cancelled during the block."""
+    """Raise ``StrayCancellation`` in place of a ``CancelledError``, unless this task is cancelled during the block."""
     task = asyncio.current_task()
     assert task is not None
     before = task.cancelling()
@@ -68,6 +80,4 @@ def stray_cancellation_as_error() -> Iterator[None]:
     except asyncio.CancelledError as error:
         if task.cancelling() > before:
             raise
-        raise RuntimeError(
-            "a callback raised CancelledError, but its task was not cancelled: catch it there"
-        ) from error
+        raise StrayCancellation(_STRAY) from error

@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any, Literal, NamedTuple
 
 from vsync.node import Node
-from vsync.node.client.user_code import FAILURES, synchronous
+from vsync.node.client.user_code import synchronous
 from vsync.node.host.log import Log
 from vsync.tools.rpc.access import lets_pass
 from vsync.tools.rpc.background import in_background
@@ -57,7 +57,7 @@ async def filtering(node: Node, routine: Callable[[Arrival], object]) -> AsyncIt
     def passes(*fields: Any) -> bool:
         try:
             return lets_pass(routine, Arrival(*fields))
-        except FAILURES:
+        except Exception:
             Log(node.address).warning("a filter failed", traceback=traceback.format_exc())
             return False
 
