@@ -12,6 +12,7 @@ import pytest
 from rich.console import Console
 
 from support.effort import sample
+from vsync.cli.modelcheck.model_report import new_counts
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests
@@ -353,8 +354,10 @@ def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     wrong_pin, not_found = run_models(models, cores=1)
     assert wrong_pin.reasons == ("TLC found 4 distinct states, but 40 are pinned",)
     assert "the planted bug was not found" in not_found.reasons[0]
-    assert "NOT OK" in printed([wrong_pin])
-    assert "TLC found 4 distinct states, but 40 are pinned" in printed([wrong_pin])
+    assert (wrong_pin.has_new_counts, wrong_pin.is_wrong, not_found.is_wrong) == (True, False, True)
+    assert "TLC found 4 distinct states, but 40 are pinned" in new_counts([wrong_pin, not_found])
+    assert "NOT OK" in printed([not_found])
+    assert "the planted bug was not found" in printed([not_found])
 
 
 @pytest.mark.java

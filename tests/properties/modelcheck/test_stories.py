@@ -140,7 +140,8 @@ def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: C
     verdict, _, rest = words(vsync).partition(" Checked: ServiceProp Bounds: Process = {p1, p2, p3};")
     assert verdict.startswith("MCFlushService holds in all ")
     assert verdict.endswith("states, but never reaches a view change or a crash")
-    assert "No model has refuted the edit. The counts have changed for MCFlushService (TLC found" in rest
+    assert "Not as expected: TLC found" in rest
+    assert "No model has refuted the edit, but MCFlushService is not as expected." in rest
 
 
 @pytest.mark.java

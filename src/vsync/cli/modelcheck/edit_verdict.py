@@ -32,8 +32,11 @@ def sentence(results: Sequence[ModelResult], *, rejected: int = 0, not_compared:
     if rejected:
         return "No model has refuted the edit, but the code no longer matches the specification."
     unknown = f" The code was not compared with {', '.join(sorted(not_compared))}." if not_compared else ""
-    # A planted bug that is no longer found is more than a count: the edit may have weakened a property.
-    if bugs := [result for result in results if result.is_wrong and result.model.kind == "planted bug"]:
-        lost = f"{bugs[0].model.by} no longer finds the planted bug of {bugs[0].model.name}"
-        return f"No model has refuted the edit, but {lost}.{unknown}"
-    return f"No model has refuted the edit.{unknown}"
+    # Each of these is more than a count: the edit may have weakened a property, or disabled a step.
+    wrong = [result.model for result in results if result.is_wrong]
+    bugs = [model for model in wrong if model.kind == "planted bug"]
+    if bugs:
+        but = f", but {bugs[0].by} no longer finds the planted bug of {bugs[0].name}"
+    else:
+        but = f", but {wrong[0].name} is not as expected" if wrong else ""
+    return f"No model has refuted the edit{but}.{unknown}"
