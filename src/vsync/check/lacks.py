@@ -212,8 +212,10 @@ def _note_late_starts(
         # The earlier views and the multicast may also be in what rotation has removed, or be those of a member whose
         # log ends before all of them.
         lacks_member = not {*first[0].view.members} <= {span.log.name for span in spans}
-        is_explained = LATE_STARTS in header.configuration or (lacks_member and (ends or may_lack_logs(header)))
-        if not is_explained and any(compact.sender[m] == NOBODY for span in first for m in span.delivered[:1]):
+        unsent = (m for span in first for m in span.delivered[:1] if compact.sender[m] == NOBODY)
+        senders = {compact.reported_sender[m] for m in unsent}
+        are_removed = may_lack_logs(header) and senders.isdisjoint((None, *compact.logs))
+        if senders and not (LATE_STARTS in header.configuration or are_removed or (lacks_member and ends)):
             late += first
     for span in late:
         if 0 not in span.log.gaps:

@@ -225,6 +225,7 @@ def test_rotation_excuses_only_what_it_may_have_removed(tmp_path, sender, part, 
         ({"p 2:pq !b b": 3, "q 2:pq a b": 1}, []),
         ({"p 3:pqr !b b": 3, "q 2:pq a 3:pqr b": 1, "r 3:pqr b": 1}, []),
         ({"q 2:pq a !b b": 1}, ["missing-logs"]),
+        ({"q 2:q a !b b": 1}, []),
     ],
 )
 def test_a_whole_log_has_no_gap_because_rotation_has_removed_parts_of_another(parts, allow) -> None:
@@ -232,8 +233,18 @@ def test_a_whole_log_has_no_gap_because_rotation_has_removed_parts_of_another(pa
     for log, part in parts.items():
         rotated = {"rotated": {"log": log[0], "part": part}}
         path = Path(trace(log, f"{log[0]}.jsonl", run="r", marks_end=True, incomplete=True, configuration=rotated))
-        path.write_text(path.read_text() + json.dumps(end_mark()) + "\n")
+        path.write_text(path.read_text().replace('"a"', '"a", "sender": "p"') + json.dumps(end_mark()) + "\n")
     assert check_file(".", allow=allow).holds
+
+
+@pytest.mark.parametrize("is_rotated", [False, True])
+def test_logs_seem_to_begin_late_whether_or_not_they_are_rotated(is_rotated) -> None:
+    """That the node may remove old files makes the check no stricter."""
+    for log in "q 2:pqr a !b b 3:qr", "r 2:pqr b 3:qr":
+        part = {"incomplete": True, "configuration": {"rotated": {"log": log[0], "part": 1}}} if is_rotated else {}
+        path = Path(trace(log, f"{log[0]}.jsonl", run="r", marks_end=True, **part))
+        path.write_text(path.read_text() + json.dumps(end_mark()) + "\n")
+    assert check_file(".", allow=["missing-logs", "gaps"]).holds
 
 
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:

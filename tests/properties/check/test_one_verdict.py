@@ -60,9 +60,8 @@ def test_a_run_gets_one_verdict_as_a_file_a_folder_rotated_parts_and_events(even
     logs: dict[str, list[dict]] = {}
     for event in events:
         logs.setdefault(event.process, []).append(event_fields(event))
-    named = {getattr(e, "sender", None) for e in events}
-    named.update(name for e in events if isinstance(e, Installed) for name in e.view.members)
-    keeps_all = data.draw(st.booleans()) or not named <= {None, *logs}  # or else rotation may have removed a log
+    senders = {getattr(e, "sender", None) for e in events}
+    keeps_all = data.draw(st.booleans()) or not senders <= {None, *logs}  # or else rotation may have removed its log
     with tempfile.TemporaryDirectory() as scratch:
         top = Path(scratch)
         whole = check_file(write(top / "whole.jsonl", [*map(event_fields, events)]), complete=complete)
