@@ -7,6 +7,7 @@
 - Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them.
 """
 
+import glob
 import os
 from fnmatch import fnmatch
 from pathlib import Path
@@ -44,6 +45,18 @@ def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwar
             tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
             files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
     return sorted(files)
+
+
+def matching(pattern: str) -> list[Path]:
+    """Returns the sorted paths that match a pattern, such as `runs/**/*.jsonl`.
+
+    Raises:
+        InputError: If it leads through a folder that cannot be read.
+    """
+    for above in map(str, Path(pattern, "*" if pattern.endswith("**") else "").parents):
+        for folder in glob.glob(above + os.sep, recursive=True) if glob.has_magic(above) else ():
+            next(os.walk(Path(folder), onerror=_refuse), None)  # `glob` would skip it
+    return sorted(map(Path, glob.glob(pattern, recursive=True)))
 
 
 def _refuse(error: OSError) -> None:

@@ -22,7 +22,7 @@ from vsync.check.results import CheckResult
 from vsync.check.runs import LogFile, Run, folder_of, name_of, runs_among, surveyed, unconnected_note
 from vsync.check.wording import listed
 from vsync.errors import InputError
-from vsync.folders import files_below
+from vsync.folders import files_below, matching
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
     candidates_in,
@@ -130,17 +130,13 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
         else:
             problem += ": convert raw logs with `vsync import`"
     elif not path.exists() and glob.has_magic(word):
-        found = _matching(word)
+        found = [*filter(is_file_or_broken_link, matching(word))]
         problem = "no file matches this pattern"
     else:
         return [path]
     if not found:
         raise InputError(f"{word}: {problem}")
     return found
-
-
-def _matching(pattern: str) -> list[Path]:
-    return sorted(filter(is_file_or_broken_link, map(Path, glob.glob(pattern, recursive=True))))
 
 
 def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[CheckedTrace]:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from vsync.check import check_file
+from vsync.check.many_files import open_files
 from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.locate import module_folders
@@ -63,6 +64,17 @@ def test_an_unreadable_folder_is_an_error(tmp_path: Path, monkeypatch: pytest.Mo
     for search in (check_file, module_folders):
         with pytest.raises(InputError, match="second: cannot read this folder: Permission denied"):
             search(tmp_path)
+
+
+@pytest.mark.parametrize("pattern", ["**/*.jsonl", "**", "*/t*", "*/**/*.jsonl"])
+def test_a_pattern_skips_no_unreadable_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, pattern: str) -> None:
+    """It may have matches. A folder in which the pattern does not look is of no concern."""
+    _create(tmp_path, "first/t.jsonl", "second/t.jsonl")
+    _deny(monkeypatch, "second")
+    with pytest.raises(InputError, match="second: cannot read this folder"), open_files([f"{tmp_path}/{pattern}"]):
+        pass
+    with open_files([f"{tmp_path}/f*/{Path(pattern).name}"]) as files:
+        assert len(files) == 1
 
 
 def test_the_top_of_a_volume_can_be_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
