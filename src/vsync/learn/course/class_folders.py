@@ -194,11 +194,13 @@ def _add_together(roster: Roster, entries: list[_Entry], kind: Kind) -> None:
 
 def _are_rivals(entries: list[_Entry], parts: dict[str, Path], kind: Kind) -> bool:
     """Whether several uploads to Canvas are programs, and the grader could not choose among them."""
-    if sum(entry.platform == CANVAS and _rank(entry.path, entry.file, kind) < Rank.SOURCE for entry in entries) < 2:
+    own = (entry for entry in entries if entry.platform == CANVAS)
+    rivals = {entry.path for entry in own if _rank(entry.path, entry.file, kind) < Rank.SOURCE}
+    if len(rivals) < 2:
         return False
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         try:
-            unpack(parts, Path(scratch), kind)
+            unpack({name: path for name, path in parts.items() if path in rivals}, Path(scratch), kind)
         except BadSubmission as error:
             return isinstance(error, SeveralPrograms)
     return False

@@ -135,11 +135,11 @@ def _open_archive(top: Path, kind: Kind, copier: Copier) -> None:
     archives = [place for place in ranks if is_archive(top / place) and _LIBRARIES.isdisjoint(place.parts)]
     if len(archives) > 1:  # such as the code and a report
         archives = [place for place in archives if any(map(kind.accepts, names_in(top / place, kind)))]
-    if len(archives) > 1:
+    if len(archives) > 1 and [*ranks.values()].count(Rank.SOURCE) != 1:  # the only source file is a program too
         raise SeveralPrograms(f"there are programs in several archives ({_listed(archives)}): keep only one")
     own = {top / place for place, rank in ranks.items() if rank != Rank.STARTER}
-    for place in archives:
-        copier.extract(top / place, top, copier.origins[top / place], keep=own)
+    if len(archives) == 1:
+        copier.extract(top / archives[0], top, copier.origins[top / archives[0]], keep=own)
 
 
 def names_in(archive: Path, kind: Kind) -> list[str]:

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vsync.learn.course.class_folders import entries_of, read_class, unpack_class
-from vsync.learn.course.submissions import NODE, unpack
+from vsync.learn.course.submissions import NODE, SeveralPrograms, unpack
 
 
 @pytest.fixture(autouse=True)
@@ -42,6 +42,25 @@ def test_of_several_archives_the_one_with_a_program_is_opened():
     for name in ("code", "report"):
         shutil.make_archive(f"class/ada/{name}", "zip", name)
     assert graded_file() == "node.py in code.zip"
+
+
+def test_the_only_source_file_counts_beside_several_archives():
+    """It need not have the word, since it may add `_ok` to the type of any request."""
+    write("code/node.py")
+    for name in ("monday", "friday"):
+        shutil.make_archive(f"class/ada/{name}", "zip", "code")
+    with pytest.raises(SeveralPrograms, match="several archives"):
+        unpack(Path("class/ada"), Path("refused"), NODE)
+    Path("class/ada/mine.py").write_text("answer = kind + '_ok'")
+    assert graded_file() == "mine.py"
+
+
+def test_a_helper_on_canvas_takes_no_row_from_several_archives():
+    write("class/bo_8_4_node.py", "code/node.py")
+    for name in ("1_monday", "2_friday"):
+        shutil.make_archive(f"class/ada_7_{name}", "zip", "code")
+    Path("class/ada_7_3_plot.py").write_text("")
+    assert {"ada_7_1_monday.zip", "ada_7_2_friday.zip"} < {*read_class(Path("class"), NODE).submissions}
 
 
 def test_a_tar_file_may_be_uploaded_to_canvas_again():
