@@ -494,6 +494,48 @@ def test_a_lock_in_a_session_is_abandoned_if_an_exclusion_interrupts_an_enclosin
     assert outcomes == ["begun", tools.Abandoned if "exclusion" in ending else int]
 
 
+@pytest.mark.parametrize("cause", ["timeout", "outer lock", "outer election", "inner lock"])
+def test_a_lock_in_a_session_is_abandoned_only_if_the_lost_lease_is_what_ends_its_block(cause: str) -> None:
+    """A timeout during a partition is the block's own affair. A lost lease counts even if it is back before the end."""
+    outcomes = []
+
+    async def main(node: vsync.Node) -> None:
+        if node.number < 3:
+            locks = tools.Semaphores(service := tools.Service(node, "s"))
+            async with service:
+                if node.number == 1:
+                    await asyncio.sleep(1.5)
+                    (outcome,) = await asyncio.gather(locks.acquire("door"), return_exceptions=True)
+                    outcomes.append(type(outcome))
+                await service.serve()
+        locks = tools.Semaphores(tools.Client(node, "s", wait=True))
+        async with tools.Session(node) as session:
+            door = locks.hold("door", free_on_failure=False, session=session)
+            outer, inner = {
+                "timeout": (asyncio.timeout(4), door),
+                "outer lock": (locks.hold("gate"), door),
+                "outer election": (tools.Election(node, "e").lead(), door),
+                "inner lock": (door, locks.hold("gate")),
+            }[cause]
+            with contextlib.suppress(TimeoutError if cause == "timeout" else tools.LockLost):
+                async with outer, inner:
+                    try:
+                        await asyncio.Event().wait()
+                    finally:
+                        assert not node.has_majority
+                        await asyncio.sleep(5 if "outer" in cause else 0)
+            await asyncio.Event().wait()
+
+    async def partition(cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.cut(3)
+        await asyncio.sleep(3)
+        cluster.heal()
+
+    simulate(main, faults=partition, seconds=11)
+    assert outcomes == [int if cause == "timeout" else tools.Abandoned]
+
+
 @pytest.mark.parametrize("names_session", [False, True])
 def test_the_loss_of_an_enclosing_session_abandons_a_lock_of_another_owner(names_session: bool) -> None:
     """The lease lasts throughout."""

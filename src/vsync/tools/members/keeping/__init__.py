@@ -12,6 +12,7 @@ A process at a daemon can freeze while its node runs on. If the session has aske
 once the process has been silent for the timeout, and tells both sides (``vsync.node.server.memberships``).
 
 - ``keeper``: ``SessionKeeper``, which stays in the group, interrupts guarded blocks, and closes the session.
+- ``guards``: tells the code in a guarded block whether a loss is what interrupts it.
 - ``renewal``: what the next process asks, to find out whether the session still lasts.
 - ``unlogged``: notices that a service without a log has lost what the session held there.
 
