@@ -61,19 +61,19 @@ MISTAKES = {
         OwnWork.finish,
         "await self._member.doubts.settled()",
         "pass",
-        ["start(tools=['cohorts'])", "stop(0, rejections=True, before=[(3, 'cohorts.act', {'seconds': 1})])"],
+        ["start()", "stop(0, rejections=True)"],
     ),
     "a join overtakes the withdrawal of a successor": (
         tools.Migration.__init__,
         "before_joining.append(self._wait_for_withdrawal)",
         "before_joining.extend([])",
-        ["start()", "fail_to_migrate(mishap='gives up', after=0.02)"],
+        ["start()", "lose_the_successor(mishap='gives up', after=0.02)"],
     ),
     "a member without a sample answers for the time": (
         tools.Clock._has_the_time,
         "return self.error < math.inf or",
         "return True or",
-        ["start(clocks=True)", "fail_to_migrate(mishap='predecessor dies', after=0.02, slow=True)"],
+        ["start(clocks=True)", "lose_the_predecessor(after=0.02, slow=True)"],
     ),
 }
 

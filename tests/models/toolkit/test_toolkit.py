@@ -72,6 +72,8 @@ ranks = st.sampled_from([0, 0, 1, 2])  # the oldest member has the most duties
 services = st.sampled_from("aab")
 sometimes = st.sampled_from([False, False, True])
 mostly = st.sampled_from([False, True, True])
+usually = st.sampled_from([True, True, True, False])
+moments = st.sampled_from([0.005, 0.02, 0.035, 0.05])
 any_tool = st.sampled_from([name for name, tool in TOOLS.items() for _ in range(tool.weight)])
 few_tools = st.lists(any_tool, min_size=3, max_size=3)
 
@@ -90,7 +92,7 @@ class Toolkit(RuleBasedStateMachine):
         logs=sometimes,
         sessions=st.booleans(),
         filters=sometimes,
-        clocks=sometimes,
+        clocks=st.booleans(),
         daemons=sometimes,
         looks=mostly,
         variant=st.integers(0, 5),
@@ -119,20 +121,20 @@ class Toolkit(RuleBasedStateMachine):
 
     # -- Planned changes, which must harm nobody ------------------------------------------------
 
-    @fault_rule(program=st.integers(0, 5), rejections=mostly)
+    @fault_rule(program=st.integers(0, 5), rejections=usually)
     def stop(self, program, rejections=False, **calls):
         """A member drains and joins again, or a client exits and starts again."""
         self.call(**calls)
         self._restart(self.system.programs[program % len(self.system.programs)].life, rejections)
 
-    @fault_rule(service=services, rejections=mostly)
+    @fault_rule(service=services, rejections=usually)
     def restart_each(self, service="a", rejections=False, **calls):
         """Afterwards, all that the service knows has passed through a state transfer, and some of it through two."""
         self.call(**calls)
         for _ in NODES:
             self._restart(self._members(service)[0], rejections)
 
-    @fault_rule(service=services, rank=ranks, mishap=st.sampled_from([None, "twice", "twice"]), rejections=mostly)
+    @fault_rule(service=services, rank=ranks, mishap=st.sampled_from([None, "twice", "twice"]), rejections=usually)
     def migrate(self, service="a", rank=0, mishap=None, after=0, slow=False, rejections=False, before=(), **calls):
         """Another member leaves, and comes back as the successor of this one, which then joins again.
 
@@ -148,11 +150,12 @@ class Toolkit(RuleBasedStateMachine):
             program.may_start.clear()
             self.system.tell(other, Life.stop)
             assert self.system.wait_until(lambda: other.left < NEVER), f"{other} does not stop"
+            if rejections:
+                self._reject_updates_at(old)
             self.call(**calls)
             since, program.succeeds = self.history.now(), old
             program.load_seconds = BRIEF * slow
             program.may_start.set()
-            old.meets_rejections = rejections
             self.system.wait(0.001)
             new = program.life
             if slow:
@@ -171,14 +174,20 @@ class Toolkit(RuleBasedStateMachine):
 
     @fault_rule(
         service=services,
-        rank=st.sampled_from([0, *range(3), 0, 0]),
-        mishap=st.sampled_from([*["gives up", "predecessor dies"] * 2, "successor dies"]),
-        after=st.sampled_from([0.005, 0.02, 0.035, 0.05]),
+        rank=ranks,
+        mishap=st.sampled_from([*["gives up"] * 3, "successor dies"]),
+        after=moments,
         slow=st.booleans(),
     )
-    def fail_to_migrate(self, **arguments):
-        """A successor that gives up joins again at once, as an ordinary member."""
+    def lose_the_successor(self, **arguments):
+        """One that gives up joins again at once, as an ordinary member."""
         self.migrate(**arguments)
+        self._look()
+
+    @fault_rule(service=services, rank=st.sampled_from([0, 0, *range(3), 0]), after=moments, slow=usually)
+    def lose_the_predecessor(self, **arguments):
+        """Its successor has the rank from then on, even if it is not ready."""
+        self.migrate(mishap="predecessor dies", **arguments)
         self._look()
 
     @precondition(lambda self: not self.design.logs)  # a node has only one log for a service
@@ -281,9 +290,16 @@ class Toolkit(RuleBasedStateMachine):
 
     def _restart(self, life, rejections):
         with self.system.fault(f"{life} stops"):
-            life.meets_rejections = rejections
+            if rejections and life.serves:
+                self._reject_updates_at(life)
             self.system.tell(life, Life.stop)
         self._look()
+
+    def _reject_updates_at(self, member):
+        """Whatever the tools of the run are, the member has a request to answer."""
+        member.meets_rejections = True
+        self.system.programs[4].life.begin(self.system.tools[f"members of {member.serves}"], "delay_the_drain")
+        self.system.wait(0.02)
 
     def _look(self):
         for tool in self.system.tools.values():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import itertools
 from collections import defaultdict
@@ -38,14 +39,25 @@ class Membership(Tool):
             life.has_rejected.set()
             raise Mistake("on purpose")
 
+        async def linger(request):
+            with self.working(life, self.history.calls[request.body]):
+                await asyncio.sleep(0.25)
+                await life.prepare_to_answer()
+            return True
+
         if self.is_member(life):
             service.on_view(note)
+            service.entry(linger)
             service.entry(reject, requires="abcast", updates=True)
         return service
 
     def greet(self, life):
         if self.is_member(life) and life.service.me not in life.service.members:
             self.without_a_rank.append(life)
+
+    @rule(weight=0)
+    async def delay_the_drain(self, call, client):
+        return await client.ask("linger", call.id)
 
     @rule(weight=0)
     async def be_rejected(self, call, client):
@@ -59,6 +71,10 @@ class Membership(Tool):
 
     def check(self):
         assert not self.without_a_rank, f"{self.without_a_rank} begin their blocks without a rank"
+        for work in self.work():
+            life, call = work.life, work.call
+            if call.has_returned and life.began < call.began and not life.is_hit(call):
+                assert life.service.me not in call.result.failed, f"{work} is never answered"
         members = self.history.members(self.service)
         assert len({life.service.members for life in members}) == 1, f"{members} disagree on their ranks"
         for states in self.states.values():
