@@ -356,6 +356,19 @@ def test_a_false_postcondition_is_a_violation_unless_the_search_has_failed() -> 
     assert parsed(framed(failed, false, STATISTICS, FINISHED, exit_code=76)).verdict is TlcVerdict.EVALUATION_ERROR
 
 
+def test_a_failed_assertion_makes_its_postcondition_false() -> None:
+    """It is about no run, so it does not explain the run to another error either."""
+    failure = (2132, 0, 'The first argument of Assert evaluated to FALSE; the second argument was:\n"too few"')
+    place = "Evaluating postcondition Done at line 9, col 9 to line 9, col 13 of module Counter failed."
+    false = (2405, 1, f"{place}\n{framed(failure).stdout}")
+    result = parsed(framed(false, STATISTICS, FINISHED, exit_code=10))
+    assert (result.verdict, result.violated) == (TlcVerdict.POSTCONDITION, "Done")
+    assert result.message.endswith('"too few"')
+    failed = (2111, 1, "Evaluating invariant Small failed.")
+    assert parsed(framed(failed, false, STATISTICS, FINISHED, exit_code=76)).verdict is TlcVerdict.EVALUATION_ERROR
+    assert parsed(framed((2405, 1, place), STATISTICS, FINISHED, exit_code=10)).verdict is TlcVerdict.EVALUATION_ERROR
+
+
 @pytest.mark.java
 def test_a_postcondition_is_only_about_the_whole_search(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The check of the start must not get it: the bundled TLC would fail on it. The distributed mode would skip it."""
