@@ -1,5 +1,7 @@
 """`vsync models` and `vsync verify` do not exit with 0 if a part of their input was not used."""
 
+import errno
+import os
 import shutil
 from contextlib import nullcontext
 from pathlib import Path
@@ -306,6 +308,27 @@ def test_the_files_of_a_linked_folder_count(spec: Path, tmp_path: Path) -> None:
     assert [model.name for model in models] == [model.name for model in load_models(spec)]
     assert unlisted_configurations(models, project) == [project / "shared/more/Forgotten.cfg"]
     assert unread_edits(project, ()) == [project / "shared/more/VSTypes.tla"]
+
+
+def test_a_hidden_folder_counts_only_with_the_lists_that_it_shows(
+    spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Other programs keep such folders in a project. One may be unreadable, or a link to an installation of vsync."""
+    project = tmp_path / "project"
+    shutil.copytree(spec, project / ".models")
+    (project / ".venv").symlink_to(spec)
+    (project / ".cache").mkdir()
+    scandir = os.scandir
+
+    def denying(path: str) -> object:  # `chmod` does not keep root out
+        if str(path).rstrip(os.sep).endswith(".cache"):
+            raise PermissionError(errno.EACCES, "Permission denied", path)
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", denying)
+    assert {model.folder for model in load_models(project)} == {project / ".models"}
+    (project / "shown").symlink_to(".models")
+    assert len(load_models(project)) == len(load_models(spec))
 
 
 @pytest.mark.java

@@ -411,7 +411,9 @@ class _Catalog:
 
 def _lists_below(directory: Path) -> list[Path]:
     """Returns the lists of models in a directory. Those in a folder `checks` come after the models that they add to."""
-    lists = files_below(directory, LIST, hidden=True)  # a list states that its models are to be checked
+    # A list counts even in a hidden folder. Most of those belong to other programs, so there `rglob` does the search:
+    # it follows no link, and passes over what it cannot read.
+    lists = {file.parent.resolve(): file for file in (*files_below(directory, LIST), *directory.rglob(LIST))}.values()
     return sorted(lists, key=lambda file: ("checks" in file.relative_to(directory).parts, file))
 
 
