@@ -38,6 +38,7 @@ GOOD = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
         ("ALIAS Shown\nINVARIENT Other", "line 5: INVARIENT belongs to no section of the configuration: did you mean"),
         ("CHECK_DEADLOCK", "nothing follows CHECK_DEADLOCK"),
         ("CONSTANT Spare = 1 + 2", "+ belongs to no section"),
+        ("CONSTANT Spare = -1", "`Name <- Definition` for an expression"),
         ("TYPE Small", "a section TYPE, which TLC ignores"),
     ],
 )

@@ -22,7 +22,7 @@ CONFIGURATIONS = st.builds(
         {},
         optional={
             **dict.fromkeys(["Limit", "Cost(1, VIEW)", "Inner!Limit"], VALUES.map("= {}".format)),
-            **dict.fromkeys(["Step", "++", "(+)", "\\o"], WORDS.map("<- {}".format)),
+            **dict.fromkeys(["Step", "++", "(+)", "!!", "\\o"], WORDS.map("<- {}".format)),
             "Lease!Voters": WORDS.map("<- [Lease] {}".format),
         },
     ),

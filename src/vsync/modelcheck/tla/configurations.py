@@ -44,7 +44,7 @@ _STRAY: Final = ""
 """In place of the name of a section, for words that belong to none."""
 
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
-_OPERATOR: Final = r"\((?:[-+./]|\\X)\)|(?:(?!<-)[-+*/\\<>=~&|^%$#@:.])+"
+_OPERATOR: Final = r"!!|\((?:[-+./]|\\X)\)|(?:(?!<-)[-+*/\\<>=~&|^%$#@:.])+"
 _TOKEN: Final = re.compile(rf"{_STRING}|<-|\\?\w+|{_OPERATOR}|\S")
 _END_FOR_TLC: Final = re.compile(r'"(?:[^"\\\n]|\\[ntrf"\\])*"|(?P<stray>[";?`]|[^ -~\t\r\n])')
 """A string, or a character that TLC takes for the end of the file."""
@@ -173,7 +173,10 @@ def refuse_ignored_in(text: str, config: Path | str) -> None:
         if section.name == _STRAY:
             word = section.text.split()[0]
             near = difflib.get_close_matches(word.upper(), SECTIONS, n=1, cutoff=0.75)
-            usual = "open a section here, or under CONSTANTS write `Name = value` or `Name <- Definition`"
+            usual = (
+                "open a section here, or under CONSTANTS write `Name = value`, "
+                "or `Name <- Definition` for an expression such as -1 or <<1, 2>>"
+            )
             hint = f"did you mean {near[0]}?" if near else usual
             raise InputError(f"{place(section.start)}: {word} belongs to no section of the configuration: {hint}")
         if section.name in ("TYPE", "TYPE_CONSTRAINT"):
