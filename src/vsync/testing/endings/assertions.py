@@ -50,6 +50,8 @@ class TaskRecord:
     process: Process | None = None
     creator: Callable[[], asyncio.Task[Any] | None] = lambda: None
     handled: BaseException | None = None
+    results: tuple[BaseException, ...] = ()  # for a future of ``gather``: the failed assertions among its results
+    is_given_up: bool = False  # for such a future: whether the task that awaits it has been cancelled
     is_of_test: bool = False  # whether the test has started it, and may retrieve its error after its process has died
 
 
@@ -114,9 +116,14 @@ class Assertions:
         if id(error) in self._unretrieved:
             self._unretrieved[id(error)].group = group
 
-    def interrupted(self, task: asyncio.Task[Any]) -> None:
+    def interrupted(self, task: Any) -> None:
         """Record the assertions that a cancellation of this task may replace, unless they might have been caught."""
         process = record_of(task).process
+        awaited = record_of(task._fut_waiter) if task._fut_waiter else TaskRecord()
+        awaited.is_given_up = True
+        for each in awaited.results:  # it was about to get these
+            if self.counting(each, process) is not None:
+                self._unretrieved[id(each)] = _Unretrieved(each, process)
         for each in assertions_in_flight(task):
             error = self.counting(each, process)
             if error is not None and not self._may_be_caught(error, task):
