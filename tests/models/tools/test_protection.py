@@ -251,7 +251,10 @@ async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_le
 @pytest.mark.parametrize("before", ["", "sesame"])
 @cluster_test(worlds=("virtual",))
 async def test_a_check_is_added_member_by_member(live: Live, before: str) -> None:
-    """The service may have had the credentials, or have been open. Afterwards only the check lets anybody in."""
+    """The service may have had the credentials, or have been open. Afterwards only the check lets anybody in.
+
+    A member that has credentials warns if its group has none, since that may be a mistake of whoever created it.
+    """
 
     def build(service: Service) -> None:
         tools.check_joins(service, lambda process, credentials: credentials == "sesame")
@@ -266,6 +269,7 @@ async def test_a_check_is_added_member_by_member(live: Live, before: str) -> Non
         new = serving(old.node, build, credentials="sesame")
         await until(lambda new=new: new.is_open)
     assert len(new.members) == 3
+    assert live.caplog.text.count("the group has no credentials") == (0 if before else 3)
     for tool, credentials in (build, ""), (build, "guess"), (lambda service: None, before):
         with pytest.raises(vsync.WrongCredentials):
             await serving(nodes[0], tool, credentials=credentials).task
