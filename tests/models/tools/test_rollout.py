@@ -8,6 +8,7 @@ import vsync
 from support.node_clusters import Live, Log, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.testing import simulate
 from vsync.tools.rpc.envelopes import ENTRIES
 
 
@@ -259,3 +260,26 @@ async def test_a_joiner_lists_the_updating_entries_that_all_members_have(live: L
     assert all("deposit" in each for replies in lists for each in replies.bodies)
     await b.ask("deposit", 1)
     assert (a.tool, b.tool) == ([1], [1])
+
+
+def test_a_restarted_member_uses_a_known_entry_while_another_is_slow_to_load() -> None:
+    """Like a client, it needs only one answer."""
+
+    class Slow(Log):
+        seconds = 1
+
+        async def load(self, data: bytes) -> None:
+            await asyncio.sleep(self.seconds)
+
+    async def main(node) -> None:
+        service = tools.Service(node, "s", state=(state := Slow()))
+        service.entry(lambda request: "done", name="deposit", requires="abcast", updates=True)
+        start, state.seconds = {1: (0, 0), 2: (2, 1), 3: (2.3, 30)}[node.number]
+        await asyncio.sleep(start)
+        async with service:
+            replies[node.number] = await service.call("deposit")
+            await service.serve()
+
+    replies = {}
+    simulate(main, seconds=5)
+    assert replies == {1: "done", 2: "done"}
