@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 from datetime import timedelta
 from functools import partial
+from typing import TypedDict
 
 import msgspec
 import pytest
@@ -54,6 +55,18 @@ def unresolved(database, request: "Request[Unresolved]") -> str:  # noqa: F821
     return kind_of_body(database, request)
 
 
+class Sale(TypedDict):
+    count: int
+
+
+class Refund(TypedDict):
+    amount: int
+
+
+def undecodable(database, request: Request[Sale | Refund]) -> str:
+    return kind_of_body(database, request)
+
+
 def duck_typed(database, request: object) -> str:
     return kind_of_body(database, request)
 
@@ -66,12 +79,31 @@ def duck_typed(database, request: object) -> str:
         (Shop(), "Order"),
         (partial(Shop()), "Order"),
         (partial(unresolved, {}), "dict"),
+        (partial(undecodable, {}), "dict"),
         (partial(duck_typed, {}), "dict"),
     ],
 )
 def test_any_callable_gets_its_body_as_it_is_annotated(declare, handler, kind: str) -> None:
     """One that is no function is still accepted if its annotation is of no use."""
     assert call_once(lambda service: declare(service, name="e")(handler), Order(1)) == kind
+
+
+def test_an_update_that_is_no_function_gets_its_change_undecoded() -> None:
+    """Logs and older members have such changes, and each replica has to apply them alike."""
+
+    def echo(database, change: Sale) -> Sale:
+        return change
+
+    class Data:
+        def __init__(self) -> None:
+            self.update = partial(echo, {})
+
+    async def main(node):
+        item = tools.Replicated(service := Service(node, "s"), "sales", Data)
+        async with service:
+            return await item.update({"count": 1, "note": "kept"})
+
+    assert simulate(main, nodes=1).results[1] == {"count": 1, "note": "kept"}
 
 
 @pytest.mark.parametrize("by_gather", [False, True])
