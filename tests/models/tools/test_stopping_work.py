@@ -96,27 +96,38 @@ def test_it_runs_an_own_request_that_is_in_flight_at_the_stop(how: str, end: str
     assert credits == [1]
 
 
-def test_an_own_call_does_not_keep_it_through_a_partition() -> None:
+@pytest.mark.parametrize("seconds", [0.1, 10])
+@pytest.mark.parametrize("what", ["call", "send", "doubt"])
+def test_what_cannot_end_in_a_partition_does_not_keep_it(what: str, seconds: float) -> None:
+    """Whether it learns of the partition before it is stopped, or only while it waits."""
+
     async def main(node) -> None:
         service = Service(node, "s")
-        counter = tools.Counter(service, "n")
+        service.entry(lambda request: "noted", name="note", requires="abcast")
+        service.entry(reject, name="withdraw", requires="abcast", updates=True)
         async with service:
-            await asyncio.sleep(2.5)
-            adding = asyncio.create_task(counter.add())
-            await asyncio.sleep(10)
-            service.stop()
+            if node.number == 1:
+                await asyncio.sleep(2)
+                if what == "doubt":
+                    await service.send("withdraw")
+                    await service.until(lambda: not service._member.doubts.are_none())
+                clusters[0].cut(1)
+                if what != "doubt":
+                    tasks.append(asyncio.create_task(getattr(service, what)("note")))
+                await asyncio.sleep(seconds)
+                service.stop()
             await service.serve()
-        adding.cancel()
+        for task in tasks:
+            task.cancel()
         left.append(node.number)
 
     async def faults(cluster) -> None:
-        await asyncio.sleep(2)
-        cluster.cut(1)
-        await asyncio.sleep(15)
-        assert 1 in left
+        clusters.append(cluster)
+        await asyncio.sleep(seconds + 7)
+        assert left == [1]
 
-    left = []
-    simulate(main, faults=faults, seconds=18)
+    clusters, tasks, left = [], [], []
+    simulate(main, faults=faults, seconds=seconds + 8)
 
 
 @pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 20)])

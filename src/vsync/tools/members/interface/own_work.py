@@ -8,6 +8,9 @@
 
 Work is over only when its answer has been sent, and a doubt can hold that back (``divergence``).
 
+Without a majority, no request comes back and no doubt is settled. Then the member waits only for the requests without
+replies that it has sent since it was stopped: nobody would hear of their loss.
+
 ``life`` decides which work a member begins, and how long it waits for it.
 """
 
@@ -15,7 +18,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
@@ -39,7 +42,7 @@ class OwnWork:
         self.deferred: dict[Request, End] = {}
         self._member = member
         self._ignored = WeakSet[asyncio.Future[Any]]()
-        self._last_request = self._last_send = 0  # the numbers of its last own request, and last one without replies
+        self._last_request = self._last_send = 0  # the numbers of its last own request, and last send since the stop
         member.hooks.on_close.append(self._closed)
 
     # -- What it has begun ----------------------------------------------------------------------
@@ -68,20 +71,28 @@ class OwnWork:
     async def finish(self) -> None:
         """Wait until there is none, not only for what there is now. ``life`` sees to it that less and less begins."""
         while self._has_requests_in_flight() or self.running():
-            with contextlib.suppress(Excluded, Refused):  # it is gone, and so are its requests
-                await self._member.until(lambda: not self._has_requests_in_flight())
+            await self._until(lambda: not self._has_requests_in_flight())
             if running := self.running():
                 await asyncio.wait(running)
         if not replays_before("a drained member waits for its requests in flight and its answers"):
-            with contextlib.suppress(Excluded, Refused):
-                await self._member.doubts.settled()
+            are_settled = self._member.doubts.settled_so_far()
+            await self._until(lambda: are_settled() or not self._member.process.has_majority)
+
+    async def _until(self, is_over: Callable[[], bool]) -> None:
+        """Wait for a condition that the loss of the majority may make true, too."""
+        member = self._member
+        if is_over() or member.status.is_excluded:
+            return
+        with contextlib.suppress(Excluded, Refused), contextlib.ExitStack() as block:  # it is gone, and so is its work
+            if not replays_before("a drained member waits for its requests in flight and its answers"):
+                block.enter_context(member.process.watching_majority(member.waiters.wake))
+            await member.until(is_over)
 
     def _is_launched(self, request: Request) -> bool:
         is_tools = request.entry in self._member.entries.always_served
         return is_tools and request._seconds is None and request.sender == self._member.group.me
 
     def _has_requests_in_flight(self) -> bool:
-        """A send would be lost in silence. A call gets an error, so it does not keep a member through a partition."""
         member = self._member
         if not self._last_request or member.status.is_excluded:
             return False
@@ -94,7 +105,7 @@ class OwnWork:
         """Count a request of this process to its service. The tools' upkeep is no work."""
         if not ask.entry.startswith(OWN):
             self._last_request = ask.number
-            if not ask.wants_replies:
+            if not ask.wants_replies and self._member.life.is_stopping:
                 self._last_send = ask.number
 
     @contextlib.contextmanager
