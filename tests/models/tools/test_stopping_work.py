@@ -130,9 +130,9 @@ def test_what_cannot_end_in_a_partition_does_not_keep_it(what: str, seconds: flo
     simulate(main, faults=faults, seconds=seconds + 8)
 
 
-@pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 20)])
+@pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 5 + 20)])
 def test_a_drain_waits_for_the_programs_that_its_process_launches_meanwhile(limit: int | None, seconds: int) -> None:
-    """No other launcher could take them."""
+    """No other launcher could take them. They get the whole limit, too."""
 
     async def job(node, seconds: str) -> None:
         await asyncio.sleep(int(seconds))
@@ -149,6 +149,34 @@ def test_a_drain_waits_for_the_programs_that_its_process_launches_meanwhile(limi
         return round(now() - start)
 
     assert simulate(main, nodes=1, seconds=160).results == {1: seconds}
+
+
+def test_a_process_that_keeps_launching_does_not_keep_its_launcher() -> None:
+    """Its two workers take turns, so there is always a running program. Each one that starts also finishes."""
+
+    async def job(node) -> None:
+        steps.append("start")
+        await asyncio.sleep(2)
+        steps.append("end")
+
+    async def keep_launching(node, delay: int) -> None:
+        await asyncio.sleep(delay)
+        with contextlib.suppress(tools.CallFailed):
+            while True:
+                await (await tools.start_program(node, "job")).wait()
+
+    async def main(node) -> str:
+        async with asyncio.TaskGroup() as workers, tools.Launcher(node, {"job": job}, drain_seconds=None) as launcher:
+            for delay in (0, 1):
+                workers.create_task(keep_launching(node, delay))
+            await asyncio.sleep(3.5)
+            launcher.stop()
+            await launcher.serve()
+        return "left"
+
+    steps = []
+    assert simulate(main, nodes=1, seconds=15).results == {1: "left"}
+    assert steps.count("start") == steps.count("end")
 
 
 @pytest.mark.parametrize("seconds", [50, 130])

@@ -79,7 +79,7 @@ class Launcher(Service):
 
     Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
     ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones. It
-    still starts one for its own process if no other launcher can.
+    still starts one for its own process if no other launcher can; the end of its block waits as long again for those.
 
     Each command leads a session of the operating system. Stopping a running command stops all of that session on Linux,
     the command's process group on other Unix systems, and only the command itself on Windows.
