@@ -1,6 +1,8 @@
 """A callback that lets a ``CancelledError`` out has failed, as with any other error."""
 
 import asyncio
+import dataclasses
+import datetime
 from functools import partial
 from types import SimpleNamespace
 
@@ -137,3 +139,49 @@ async def test_the_cancellation_in_a_condition_reaches_the_task_that_waits_for_i
     async with tools.Service(node, "s") as service:
         with pytest.raises(asyncio.CancelledError):
             await service.until(stray)
+
+
+@dataclasses.dataclass
+class Undecodable:
+    __post_init__ = stray
+
+
+class Unencodable(datetime.tzinfo):
+    utcoffset = stray
+
+
+def decodes(request: tools.Request[Undecodable]) -> None:
+    pass
+
+
+def encodes(change) -> datetime.datetime:
+    return datetime.datetime(2000, 1, 1, tzinfo=Unencodable())
+
+
+class Decodes:
+    def update(self, change: Undecodable) -> None:
+        pass
+
+
+class Encodes:
+    update = staticmethod(encodes)
+
+
+@pytest.mark.parametrize("calls", [1, 3])
+@pytest.mark.parametrize("name", ["decodes", "encodes", "Decodes", "Encodes"])
+@alone
+async def test_a_service_continues_after_the_code_of_a_body_or_a_result(live: Live, name: str, calls: int) -> None:
+    """Decoding and encoding run code of the application too, for single calls as for batched ones."""
+
+    def build(service: tools.Service) -> None:
+        service.entry(lambda request: 1, name="one")
+        service.entry(decodes)
+        service.entry(lambda request: encodes(None), name="encodes")
+        for data in Decodes, Encodes:
+            tools.Replicated(service, data.__name__, data)
+
+    _, client = await services(live, build, 1)
+    call = partial(client.call, name) if name.islower() else tools.Item(client, name).update
+    errors = await asyncio.gather(*(call({}) for _ in range(calls)), return_exceptions=True)
+    assert all(isinstance(each, tools.EntryFailed) and "CancelledError" in str(each) for each in errors), errors
+    assert await client.call("one") == 1

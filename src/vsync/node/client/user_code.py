@@ -6,7 +6,8 @@ has yet to be awaited: a lambda, a decorator or a callable object can hide an ``
 A callback that awaits a cancelled task, or takes its result, raises ``CancelledError`` although nobody has cancelled
 the task that runs the callback. That is a failure like any other, and must not end that task silently. So it becomes
 a ``StrayCancellation`` here, and ``except Exception`` is enough elsewhere: a plain function is called through ``call``,
-and what may wait runs inside ``stray_cancellation_as_error``.
+and what may wait runs inside ``stray_cancellation_as_error``. Decoding and encoding count as such functions, since a
+``__post_init__`` or a property is code of the application too.
 """
 
 from __future__ import annotations
@@ -53,7 +54,10 @@ def call_synchronously(function: Callable[..., T], *arguments: object, may_start
 
     One whose result is not needed ``may_start_work``, and return the task or the future: that runs by itself.
     """
-    result = call(function, *arguments)
+    try:  # as in ``call``, which would double the time that this takes for each update
+        result = function(*arguments)
+    except asyncio.CancelledError as error:
+        raise StrayCancellation(_STRAY) from error
     if type(result) in _COMMON or (may_start_work and isinstance(result, _STARTED)):
         return result
     return finished(result)
