@@ -54,7 +54,7 @@ def call_synchronously(function: Callable[..., T], *arguments: object, may_start
 
     One whose result is not needed ``may_start_work``, and return the task or the future: that runs by itself.
     """
-    try:  # as in ``call``, which would double the time that this takes for each update
+    try:  # as in ``call``, to spare each update a function call
         result = function(*arguments)
     except asyncio.CancelledError as error:
         raise StrayCancellation(_STRAY) from error
