@@ -421,3 +421,17 @@ async def test_keys_expire_after_a_running_member_has_loaded_a_saved_state(live:
     await member.tool.put("later", 1, ttl=1)
     await asyncio.sleep(3)
     assert await member.tool.scan() == {}
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_lifetimes_are_counted_down_after_a_running_member_has_loaded_a_saved_state(live: Live) -> None:
+    """So that they can continue after a restart."""
+    (member,), _ = await services(live, lambda each: (tools.Map(each, "m", int), tools.Queue(each, "q", int)), 1)
+    keys, jobs = member.tool
+    member.load(member.save())
+    await keys.put("key", 1, ttl=3600)
+    await jobs.put(1, delay=3600)
+    await asyncio.sleep(5)
+    for countdown in (keys._hosted.data.countdown, jobs._hosted.data.countdown):
+        assert all(map(countdown.passed_ms, countdown.seconds))
+        assert countdown.seconds

@@ -71,8 +71,13 @@ def resume(deadlines: Deadlines, countdown: Countdown, seconds_min: float = 0) -
                 deadlines.begin(key, version, left)
 
 
-async def keep_recording(service: Service, countdown: Countdown, record: Callable[[int], Awaitable[object]]) -> None:
-    """While this member is the oldest, ``record`` the milliseconds that its clock counts. That calls ``advance``."""
+async def keep_recording(
+    service: Service, countdown: Callable[[], Countdown], record: Callable[[int], Awaitable[object]]
+) -> None:
+    """While this member is the oldest, ``record`` the milliseconds that its clock counts. That calls ``advance``.
+
+    ``countdown`` returns the present one, since loading a state replaces it.
+    """
     clock = service._member.share(ServiceClock)
     started = clock.now()
     recorded = started if service.group.view.rank == 0 else None
@@ -83,7 +88,7 @@ async def keep_recording(service: Service, countdown: Countdown, record: Callabl
         if recorded is None:  # the member before it may have recorded the time until now
             recorded = clock.now()
         interval = min(max((clock.counted - started) / 4, RECORD_SECONDS_MIN), RECORD_SECONDS_MAX)
-        if countdown.seconds and clock.counted - recorded >= interval:
+        if countdown().seconds and clock.counted - recorded >= interval:
             with contextlib.suppress(CallFailed, NotUpgraded):
                 await record(int((clock.counted - recorded) * 1000))
             # Not ``counted``: a lifetime that began while the update was in flight is counted from its arrival.

@@ -67,4 +67,4 @@ async def keep_counting_down(service: Service, hosted: Hosted[MapData], resume_t
             "pass resume_ttl=True to the Map of each member to let it continue, and otherwise False",
             item=hosted.name,
         )
-    await keep_recording(service, data.countdown, lambda ms: hosted.item.update(Expire([], ms)))
+    await keep_recording(service, lambda: hosted.data.countdown, lambda ms: hosted.item.update(Expire([], ms)))
