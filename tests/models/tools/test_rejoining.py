@@ -167,3 +167,20 @@ async def test_a_member_that_is_away_lists_and_frees_locks_in_a_session(live: Li
         locks.free("left")
         async with locks.hold("left") as token:
             assert locks.held() == {"left": [token]}
+
+
+@one_node
+async def test_a_member_that_is_away_frees_a_lock_in_the_last_statement_of_its_session(live: Live) -> None:
+    """The call is in the session in which it was made, although it is sent later."""
+    (old,), client = await services(live, build, 1)
+    async with old.node.spawn() as failing:
+        await tools.Semaphores(tools.Client(failing, "s")).acquire("left", free_on_failure=False)
+    *_, locks = build(service := tools.Service(client.node, "s", rejoin=True))
+    async with service:
+        async with tools.Session(client.node):
+            service._member.hooks.before_joining.append(asyncio.Event().wait)
+            exclude(client.node)
+            await until(lambda: service._member.status.is_away)
+            locks.free("left")
+        await asyncio.sleep(1)
+        await old.tool[2].acquire("left")
