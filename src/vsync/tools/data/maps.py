@@ -162,8 +162,9 @@ class Map(Generic[T]):
                 count while the service cannot complete a write. After a restart of the service, the count begins
                 again, unless the members have ``resume_ttl``.
             ephemeral: The key is deleted when this ``Session`` ends. True stands for one with a timeout of 10 seconds,
-                which lasts as long as the node. If that one is lost, ``vsync.run`` restarts the application.
-                If it restarts that for another reason, the key stays for the timeout, so that there is no gap.
+                which lasts as long as the node. If that one is lost, or the service begins a new era, ``vsync.run``
+                restarts the application. After any restart, a key that is not lost stays for the timeout, so that
+                there is no gap.
 
         Returns:
             The revision of this change.
