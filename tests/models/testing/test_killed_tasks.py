@@ -306,3 +306,61 @@ def test_a_coverage_tool_sees_no_return_without_its_call(tmp_path) -> None:
     finally:
         sys.settrace(earlier)
     assert depth == 0
+
+
+class Invalid(AssertionError):
+    pass
+
+
+class Policy:
+    retried = (KeyError, AssertionError)
+    other = (KeyError,)
+
+
+async def by_a_subclass() -> None:
+    try:
+        raise Invalid
+    except Invalid:
+        await asyncio.sleep(100)
+
+
+async def by_an_argument(errors=Policy.retried) -> None:
+    try:
+        raise Invalid
+    except errors:
+        await asyncio.sleep(100)
+
+
+async def by_an_attribute() -> None:
+    try:
+        raise Invalid
+    except Policy.retried:
+        await asyncio.sleep(100)
+
+
+async def as_a_group() -> None:
+    async def slow() -> None:
+        try:
+            await asyncio.sleep(100)
+        finally:
+            await asyncio.sleep(100)
+
+    with contextlib.suppress(ExceptionGroup):
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(slow())
+            tasks.create_task(by_an_argument(Policy.other))
+
+
+async def by_another_class() -> None:
+    with contextlib.suppress(Invalid, *Policy.other):
+        try:
+            raise AssertionError
+        finally:
+            await asyncio.sleep(100)
+
+
+@pytest.mark.parametrize("work", [by_a_subclass, by_an_argument, by_an_attribute, as_a_group, by_another_class])
+def test_a_handler_of_an_interrupted_assertion_counts_by_what_it_names(work, tmp_path) -> None:
+    """It need not say ``AssertionError``."""
+    with pytest.raises(AssertionError) if work is by_another_class else contextlib.nullcontext():
+        simulate_and_replay(lambda node: asyncio.gather(work()), tmp_path)

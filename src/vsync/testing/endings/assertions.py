@@ -14,13 +14,13 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from types import FrameType, TracebackType
 from typing import Any, Protocol
 
 from attrs import define
 
-from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, may_catch_assertion
+from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, may_catch, parts_of
 
 
 def is_pytest_failure(error: BaseException) -> bool:
@@ -103,7 +103,7 @@ class Assertions:
             error = self.counting(future._exception, process)
             owner = None if record_of(future).is_of_test else process
             if error is not None and not (process and process.is_killed and self._were_awaited(error)):
-                for part in _parts_of(error):
+                for part in parts_of(error):
                     self._unretrieved.pop(id(part), None)
                 self._unretrieved[id(error)] = _Unretrieved(error, owner, error.__traceback__)
 
@@ -164,15 +164,16 @@ class Assertions:
         """Fail the run for what this process has not retrieved, because it is dead; by default, for all."""
         for each in [*self._unretrieved.values()]:
             if process is None or each.process is process:
-                if each.was_raised_again or (each.group and self._may_be_caught(each.error, each.group._parent_task)):
+                as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [each.error])
+                if each.was_raised_again or (each.group and self._may_be_caught(as_group, each.group._parent_task)):
                     self.retrieved(each.error)
                 else:
                     self.fail(each.error, each.process)
 
     def _were_awaited(self, error: BaseException) -> bool:
         """The crash has cancelled the task that would have caught these."""
-        awaited = {id(part) for each in self._awaited for part in _parts_of(each)}
-        return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in _parts_of(error))
+        awaited = {id(part) for each in self._awaited for part in parts_of(each)}
+        return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in parts_of(error))
 
     def _may_be_caught(self, error: BaseException, task: Any) -> bool:
         raised_in, first = error.__traceback__, task
@@ -180,7 +181,7 @@ class Assertions:
             frames = frames_of(task)
             for frame in reversed(_down_to_application(frames)):
                 lines = {frame.f_lineno, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else None
-                if may_catch_assertion((frame, line) for line in lines or [frame.f_lineno]):
+                if may_catch(error, [(frame, line) for line in lines or [frame.f_lineno]]):
                     if not is_own(frame):  # the tool decides whether anybody learns of it
                         self._bound_for_tools[task] = error
                     if task is not first:
@@ -195,9 +196,3 @@ def _down_to_application(frames: list[FrameType]) -> list[FrameType]:
     """Return the application's frames, and those that have called the first of them. The others only clean up."""
     own = [*filter(is_own, frames)]
     return frames[: frames.index(own[0])] + own if own else frames[:1]
-
-
-def _parts_of(error: BaseException) -> Iterator[BaseException]:
-    yield error
-    for each in error.exceptions if isinstance(error, BaseExceptionGroup) else ():
-        yield from _parts_of(each)
