@@ -364,3 +364,15 @@ def test_a_handler_of_an_interrupted_assertion_counts_by_what_it_names(work, tmp
     """It need not say ``AssertionError``."""
     with pytest.raises(AssertionError) if work is by_another_class else contextlib.nullcontext():
         simulate_and_replay(lambda node: asyncio.gather(work()), tmp_path)
+
+
+@pytest.mark.parametrize("around", [lambda task: task, asyncio.shield])
+@pytest.mark.parametrize("is_task", [True, False])
+def test_a_loop_around_the_wait_for_a_cancelled_task_ends(around, is_task: bool, tmp_path) -> None:
+    """That fails at once too, without any call of the node."""
+
+    async def main(node) -> None:
+        awaited = asyncio.create_task(asyncio.sleep(100)) if is_task else asyncio.get_running_loop().create_future()
+        await stubborn(lambda: around(awaited))
+
+    simulate_and_replay(main, tmp_path)

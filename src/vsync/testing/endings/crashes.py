@@ -30,7 +30,7 @@ UNWINDING_ITERATIONS_MAX: Final = 100
 ITERATIONS_MAX: Final = 10_000
 """In how many iterations of the loop a dead process may run before each wait is cancelled. At twice that, it stops."""
 FAILED_CALLS_MAX: Final = 1000
-"""How many calls a task may make at its dead node, before each is a wait that is cancelled."""
+"""How many calls at its dead node, or waits for what has failed, a task may make before each is cancelled."""
 CANCELLATIONS_MAX: Final = 20
 """How many further cancellations a task may survive before it is parked."""
 
