@@ -376,3 +376,26 @@ def test_a_loop_around_the_wait_for_a_cancelled_task_ends(around, is_task: bool,
         await stubborn(lambda: around(awaited))
 
     simulate_and_replay(main, tmp_path)
+
+
+@pytest.mark.parametrize("is_cancelled", [True, False])
+@pytest.mark.parametrize("around", [lambda task: task, asyncio.gather, lambda task: asyncio.wait([task])])
+def test_an_assertion_counts_if_its_cleanup_waits_for_an_older_task(around, is_cancelled: bool) -> None:
+    """The program's own cancellation does not hide it, and neither does the end of the run."""
+
+    async def work() -> None:
+        helper = asyncio.create_task(asyncio.sleep(100))
+        try:
+            raise AssertionError("overdrawn")
+        finally:
+            await around(helper)
+
+    async def main(node) -> None:
+        task = asyncio.create_task(work())
+        await asyncio.sleep(0.1)
+        if is_cancelled:
+            task.cancel()
+        await asyncio.sleep(0.1)
+
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(main, nodes=1, on_trace=len)

@@ -63,6 +63,14 @@ def record_of(task: Any) -> TaskRecord:
     return record
 
 
+def note_handled_assertion() -> None:
+    """Note the assertion that the running task handles, if any, as it begins to wait for an existing future."""
+    handled = sys.exception()
+    task = asyncio.current_task() if handled is not None and asyncio._get_running_loop() else None
+    if task and handled is not None and is_failed_assertion(handled):
+        record_of(task).handled = handled
+
+
 def assertions_in_flight(task: asyncio.Task[Any]) -> list[BaseException]:
     """Return the failed assertions with which a task waits, at the end of a block or in a handler."""
     errors, handled = errors_leaving_blocks(task), record_of(task).handled
