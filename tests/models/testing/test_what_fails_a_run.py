@@ -495,3 +495,15 @@ def test_a_failed_assertion_that_nobody_sees_fails_the_run_and_its_replay(where)
     for run in (lambda: simulate(main, nodes=1, journal="journal"), lambda: replay(main, "journal")):
         with contextlib.nullcontext() if "caught" in where else pytest.raises(AssertionError, match="overdrawn"):
             run()
+
+
+def test_an_assertion_in_a_future_that_nobody_awaits_fails_the_run_and_its_replay() -> None:
+    """No task has ended with it."""
+
+    async def main(node) -> None:
+        asyncio.get_running_loop().create_future().set_exception(AssertionError("overdrawn"))
+        await asyncio.sleep(0.1)
+
+    for run in (lambda: simulate(main, nodes=1, journal="journal"), lambda: replay(main, "journal")):
+        with pytest.raises(AssertionError, match="overdrawn"):
+            run()
