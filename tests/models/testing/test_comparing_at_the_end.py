@@ -230,3 +230,32 @@ def test_the_order_of_a_pickled_dict_is_part_of_the_state():
                     await group.cbcast(node.number)
 
     assert "sort them when you save" in report_of(main, faults=0)
+
+
+def test_busy_members_that_apply_their_own_updates_early_only_get_a_warning():
+    """Their sets agree once all is delivered. Until then, each is ahead of what it has read."""
+
+    class Seen(set):
+        def save(self):
+            return json.dumps(sorted(self)).encode()
+
+        def load(self, data):
+            self.update(json.loads(data))
+
+    async def main(node):
+        async def send():
+            await asyncio.sleep(0.4)
+            for turn in range(100):
+                seen.add(number := 10 * turn + node.number)
+                await group.cbcast(number)
+                await asyncio.sleep(0.05)
+
+        async with node.join("g", state=(seen := Seen())) as group, asyncio.TaskGroup() as tasks:
+            tasks.create_task(send())
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    seen.add(event.body)
+                    await asyncio.sleep(0.03)
+
+    with pytest.warns(UserWarning, match="changes between events"):
+        search(main, **NO_FAULTS)

@@ -3,6 +3,9 @@
 A member has *finished* an event when it asks for the next one. Until then, nothing shows whether its handler is still
 waiting for something, or has left the loop, or has left it without applying the event. So an unfinished event fails a
 run only if both members have ended their ``join`` block with the same events. Otherwise it can only cause a warning.
+
+So can a difference in mid-stream, if the group's state has been seen to change between events. A sender that applies
+its own update early is ahead of what it has read, and may well agree with the others once all is delivered.
 """
 
 from __future__ import annotations
@@ -40,6 +43,11 @@ class Ending:
     has_left: bool = False
     is_resting: bool = True
 
+    @property
+    def has_changed_between_events(self) -> bool:
+        """Whether its state has been seen to do so."""
+        return any(step.before is not None for trail in self.trails.values() for step in trail.steps)
+
     def whole(self) -> Trail:
         """Return its trail in its last view, with the ``last`` step."""
         trail = self.trails[max(self.trails)]
@@ -62,11 +70,13 @@ class Meeting(NamedTuple):
 
 def last_meetings(endings: Iterable[Ending]) -> Iterator[Meeting]:
     """Yield the point at which each two members have to agree."""
+    endings = [*endings]
+    unsteady = {each.group for each in endings if each.has_changed_between_events}
     for one, other, view in _pairs(endings):
         are_done = (one.has_left and other.has_left) or (one.is_resting and other.is_resting)
         if are_done and (ends := _common_end(one, other)):
             yield Meeting(*ends, AT_REST)
-        elif ends := _last_meeting(one.trails[view], other.trails[view]):
+        elif one.group not in unsteady and (ends := _last_meeting(one.trails[view], other.trails[view])):
             yield Meeting(*ends, AT_LAST_MEETING)
 
 

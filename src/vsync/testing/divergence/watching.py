@@ -97,12 +97,18 @@ class Comparison:
         return [*last_meetings(member.ending() for member in self._survivors())]
 
     def doubt(self) -> str:
-        """Describe two members that differ after an event that is unfinished, if there are any."""
-        for one, other in doubts(member.ending(may_save=True) for member in self._survivors()):
+        """Describe two members whose difference need not be a failure, if there are any."""
+        endings = [member.ending(may_save=True) for member in self._survivors()]
+        for one, other in doubts(endings):
+            if any(each.has_changed_between_events and each.whole().group == one.group for each in endings):
+                question = "one is only ahead, since the state also changes between events"
+                remedy = "change it only where an event is read, or let the members come to rest"
+            else:
+                question = "both have applied their last event"
+                remedy = "let both go on reading, or end their join blocks there"
             return (
                 f"{one.process} and {other.process} have read the same events in {one.group!r} and have different "
-                "states, but search cannot tell whether both have applied their last event: to have that compared, "
-                "let both go on reading, or end their join blocks there"
+                f"states, but search cannot tell whether {question}: to have that compared, {remedy}"
             )
         return ""
 
