@@ -176,7 +176,7 @@ class _WatchedGroup(Group):
         self._is_over = is_over
         self._trails: dict[int, Trail] = {}  # by view
         self._has_left = self._was_excluded = False
-        self._simulated = PROCESS.get()  # None in a replay
+        self._simulated = PROCESS.get()  # a replay kills it too, once it ``is_over``
         self._last_step: Step | None = None  # the unfinished one with which it has left
         self._read_at = 0.0  # when it got the current event
         self._copies: Counter[object] = Counter()  # of each message in this view
@@ -198,7 +198,8 @@ class _WatchedGroup(Group):
     @property
     def has_failed(self) -> bool:
         """Whether its process was excluded or killed while it was a member. Its task may outlast that."""
-        return self._was_excluded or bool(self._simulated and self._simulated.is_killed and not self._has_left)
+        is_killed = bool(self._simulated and self._simulated.is_killed and not self._is_over())
+        return self._was_excluded or (is_killed and not self._has_left)
 
     async def note(self) -> None:
         """Record the state after the last event."""
