@@ -122,7 +122,7 @@ def search(
     elif unfinished:
         print(f"{name}: {unfinished}", file=sys.stderr)
     if not application.has_compared and at_end is None:
-        remedy = "give join a state= and read the group's events, or give search an at_end="
+        remedy = "give join a state= and read the group's events at two members, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
     if application.doubt:
         warnings.warn(application.doubt, stacklevel=2)
