@@ -130,6 +130,29 @@ def test_what_cannot_end_in_a_partition_does_not_keep_it(what: str, seconds: flo
     simulate(main, faults=faults, seconds=seconds + 8)
 
 
+def test_two_tasks_can_wait_for_the_same_request_in_flight() -> None:
+    """One has been serving in the background, and the other drains in answer to its cancellation."""
+
+    async def main(node) -> None:
+        service = Service(node, "s")
+        service.entry(lambda request: notes.append(node.number), name="note", requires="abcast")
+        async with service:
+            serving = asyncio.create_task(service.serve())
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(2 if node.number == 1 else None):
+                    try:
+                        await asyncio.Event().wait()
+                    finally:
+                        await service.send("note")
+                        service.stop()
+                        await service.serve()
+            await serving
+
+    notes = []
+    assert simulate(main, seconds=5).results == {1: None}
+    assert sorted(notes) == [1, 2, 3]
+
+
 @pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 5 + 20)])
 def test_a_drain_waits_for_the_programs_that_its_process_launches_meanwhile(limit: int | None, seconds: int) -> None:
     """No other launcher could take them. They get the whole limit, too."""

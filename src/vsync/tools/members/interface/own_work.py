@@ -19,6 +19,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
@@ -85,7 +86,8 @@ class OwnWork:
             return
         with contextlib.suppress(Excluded, Refused), contextlib.ExitStack() as block:  # it is gone, and so is its work
             if not replays_before("a drained member waits for its requests in flight and its answers"):
-                block.enter_context(member.process.watching_majority(member.waiters.wake))
+                wake = partial(member.waiters.wake)  # a watcher of its own, since two tasks may be waiting
+                block.enter_context(member.process.watching_majority(wake))
             await member.until(is_over)
 
     def _is_launched(self, request: Request) -> bool:
