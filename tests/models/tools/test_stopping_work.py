@@ -153,9 +153,9 @@ def test_two_tasks_can_wait_for_the_same_request_in_flight() -> None:
     assert sorted(notes) == [1, 2, 3]
 
 
-@pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 5 + 20)])
+@pytest.mark.parametrize(("limit", "seconds"), [(None, 150), (20, 20)])
 def test_a_drain_waits_for_the_programs_that_its_process_launches_meanwhile(limit: int | None, seconds: int) -> None:
-    """No other launcher could take them. They get the whole limit, too."""
+    """No other launcher could take them. The limit is for all programs together."""
 
     async def job(node, seconds: str) -> None:
         await asyncio.sleep(int(seconds))

@@ -79,7 +79,7 @@ class Launcher(Service):
 
     Use it as any ``Service``. Its programs end with its block; commands survive a launcher that is killed. After
     ``stop``, it leaves new programs to the other launchers, and ``serve`` waits for the launched ones. It
-    still starts one for its own process if no other launcher can; the end of its block waits as long again for those.
+    still starts one for its own process if no other launcher can; the end of its block waits for those.
 
     Each command leads a session of the operating system. Stopping a running command stops all of that session on Linux,
     the command's process group on other Unix systems, and only the command itself on Windows.
@@ -91,7 +91,7 @@ class Launcher(Service):
             that has further parameters, or to a command that has ``...`` in their place.
         always: The programs that start with the launcher, and are restarted with backoff whenever they fail.
         limit: The most programs that run for ``launch`` at a time.
-        drain_seconds: How long ``serve`` waits for the launched programs after ``stop``. With None it waits without
+        drain_seconds: How long it waits in all for the launched programs after ``stop``. With None it waits without
             limit, which suits jobs, but not a server that never ends.
 
     Attributes:
