@@ -79,7 +79,7 @@ def for_the_gate(directory: Path | None = None) -> Iterator[Work]:
 
 
 def for_a_release(directory: Path | None = None) -> Iterator[Work]:
-    """Find the deferred models."""
+    """Find all models without a result: the deferred ones, and those whose verdict was not the expected one."""
     directory = directory or spec_directory()
     selection = Selection(directory, load_models(directory))
 
@@ -89,9 +89,9 @@ def for_a_release(directory: Path | None = None) -> Iterator[Work]:
         else:
             command("models", "--changed", "--pin", "--resume", *_where(directory))()
 
-    if selection.deferred:
-        seconds = sum(map(selection.ranking.seconds, selection.deferred))
-        yield Work(parts=tuple(model.name for model in selection.deferred), seconds=seconds, run=check, advice=ADVICE)
+    if models := [*selection.affected, *selection.deferred]:
+        seconds = sum(map(selection.ranking.seconds, models))
+        yield Work(parts=tuple(model.name for model in models), seconds=seconds, run=check, advice=ADVICE)
 
 
 def _update_deferred(path: Path, entries: dict[str, dict[str, str]] | dict[str, None]) -> None:

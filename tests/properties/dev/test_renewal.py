@@ -172,6 +172,18 @@ def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path:
     assert states() == [3, 3]
 
 
+@pytest.mark.java
+def test_a_deferred_model_that_refutes_the_edit_fails_the_gate(tmp_path: Path) -> None:
+    """It is no longer a model that merely waits for its check."""
+    gate = Record(name="gate", examine=lambda: model_results.for_the_gate(tmp_path))
+    release = Record(name="release", examine=lambda: model_results.for_a_release(tmp_path), sources=(gate,))
+    clocks(tmp_path, 5)
+    (tmp_path / "Slow.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Small\n")
+    (tmp_path / "Quick.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Any\n")
+    assert not renew([gate, release])
+    assert [work.parts for work in gate.examine()] == [("Slow",)]
+
+
 def test_a_second_run_defers_no_model_that_the_first_has_chosen() -> None:
     """Otherwise a slow model that has refuted an edit would be deferred when the script is simply repeated."""
     known = load_models(spec_directory())

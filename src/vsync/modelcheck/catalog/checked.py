@@ -55,20 +55,24 @@ class CheckedModels:
         """Records the counts and the digest of a result if it is as expected, apart from the counts.
 
         It records both or neither. New counts beside the old digest would fail the model once an edit is undone.
+        Any verdict ends a model's deferral, so that a wrong one fails the gate.
         """
         # A distributed run has no watches. It is used only for a model that is known to reach its cases.
         reaches = () if result.distributed else result.model.reaches
         uncounted = attrs.evolve(result.model, states=None, depth=None, reaches=reaches)
-        if result.tlc is None or differences_from(uncounted, result.tlc) or result.missed:
+        if result.tlc is None:
             return
         name = result.model.name
         if model_digests([result.model], self._library)[name] != self.digests[name]:
             return  # it was edited before its turn, so TLC has seen another text
+        if self._results and result.has_verdict:
+            results.update_results(self._results, results.DEFERRED, {name: None})
+        if differences_from(uncounted, result.tlc) or result.missed:
+            return
         self.pinned += update_pins([result])
         if self._results:
             digest = {name: {"digest": self.digests[name]}}
             self.renewed += results.update_results(self._results, results.MODELS, digest)
-            results.update_results(self._results, results.DEFERRED, {name: None})
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})
         elif (path := self._directory / FILE).exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}):
