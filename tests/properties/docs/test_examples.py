@@ -72,10 +72,9 @@ def test_the_replay_tutorial_blames_the_node_and_the_lines_that_its_output_shows
     """`test_a_page_runs` ties that output to a real run."""
     (tutorial,) = [page for page in TUTORIALS if page.path.stem == "replay"]
     output, prose = "".join(block.text for block in tutorial.blocks), " ".join(tutorial.prose.lower().split())
-    first, second = re.findall(r'n(\d) calls stock.put\("sold", 1\) at service', output)
+    [(second, first)] = re.findall(r'n(\d) delivers stock.put\("sold", 1\) from n(\d)', output)
     read, write = re.findall(rf"n{second} calls stock\..*\(shop.py:(\d+)\)", output)
     for claim in (
-        f"node {first} wrote 1, and then node {second} wrote 1 again",
         f"node {second} started first",
         f"node {second} reads the count in line {read}, then waits for the lock, and writes in line {write}",
         f"node {first} sold a ticket, so node {second} wrote",
