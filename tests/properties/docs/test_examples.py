@@ -9,8 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from support.lessons import ALL
 from support.page_runner import matches
 from support.pages import Example, Page, manual
+from support.paths import ROOT
+from vsync.learn.rules import Rule
 
 NOT_RUN = {
     "README.md": 1,
@@ -58,6 +61,17 @@ def test_a_tutorial_is_true_for_a_reader_who_repeats_each_step(
         again = dataclasses.replace(block, comment="exit codes: 0 1") if "next time, grade it" in block.text else block
         blocks += [block, again] if is_repeated else [block]
     run(Example(example.name, blocks))
+
+
+@pytest.mark.main
+def test_pages_and_lessons_quote_the_present_rules() -> None:
+    """Running the pages is left to the gate, but plain `pytest` has to name a quotation that an edit has outdated."""
+    for page in manual():
+        for block in page.blocks:
+            if path := block.directives.get("excerpt"):
+                assert block.text in (ROOT / path).read_text(encoding="utf-8"), f"{page} no longer quotes {path}"
+    for step in (step for lesson in ALL for step in lesson.steps if "rule" in step.keys):
+        Rule.of(step)  # it refuses a quoted line that the definition lacks
 
 
 def test_no_tutorial_hides_who_does_what() -> None:
