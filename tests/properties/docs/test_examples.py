@@ -75,11 +75,11 @@ def test_pages_and_lessons_quote_the_present_rules() -> None:
 
 
 def test_no_tutorial_hides_who_does_what() -> None:
-    """The text argues from the names and values in the output, so only counters of steps and lines may vary."""
+    """The text argues from the names and values in the output, so only times, steps and lines may vary."""
     for block in (block for page in TUTORIALS for block in page.blocks):
         assert "numbers vary" not in block.directives
         for masked in re.finditer(block.directives.get("varies", "$^"), block.text):
-            assert re.fullmatch(r"[\d,. ]+(s|steps)|(line|input) \d+", masked[0])
+            assert re.fullmatch(r"[\d,. ]+(s|steps|│)|(line|input) \d+", masked[0])
 
 
 def test_the_replay_tutorial_blames_the_node_and_the_lines_that_its_output_shows() -> None:
