@@ -223,7 +223,8 @@ class PageRunner:
 
     def _run_commands(self, block: Block) -> None:
         commands, directives = list(block.commands()), block.directives
-        assert directives.keys() <= {"exit codes", "numbers vary", "varies", "needs"}, f"unknown: {block.comment}"
+        known = {"exit codes", "numbers vary", "varies", "needs"}
+        assert directives.keys() <= known, f"unknown directive: {block.comment}"
         if "needs" in directives:
             assert directives["needs"] == "Apalache"
             try:

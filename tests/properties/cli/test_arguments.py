@@ -41,7 +41,8 @@ def test_version_succeeds(vsync: CommandLine) -> None:
 def test_the_first_screen_has_the_four_uses_in_the_order_of_the_readme(vsync: CommandLine) -> None:
     vsync("--help")
     listed = [line.split()[0] for line in vsync.out.splitlines()[:24] if line.startswith("  ")]
-    uses = re.findall(r"\| `vsync (\w+)", (ROOT / "README.md").read_text(encoding="utf-8"))
+    first_screen = (ROOT / "README.md").read_text(encoding="utf-8").partition("\n## ")[0]
+    uses = re.findall(r"\| `vsync (\w+)", first_screen)
     assert len(uses) == 4
     assert [name for name in listed if name in (*uses, *GROUPS["Run a cluster"])] == uses
 
