@@ -79,6 +79,7 @@ CALLS = {
     "add": lambda node: in_service(node, lambda s: tools.Counter(s, "c"), lambda c: c.add(1)),
     "take": lambda node: in_service(node, lambda s: tools.Queue(s, "q"), lambda q: enter(q.take())),
     "hold": lambda node: in_service(node, tools.Semaphores, lambda locks: enter(locks.hold("l"))),
+    "set": lambda node: in_service(node, lambda s: tools.Configuration(s, "c", int, 0), lambda c: c.set(1)),
     "serve": lambda node: in_service(node, lambda s: s, lambda s: s.serve()),
     "enter": lambda node: stubborn(lambda: paced(enter(tools.Service(node, "s")))),
     "session": lambda node: stubborn(lambda: paced(enter(tools.Session(node)))),
