@@ -400,3 +400,14 @@ def test_an_assertion_counts_if_its_cleanup_waits_for_an_older_task(around, is_c
 
     with pytest.raises(AssertionError, match="overdrawn"):
         simulate(main, nodes=1, on_trace=len)
+
+
+def test_a_parked_task_is_not_blamed_for_its_open_block(caplog, capsys) -> None:
+    """The program has entered the block in the right task."""
+
+    async def main(node) -> None:
+        async with tools.Service(node, "s"):
+            await stubborn(lambda: asyncio.sleep(0.3))
+
+    simulate(main, nodes=1, seconds=1, on_trace=len)
+    assert "has entered a block" not in caplog.text + capsys.readouterr().err
