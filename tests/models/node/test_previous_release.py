@@ -12,7 +12,7 @@ from models.node.v0_1_0_2 import shop
 from models.node.v0_3_0 import tickets
 from models.node.v0_7_0 import plant
 from support.node_clusters import Live, Log, Member, cluster_test, until
-from support.previous_release import command_of_previous_release
+from support.previous_release import command_of_previous_release, release_commits
 from vsync.node.net.peers import Peers
 from vsync.testing import replay, simulate
 from vsync.testing.local import PYTHON, LocalCluster
@@ -98,9 +98,10 @@ def test_a_cluster_of_0_3_0_is_upgraded_node_by_node_under_load(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.sockets
-def test_a_service_of_0_7_0_with_all_tools_is_upgraded_member_by_member_under_load(tmp_path):
+@pytest.mark.parametrize("release", ["0.7.0", list(release_commits())[-1]])
+def test_a_service_with_all_tools_is_upgraded_member_by_member_under_load(tmp_path, release):
     """A new member is also stopped beside old ones, and beside new ones. It cuts off no payment."""
-    old, new = command_of_previous_release(tmp_path, plant.__file__, "0.7.0"), [*PYTHON, plant.__file__]
+    old, new = command_of_previous_release(tmp_path, plant.__file__, release), [*PYTHON, plant.__file__]
     seen = defaultdict(list)
 
     async def read(cluster):
@@ -129,7 +130,8 @@ def test_a_service_of_0_7_0_with_all_tools_is_upgraded_member_by_member_under_lo
 
     async def run():
         stops = []
-        async with LocalCluster((), 3, directory=f"{tmp_path}/{{number}}") as cluster, asyncio.timeout(400):
+        settings = {"directory": f"{tmp_path}/{{number}}", "failure_seconds": "10", "lease_seconds": "8"}
+        async with LocalCluster((), 3, **settings) as cluster, asyncio.timeout(400):
             cluster.commands = dict.fromkeys(cluster.addresses, old)
             await cluster.start()
             await each_works(cluster, {1, 2, 3})
