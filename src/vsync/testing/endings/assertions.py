@@ -20,7 +20,7 @@ from typing import Any, Protocol
 
 from attrs import define
 
-from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, may_catch, parts_of
+from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, line_of_block, may_catch, parts_of
 
 
 def is_pytest_failure(error: BaseException) -> bool:
@@ -172,8 +172,7 @@ class Assertions:
         """Fail the run for what this process has not retrieved, because it is dead; by default, for all."""
         for each in [*self._unretrieved.values()]:
             if process is None or each.process is process:
-                as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [each.error])
-                if each.was_raised_again or (each.group and self._may_be_caught(as_group, each.group._parent_task)):
+                if each.was_raised_again or (each.group and self._may_be_caught_after(each.group, each.error)):
                     self.retrieved(each.error)
                 else:
                     self.fail(each.error, each.process)
@@ -183,13 +182,18 @@ class Assertions:
         awaited = {id(part) for each in self._awaited for part in parts_of(each)}
         return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in parts_of(error))
 
-    def _may_be_caught(self, error: BaseException, task: Any) -> bool:
+    def _may_be_caught_after(self, group: Any, error: BaseException) -> bool:
+        """A task group raises the error of a child at the end of its block, so no handler inside that block counts."""
+        as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [error])
+        return self._may_be_caught(as_group, group._parent_task, group)
+
+    def _may_be_caught(self, error: BaseException, task: Any, group: object = None) -> bool:
         raised_in, first = error.__traceback__, task
         while task is not None:
             frames = frames_of(task)
-            for frame in reversed(_down_to_application(frames)):
-                lines = {frame.f_lineno, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else None
-                if may_catch(error, [(frame, line) for line in lines or [frame.f_lineno]]):
+            for frame, line in reversed(_places_outside(group, _down_to_application(frames))):
+                lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
+                if may_catch(error, [(frame, each) for each in lines]):
                     if not is_own(frame):  # the tool decides whether anybody learns of it
                         self._bound_for_tools[task] = error
                     if task is not first:
@@ -198,6 +202,17 @@ class Assertions:
             is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
             task = record_of(task).creator() if is_awaited else None
         return False
+
+
+def _places_outside(group: object, frames: list[FrameType]) -> list[tuple[FrameType, int]]:
+    """Return the frames with their lines, down to the one that has the block of this task group, if any."""
+    places = []
+    for frame in frames:
+        line = line_of_block(frame, group) if group else None
+        places.append((frame, line or frame.f_lineno))
+        if line:
+            break
+    return places
 
 
 def _down_to_application(frames: list[FrameType]) -> list[FrameType]:
