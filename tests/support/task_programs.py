@@ -241,9 +241,11 @@ class Diary:
     @contextlib.contextmanager
     def task(self, role: str):
         if role in ("background", "send", "ask"):
-            _HANDLERS.set((_Handler(),) if role == "ask" else ())  # the caller gets the error as a reply
+            _HANDLERS.set(())
         try:
-            yield
+            # The caller gets the error as a reply, but not that of a task which outlasts the entry.
+            with self.handler() if role == "ask" else contextlib.nullcontext():
+                yield
         except Exception as error:
             if role != "in group":  # which raises it at the end of its block
                 self._note(error, _Fate("retrieved" if role == "ask" else "ended"))
