@@ -11,12 +11,12 @@ import math
 import shutil
 import sqlite3
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
 from vsync.node.storage import database, disk_space
-from vsync.node.storage.disk_space import DiskSpace
+from vsync.node.storage.disk_space import DiskSpace, SimulatedDisk
 from vsync.testing.virtual_disk import disk_full_error
 
 FULL, HEALTHY = "full", "0"
@@ -33,7 +33,7 @@ def set_disk(directory: Path, state: str) -> None:
 
 def install(directory: Path) -> None:
     """Let the disk of this process follow ``set_disk``. It takes the place of a simulated one."""
-    disk = _FaultyDisk(directory)
+    disk: SimulatedDisk = _FaultyDisk(directory)
     for module in (database, disk_space):
         vars(module)["simulated_disk"] = lambda: disk
 
@@ -45,6 +45,12 @@ class _FaultyDisk:
     def space(self) -> DiskSpace:
         usage = shutil.disk_usage(self._directory)
         return DiskSpace(usage.total, 0 if self._state() == FULL else usage.free)
+
+    def close_files_of_dead(self) -> None:
+        """The operating system does that for real processes."""
+
+    def opened(self, close: Callable[[], object]) -> None:
+        """Nobody else has to close the file."""
 
     def check_room(self, database: Path, size: int) -> None:
         self._write()
