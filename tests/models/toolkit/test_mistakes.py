@@ -59,8 +59,8 @@ MISTAKES = {
     ),
     "a member leaves while it holds its last answer back": (
         OwnWork.finish,
-        "await self._member.doubts.settled()",
-        "pass",
+        "self._member.doubts.settled_so_far()",
+        "lambda: True",
         ["start()", "stop(0, rejections=True)"],
     ),
     "a join overtakes the withdrawal of a successor": (

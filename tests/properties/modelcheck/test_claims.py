@@ -216,7 +216,7 @@ def test_a_violation_on_the_way_to_a_case_refutes_the_guarantees(tmp_path: Path)
 def test_an_edit_that_hides_a_planted_bug_has_changed_more_than_counts(tmp_path: Path) -> None:
     """Here it has weakened the invariant."""
     bug = checked(tmp_path, "Spec INVARIANT Inv", "Inv == i = i", kind="planted bug", verdict="violated", by="Inv")
-    assert "Inv no longer finds" in edit_verdict.sentence([bug], problems=1, rejected=0, not_compared=())
+    assert "Inv no longer finds" in edit_verdict.sentence([bug], rejected=0, not_compared=())
 
 
 @pytest.mark.java

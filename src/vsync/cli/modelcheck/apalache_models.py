@@ -71,6 +71,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         find_apalache()
     except EngineMissing as missing:
         terminal.say(f"{missing}.", "yellow")
+        for name in arguments.name:
+            refuse_removed(name)
         models = selected(_to_list(path)) if arguments.json else []
         results = [SymbolicResult(model=model, not_run=str(missing)) for model in models]
         return Outcome(exit=Exit.NOT_CHECKED, fields=_fields(results, [], arguments), error=str(missing))
