@@ -63,16 +63,21 @@ class Deployment(deployment.Deployment):
 
     def wait_until(self, is_so, poll_seconds=0.05):
         """Return whether the condition has come true in time."""
+        limit = self.history.now() + PATIENCE_SECONDS
+
+        def is_over():
+            return is_so() or self.history.now() >= limit
 
         async def poll(cluster):
-            limit = self.history.now() + PATIENCE_SECONDS
-            while not is_so() and self.history.now() < limit:
+            while not is_over():
                 await asyncio.sleep(poll_seconds)
 
-        with contextlib.suppress(ExceptionGroup):  # `wait` raises the error that is inside
-            self.do(poll)
-        self.wait(0)
-        return is_so()
+        while True:
+            with contextlib.suppress(ExceptionGroup):  # `wait` raises the error that is inside
+                self.do(poll)
+            self.wait(0)
+            if is_over():  # other tasks have run since the poll
+                return is_so()
 
     # -- Faults ---------------------------------------------------------------------------------
 

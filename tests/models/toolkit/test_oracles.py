@@ -1,4 +1,4 @@
-"""A fault excuses only the calls that it has touched. Each test changes the history of a correct run."""
+"""The model accuses no correct run, and a fault excuses only the calls that it has touched."""
 
 from __future__ import annotations
 
@@ -49,3 +49,13 @@ def test_a_fault_does_not_excuse_the_order_of_actions(models, monkeypatch):
     monkeypatch.setattr(models["scheduler"].work()[-1].call, "seen", [0])
     with pytest.raises(AssertionError, match="overtakes"):
         models["scheduler"].check()
+
+
+def test_a_wait_goes_on_if_its_condition_has_held_only_for_a_moment():
+    """A call that has ended may begin others in the same instant. Those do not hang."""
+    state = Toolkit()
+    state.start()
+    system, began = state.system, state.history.now()
+    moment = iter([True])
+    assert system.wait_until(lambda: next(moment, False) or state.history.now() > began + 1)
+    state.teardown()
