@@ -57,6 +57,8 @@ def test_a_node_that_never_gets_ready_fails_the_run(tmp_path):
 
 
 def test_the_step_of_a_failure_counts_inputs_in_json_as_in_the_text(program):
-    command = program(("sender=self.me)", 'sender="n2")'))
+    """The wrong delivery comes before any packet, whose arrival would be a further input."""
+    answer = 'self.tell("multicast_ok", message=message)'
+    command = program((answer, f'{answer}; self.tell("deliver", message=message, sender="n2")'))
     run = run_scenario(command, Settings(level="fifo", real_time=True), Scenario(2, (Multicast("n1"),)))
     assert failure_as_json(run)["step"] == 3, "after two inits"
