@@ -411,3 +411,30 @@ def test_a_parked_task_is_not_blamed_for_its_open_block(caplog, capsys) -> None:
 
     simulate(main, nodes=1, seconds=1, on_trace=len)
     assert "has entered a block" not in caplog.text + capsys.readouterr().err
+
+
+async def sleep_in_a_handler() -> None:
+    try:
+        raise ConnectionError
+    except ConnectionError:
+        await asyncio.sleep(9)
+
+
+@pytest.mark.parametrize("cleanup", [asyncio.Future, sleep_in_a_handler])
+def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup) -> None:
+    """The loop cannot see the assertion as these waits begin. One that fails only after the kill does not count."""
+
+    async def fail(node) -> None:
+        try:
+            raise AssertionError("overdrawn")
+        finally:
+            await cleanup()
+
+    async def fail_after_the_kill(node) -> None:
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(9)
+        await fail(node)
+
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(fail, nodes=1, seconds=1, on_trace=len)
+    simulate(fail_after_the_kill, nodes=1, seconds=1, on_trace=len)
