@@ -438,3 +438,30 @@ def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup) -> 
     with pytest.raises(AssertionError, match="overdrawn"):
         simulate(fail, nodes=1, seconds=1, on_trace=len)
     simulate(fail_after_the_kill, nodes=1, seconds=1, on_trace=len)
+
+
+class Crew:
+    """Its task group has a child that fails, and a body that swallows the group's cancellation."""
+
+    async def named_by_the_block(self, node) -> None:
+        async with asyncio.TaskGroup() as self.tasks:
+            await self.work()
+
+    async def made_before_the_block(self, node) -> None:
+        self.tasks = asyncio.TaskGroup()
+        async with self.tasks:
+            await self.work()
+
+    async def work(self) -> None:
+        async def fail() -> None:
+            raise AssertionError("overdrawn")
+
+        self.tasks.create_task(fail())
+        await stubborn(lambda: asyncio.sleep(9))
+
+
+@pytest.mark.parametrize("main", ["named_by_the_block", "made_before_the_block"])
+def test_no_handler_inside_a_task_group_forgives_its_child(main: str) -> None:
+    """However the block names its group."""
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(getattr(Crew(), main), nodes=1, seconds=1, on_trace=len)
