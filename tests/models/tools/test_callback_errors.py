@@ -1,6 +1,7 @@
 """A callback that lets a ``CancelledError`` out has failed, as with any other error."""
 
 import asyncio
+import concurrent.futures
 import dataclasses
 import datetime
 from functools import partial
@@ -10,7 +11,8 @@ import pytest
 
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
-from vsync import tools
+from vsync import Refused, tools
+from vsync.node.client.user_code import call_synchronously, stray_cancellation_as_error
 
 alone = cluster_test(1, worlds=("virtual",), seconds=20)
 
@@ -185,3 +187,20 @@ async def test_a_service_continues_after_the_code_of_a_body_or_a_result(live: Li
     errors = await asyncio.gather(*(call({}) for _ in range(calls)), return_exceptions=True)
     assert all(isinstance(each, tools.EntryFailed) and "CancelledError" in str(each) for each in errors), errors
     assert await client.call("one") == 1
+
+
+def test_the_cancellation_of_the_task_itself_is_no_error() -> None:
+    async def callback() -> None:
+        with stray_cancellation_as_error():
+            asyncio.current_task().cancel()
+            await asyncio.sleep(0)
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(callback())
+
+
+def test_only_a_callback_whose_result_is_not_needed_may_return_a_future() -> None:
+    future = concurrent.futures.Future()
+    assert call_synchronously(lambda: future, may_start_work=True) is future
+    with pytest.raises(Refused, match="nothing awaits its Future"):
+        call_synchronously(lambda: future)

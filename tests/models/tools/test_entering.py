@@ -134,6 +134,16 @@ async def test_a_log_that_is_behind_restarts_nothing(world, other):
     assert not world.calls["join"]
 
 
+@pytest.mark.parametrize(("own", "copy"), [(LATEST, Mark()), (LATEST, LATEST), (BEHIND, LATEST)])
+@scripted
+async def test_the_best_log_stands_for_its_node_and_of_equal_ones_the_oldest(world, own, copy):
+    """A second copy of the application waits at the node of this member."""
+    after_a_total_failure(world, own)
+    world.waiting[Address.of_site(1, 2)] = copy
+    await world.start()
+    assert world.is_serving == (own == LATEST)
+
+
 @scripted
 async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(world):
     """It says nothing about a member that has come since it asked, nor while another restarts the group."""

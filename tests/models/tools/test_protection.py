@@ -232,19 +232,23 @@ async def test_a_stranger_gets_no_state_and_calls_no_entry_of_the_members(live: 
         assert (await public.ask("vsync.enable", (0, {}))).skipped == [public.me]
 
 
+@pytest.mark.parametrize("old", ["", "sesame"])
 @alone
-async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_leaves(live: Live) -> None:
+async def test_an_added_check_of_joins_survives_a_last_member_that_admits_and_leaves(live: Live, old: str) -> None:
     """The joiner has the group's old credentials then, and gets no state that says so."""
     (node,) = await live.start()
     async with node.spawn() as second, node.spawn() as third:
-        async with Service(node, "s"):
-            last = serving(second, lambda service: tools.check_joins(service, lambda *_: service.stop() or True))
+        async with Service(node, "s", credentials=old):
+            last = serving(
+                second, lambda service: tools.check_joins(service, lambda *_: service.stop() or True), credentials=old
+            )
             await until(lambda: last.is_open)
         heir = serving(third, lambda service: tools.check_joins(service, lambda *_: False), credentials="new")
         await until(lambda: heir.is_open)
         assert heir.group.brought_state
+        assert live.caplog.text.count("the group has no credentials") == (0 if old else 1), "only the heir has any"
         with pytest.raises(vsync.WrongCredentials):
-            async with Service(node, "s"):
+            async with Service(node, "s", credentials=old):
                 pass
 
 

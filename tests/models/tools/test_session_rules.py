@@ -18,6 +18,7 @@ from vsync.node.client.stream import Stream
 from vsync.node.values.events import PRESENCE
 from vsync.tools.members import keeping, presence, sessions
 from vsync.tools.members.keeping import renewal
+from vsync.tools.members.keeping.guards import GuardsAround
 from vsync.tools.members.keeping.keeper import SessionKeeper
 from vsync.tools.members.session_expiry import SessionExpiry
 from vsync.tools.members.sessions import NodeSessions
@@ -159,6 +160,19 @@ async def test_a_node_ends_all_its_default_sessions_but_a_restart_only_those_of_
 
 
 @one_node
+async def test_doubtful_keys_give_a_warning_and_restart_only_an_application_that_puts_them_again(live: Live) -> None:
+    (node,) = await live.start()
+    of_node, restarts = NodeSessions.of(node), []
+    of_node.doubt_keys("without vsync.run")
+    node._restart_application = restarts.append
+    of_node.doubt_keys("a new era")
+    of_node.restarts_put_keys = False
+    of_node.doubt_keys("at a blocking member")
+    assert [str(error) for error in restarts] == ["its ephemeral keys may be lost: a new era"]
+    assert live.caplog.text.count("keys with ephemeral=True may be lost") == 3
+
+
+@one_node
 async def test_the_next_oldest_member_takes_over_all_sessions_of_all_tools(live: Live) -> None:
     """The one that leaves stops watching them."""
     (a,), _ = await services(live, two_maps, 1)
@@ -231,6 +245,20 @@ async def test_a_program_that_nothing_restarts_is_warned_that_its_lost_keys_rais
         await asyncio.sleep(0.3)
     assert "the loss of keys with ephemeral=True is only logged" in live.caplog.text
     node.abort()
+
+
+@one_node
+async def test_the_code_in_a_block_can_tell_that_the_loss_of_the_session_interrupts_it(live: Live) -> None:
+    await services(live, build, 1)
+    node, session = await holder(live)
+    with contextlib.suppress(tools.LockLost):
+        async with session.guard("work"):
+            around = GuardsAround()
+            session.end("it is over")
+            is_told = around.are_interrupting()
+            await asyncio.Event().wait()
+    node.abort()
+    assert is_told
 
 
 @one_node

@@ -82,6 +82,7 @@ TARGETS: Final = {
             "models/tools/test_health.py",
             "models/tools/test_new_releases.py",
             "models/tools/test_pending_tools.py",
+            "models/tools/test_restart.py",
         ),
     ),
     "Acknowledging": Target(
@@ -146,6 +147,7 @@ TARGETS: Final = {
             "models/tools/test_upkeep.py",
             "models/tools/test_session_failures.py",
             "models/tools/test_clocks.py",
+            "models/tools/test_guards.py",
         ),
     ),
     "SessionWrites": Target(
