@@ -85,7 +85,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--changed", action="store_true", help="like --full, but only those that have changed since their last --pin"
     )
-    parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
+    parser.add_argument("--all", action="store_true", help="after the check, show each model's bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
     parser.add_argument(
         "--pin", action="store_true", help="record the results in results.toml; if there is none, in the models' tables"
