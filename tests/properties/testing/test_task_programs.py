@@ -59,6 +59,7 @@ def simulated(program, kind, fault, replaces_hooks: bool, folder: Path, **option
 @example([("group", [[("retry", [("sleep", 9)], "BaseException")], [("fail",)]])], ("none", 0.03), False)
 @example([("finally", [("catch", [("finally", [("sleep", 9)], [("fail",)])])], [("fail",)])], ("none", 0.03), False)
 @example([("group", [[("finally", [("sleep", 9)], [("fail",)])], [("sleep", 0.1)]])], ("none", 0.03), False)
+@example([("timeout", [("sleep", 0.1)], 0.05), ("sleep", 0.1), ("fail",)], ("stop", 0.13), False)
 def test_a_run_and_its_replay_fail_if_and_only_if_an_assertion_is_not_retrieved(program, fault, replaces_hooks) -> None:
     """Under a crash, a stop or no fault, and also with the application's own task factory and exception handler."""
     with tempfile.TemporaryDirectory() as scratch:

@@ -69,7 +69,7 @@ class Recorder:
         self._clock_readings = 0  # the same for the clock, which is read for each message
         self._awaited: Counter[str] = Counter()
         self._clock_due = 0.0  # from this time on, a reading of the clock gives a new value
-        self._cancellations = 0  # of the main task, when the application was last about to run
+        self._cancellations = 0  # those of the main task that are recorded, and not withdrawn
         self._disturbed_step = -1
 
     def open(self, about: calls.About) -> None:
@@ -136,6 +136,8 @@ class Recorder:
         self._site_calls = self._clock_readings = 0
         self._readings.clear()
         callback(*arguments)
+        # A timeout withdraws its cancellation in a step. Unless that is seen, a SIGTERM after it would look like none.
+        self._cancellations = min(self._cancellations, self._task.cancelling())
 
     def _fire(self, number: int, when: float, callback: Callback, arguments: tuple[Any, ...]) -> None:
         self._note_input()
