@@ -15,6 +15,7 @@ from vsync.testing import replay, simulate
 
 SECONDS = 0.6
 FAULTS = st.tuples(st.sampled_from(["none", "crash", "stop"]), st.sampled_from([0.03, 0.13, 0.23, 0.33]))
+SLOW_TO_FAIL = ("group", [[("call",)], [("fail",)], [("finally", [("sleep", 0.1)], [("sleep", 9)])]])
 
 
 def fails(run, kind) -> bool:
@@ -60,6 +61,7 @@ def simulated(program, kind, fault, replaces_hooks: bool, folder: Path, **option
 @example([("finally", [("catch", [("finally", [("sleep", 9)], [("fail",)])])], [("fail",)])], ("none", 0.03), False)
 @example([("group", [[("finally", [("sleep", 9)], [("fail",)])], [("sleep", 0.1)]])], ("none", 0.03), False)
 @example([("timeout", [("sleep", 0.1)], 0.05), ("sleep", 0.1), ("fail",)], ("stop", 0.13), False)
+@example([("catch", [("group", [[("sleep", 9)], [SLOW_TO_FAIL]])])], ("none", 0.03), False)
 def test_a_run_and_its_replay_fail_if_and_only_if_an_assertion_is_not_retrieved(program, fault, replaces_hooks) -> None:
     """Under a crash, a stop or no fault, and also with the application's own task factory and exception handler."""
     with tempfile.TemporaryDirectory() as scratch:
