@@ -58,10 +58,11 @@ async def test_rejected_updates_do_not_leave_an_action_in_doubt_that_it_has_not_
     rejecting = asyncio.create_task(keep_rejecting(client))
     asyncio.get_running_loop().call_later(0.02, b.stop)
     async with asyncio.TaskGroup() as calls:
-        while not b.task.done():
+        for _ in range(50):
             calls.create_task(client.call("pay"))
             await asyncio.sleep(0.002)
-    rejecting.cancel()
+        await b.task
+        rejecting.cancel()
 
 
 @pytest.mark.parametrize("end", ["return", "sigterm"])
