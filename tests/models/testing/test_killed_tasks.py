@@ -440,6 +440,105 @@ def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup) -> 
     simulate(fail_after_the_kill, nodes=1, seconds=1, on_trace=len)
 
 
+def test_an_assertion_that_the_kill_causes_does_not_count_in_the_line_of_the_kill() -> None:
+    class Block:
+        def __init__(self, seconds: float) -> None:
+            self.seconds = seconds
+
+        async def __aenter__(self) -> None:
+            with contextlib.suppress(asyncio.CancelledError):
+                return await asyncio.sleep(self.seconds)
+            raise AssertionError("not ready")
+
+        async def __aexit__(self, *error) -> None:
+            await asyncio.sleep(90)
+
+    async def main(node) -> None:
+        async with Block(0), Block(9):
+            pass
+
+    simulate(main, nodes=1, seconds=1, on_trace=len)
+
+
+def test_a_crash_frees_the_local_variables_of_its_tasks() -> None:
+    """So a file that nobody closes gives up its lock, and an unfinished generator is closed, before a restart."""
+    events = []
+
+    async def numbers():
+        events.append("opened")
+        try:
+            yield 1
+        finally:
+            events.append("closed")
+
+    async def main(node) -> None:
+        unfinished = numbers()
+        await anext(unfinished)
+        await asyncio.sleep(9)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.3)
+        cluster.crash(1)
+        await asyncio.sleep(0.3)
+        cluster.start(1)
+
+    simulate(main, nodes=1, faults=faults, seconds=3, on_trace=len)
+    assert events == ["opened", "closed"] * 2
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_handler_excuses_no_assertion_with_which_its_own_task_ends(crashes: bool) -> None:
+    """The inner group still waits for a cleanup at the kill, or at the end of the run."""
+
+    async def fail() -> None:
+        raise AssertionError("overdrawn")
+
+    async def clean_up_slowly() -> None:
+        try:
+            await asyncio.sleep(9)
+        finally:
+            await asyncio.sleep(9)
+
+    async def run_all(*functions) -> None:
+        async with asyncio.TaskGroup() as group:
+            for function in functions:
+                group.create_task(function())
+
+    async def work(raises_again: bool) -> None:
+        try:
+            await run_all(lambda: run_all(clean_up_slowly, fail))
+        except Exception:
+            if raises_again:
+                raise
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        if crashes:
+            cluster.crash(1)
+            await asyncio.sleep(20)
+
+    def run(raises_again: bool) -> None:
+        async def main(node) -> None:
+            await asyncio.wait([asyncio.create_task(work(raises_again))])
+
+        simulate(main, nodes=1, faults=faults, seconds=30 if crashes else 1, on_trace=len)
+
+    run(raises_again=False)
+    with pytest.raises(ExceptionGroup) as failure:
+        run(raises_again=True)
+    assert "overdrawn" in repr(failure.value)
+
+
+def test_the_exception_handler_can_be_called_without_a_task(caplog) -> None:
+    """In a callback, ``current_task`` gives None."""
+
+    async def main(node) -> None:
+        asyncio.get_running_loop().call_exception_handler({"message": "a remark", "task": None})
+
+    simulate(main, nodes=1, on_trace=len)
+    assert "a remark" in caplog.text
+
+
 class Crew:
     """Its task group has a child that fails, and a body that swallows the group's cancellation."""
 

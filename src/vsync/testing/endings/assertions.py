@@ -100,7 +100,7 @@ class Assertions:
         self.on_failure: Callable[[BaseException], object] = lambda error: None
         self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
         self._late: list[BaseException] = []  # those that have failed after their process was killed
-        self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
+        self._awaited: list[tuple[BaseException, object]] = []  # interrupted ones, and the tasks with their handlers
         self._bound_for_tools = weakref.WeakKeyDictionary[asyncio.Task[Any], BaseException]()  # interrupted, by task
 
     def ended(self, future: Any) -> None:
@@ -110,7 +110,7 @@ class Assertions:
             process = record_of(future).process or (earlier.process if earlier else None)
             error = self.counting(future._exception, process)
             owner = None if record_of(future).is_of_test else process
-            if error is not None and not (process and process.is_killed and self._were_awaited(error)):
+            if error is not None and not (process and process.is_killed and self._were_awaited(error, future)):
                 for part in parts_of(error):
                     self._unretrieved.pop(id(part), None)
                 self._unretrieved[id(error)] = _Unretrieved(error, owner, error.__traceback__)
@@ -177,9 +177,9 @@ class Assertions:
                 else:
                     self.fail(each.error, each.process)
 
-    def _were_awaited(self, error: BaseException) -> bool:
-        """The crash has cancelled the task that would have caught these."""
-        awaited = {id(part) for each in self._awaited for part in parts_of(each)}
+    def _were_awaited(self, error: BaseException, ended: object) -> bool:
+        """The crash has cancelled the task that would have caught these. If they end that task, it would not have."""
+        awaited = {id(part) for each, catcher in self._awaited if catcher is not ended for part in parts_of(each)}
         return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in parts_of(error))
 
     def _may_be_caught_after(self, group: Any, error: BaseException) -> bool:
@@ -197,7 +197,7 @@ class Assertions:
                     if not is_own(frame):  # the tool decides whether anybody learns of it
                         self._bound_for_tools[task] = error
                     if task is not first:
-                        self._awaited.append(error)
+                        self._awaited.append((error, task))
                     return True
             is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
             task = record_of(task).creator() if is_awaited else None
