@@ -421,7 +421,7 @@ async def sleep_in_a_handler() -> None:
 
 
 @pytest.mark.parametrize("cleanup", [asyncio.Future, sleep_in_a_handler])
-def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup) -> None:
+def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup, tmp_path) -> None:
     """The loop cannot see the assertion as these waits begin. One that fails only after the kill does not count."""
 
     async def fail(node) -> None:
@@ -436,8 +436,49 @@ def test_an_assertion_of_main_counts_whatever_its_cleanup_waits_for(cleanup) -> 
         await fail(node)
 
     with pytest.raises(AssertionError, match="overdrawn"):
-        simulate(fail, nodes=1, seconds=1, on_trace=len)
+        simulate(fail, nodes=1, seconds=1, journal=tmp_path / "journal", on_trace=len)
+    with pytest.raises(AssertionError, match="overdrawn"):
+        replay(fail, tmp_path / "journal")
     simulate(fail_after_the_kill, nodes=1, seconds=1, on_trace=len)
+
+
+def test_an_assertion_of_main_counts_although_the_end_of_the_run_cancels_its_cleanup_twice() -> None:
+    async def clean_up() -> None:
+        try:
+            await sleep_in_a_handler()
+        finally:
+            await asyncio.sleep(9)
+
+    async def main(node) -> None:
+        try:
+            raise AssertionError("overdrawn")
+        finally:
+            await clean_up()
+
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(main, nodes=1, seconds=1, on_trace=len)
+
+
+def test_an_assertion_of_a_cancelled_child_does_not_count_while_main_waits_for_another() -> None:
+    async def check() -> None:
+        try:
+            await asyncio.sleep(50)
+        except asyncio.CancelledError as error:
+            raise AssertionError("not done") from error
+
+    async def main(node) -> None:
+        checking, sleeping = asyncio.create_task(check()), asyncio.create_task(asyncio.sleep(50))
+        try:
+            await asyncio.gather(checking, sleeping)
+        finally:
+            await sleeping
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.3)
+        cluster.crash(1)
+        await asyncio.sleep(1)
+
+    simulate(main, nodes=1, faults=faults, on_trace=len)
 
 
 def test_an_assertion_that_the_kill_causes_does_not_count_in_the_line_of_the_kill() -> None:
@@ -446,9 +487,10 @@ def test_an_assertion_that_the_kill_causes_does_not_count_in_the_line_of_the_kil
             self.seconds = seconds
 
         async def __aenter__(self) -> None:
-            with contextlib.suppress(asyncio.CancelledError):
-                return await asyncio.sleep(self.seconds)
-            raise AssertionError("not ready")
+            try:
+                await asyncio.sleep(self.seconds)
+            except asyncio.CancelledError as error:
+                raise AssertionError("not ready") from error
 
         async def __aexit__(self, *error) -> None:
             await asyncio.sleep(90)
@@ -517,15 +559,17 @@ def test_a_handler_excuses_no_assertion_with_which_its_own_task_ends(crashes: bo
             cluster.crash(1)
             await asyncio.sleep(20)
 
-    def run(raises_again: bool) -> None:
-        async def main(node) -> None:
-            await asyncio.wait([asyncio.create_task(work(raises_again))])
+    async def catch_it_later(node) -> None:
+        with contextlib.suppress(Exception):
+            await asyncio.create_task(work(raises_again=True))
 
+    def run(main) -> None:
         simulate(main, nodes=1, faults=faults, seconds=30 if crashes else 1, on_trace=len)
 
-    run(raises_again=False)
+    run(catch_it_later)
+    run(lambda node: asyncio.wait([asyncio.create_task(work(raises_again=False))]))
     with pytest.raises(ExceptionGroup) as failure:
-        run(raises_again=True)
+        run(lambda node: asyncio.wait([asyncio.create_task(work(raises_again=True))]))
     assert "overdrawn" in repr(failure.value)
 
 

@@ -37,10 +37,6 @@ CANCELLATIONS_MAX: Final = 20
 Task = asyncio.Task[Any]
 
 
-class _Kill(str):
-    """The message of a kill's first cancellation of one task. It is empty, and known by its identity."""
-
-
 @define
 class _Counts:
     waits: dict[object, object] = field(factory=dict)  # by place: what the task first awaited there
@@ -66,7 +62,6 @@ class DeadProcess:
         self._held: list[asyncio.Handle] = []  # their steps
         self._bearing: set[asyncio.Handle] = set()  # the callbacks that pass an exception on
         self._killed: dict[Task, object] = {}  # the tasks that the kill has cancelled, each with its place then
-        self._messages = {task: _Kill() for task in tasks}  # for those that do not run before their cancellation
         self._iterations = 0
         self._last_time = -1.0
         self._is_hurried = False
@@ -86,14 +81,9 @@ class DeadProcess:
         for task in [*self._tasks]:
             place, awaited = wait_of(task)
             self._killed[task], self._counts[task].waits[place] = place, awaited
-            task.cancel(self._messages.get(task))
+            task.cancel()
         self._loop.run_first(self._held)
         self._on_cancelled()
-
-    def is_kill(self, cancellation: BaseException) -> bool:
-        """Return whether this cancellation has found the running task where it was waiting at the kill."""
-        task = asyncio.current_task()
-        return task in self._messages and any(each is self._messages[task] for each in cancellation.args)
 
     def cancel_again(self) -> None:
         """Cancel each task once more, when an exception that replaces the first cancellation has come out."""
@@ -179,8 +169,6 @@ class DeadProcess:
         if task in self._frozen and not is_bearing and not task.cancelling():
             self._held.append(handle)
             return
-        if task is not None:
-            self._messages.pop(task, None)
         ready = self._loop._ready
         before = len(ready)
         handle._run()
