@@ -459,6 +459,22 @@ def test_an_assertion_of_main_counts_although_the_end_of_the_run_cancels_its_cle
         simulate(main, nodes=1, seconds=1, on_trace=len)
 
 
+def test_an_assertion_of_main_counts_although_its_task_group_has_cancelled_a_wait() -> None:
+    async def fail() -> None:
+        raise AssertionError("overdrawn")
+
+    async def main(node) -> None:
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(fail())
+                await asyncio.sleep(9)
+        finally:
+            await sleep_in_a_handler()
+
+    with pytest.raises(ExceptionGroup):
+        simulate(main, nodes=1, seconds=1, on_trace=len)
+
+
 def test_an_assertion_of_a_cancelled_child_does_not_count_while_main_waits_for_another() -> None:
     async def check() -> None:
         try:
@@ -528,9 +544,8 @@ def test_a_crash_frees_the_local_variables_of_its_tasks() -> None:
     assert events == ["opened", "closed"] * 2
 
 
-@pytest.mark.parametrize("crashes", [False, True])
-def test_a_handler_excuses_no_assertion_with_which_its_own_task_ends(crashes: bool) -> None:
-    """The inner group still waits for a cleanup at the kill, or at the end of the run."""
+def test_a_handler_excuses_no_assertion_that_it_raises_again_at_the_end_of_the_run() -> None:
+    """The inner group still waits for a cleanup then. After a crash, the handler of ``main`` might have caught it."""
 
     async def fail() -> None:
         raise AssertionError("overdrawn")
@@ -553,23 +568,25 @@ def test_a_handler_excuses_no_assertion_with_which_its_own_task_ends(crashes: bo
             if raises_again:
                 raise
 
-    async def faults(cluster) -> None:
-        await asyncio.sleep(0.5)
-        if crashes:
-            cluster.crash(1)
-            await asyncio.sleep(20)
+    async def in_background(node, raises_again: bool = False) -> None:
+        tasks = {task := asyncio.create_task(work(raises_again))}
+        task.add_done_callback(tasks.discard)
+        with contextlib.suppress(Exception):
+            await asyncio.sleep(9)
 
     async def catch_it_later(node) -> None:
         with contextlib.suppress(Exception):
             await asyncio.create_task(work(raises_again=True))
 
-    def run(main) -> None:
-        simulate(main, nodes=1, faults=faults, seconds=30 if crashes else 1, on_trace=len)
+    async def crash(cluster) -> None:
+        await asyncio.sleep(0.5)
+        cluster.crash(1)
+        await asyncio.sleep(20)
 
-    run(catch_it_later)
-    run(lambda node: asyncio.wait([asyncio.create_task(work(raises_again=False))]))
+    simulate(catch_it_later, nodes=1, faults=crash, seconds=30, on_trace=len)
+    simulate(in_background, nodes=1, seconds=1, on_trace=len)
     with pytest.raises(ExceptionGroup) as failure:
-        run(lambda node: asyncio.wait([asyncio.create_task(work(raises_again=True))]))
+        simulate(lambda node: in_background(node, raises_again=True), nodes=1, seconds=1, on_trace=len)
     assert "overdrawn" in repr(failure.value)
 
 

@@ -52,6 +52,7 @@ class TaskRecord:
     handled: BaseException | None = None
     results: tuple[BaseException, ...] = ()  # for a future of ``gather``: the failed assertions among its results
     is_given_up: bool = False  # for such a future: whether the task that awaits it has been cancelled
+    is_expected_to_catch: bool = False  # whether a handler in it has excused an assertion of another task
     is_of_test: bool = False  # whether the test has started it, and may retrieve its error after its process has died
 
 
@@ -100,13 +101,12 @@ class Assertions:
         self.on_failure: Callable[[BaseException], object] = lambda error: None
         self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
         self._late: list[BaseException] = []  # those that have failed after their process was killed
-        self._awaited: list[tuple[BaseException, object]] = []  # interrupted ones, and other tasks with handlers
+        self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
         self._bound_for_tools = weakref.WeakKeyDictionary[asyncio.Task[Any], BaseException]()  # interrupted, by task
 
     def ended(self, future: Any) -> None:
         """Record the error of a task, if it is a failed assertion that nobody has read yet."""
         if future._log_traceback and is_failed_assertion(future._exception):
-            self._awaited = [each for each in self._awaited if each[1] is not future]  # it has not kept the error
             earlier = self._unretrieved.get(id(future._exception))  # a future of ``gather`` has it from a child
             process = record_of(future).process or (earlier.process if earlier else None)
             error = self.counting(future._exception, process)
@@ -180,7 +180,7 @@ class Assertions:
 
     def _were_awaited(self, error: BaseException) -> bool:
         """The crash has cancelled the task that would have caught these."""
-        awaited = {id(part) for each, _ in self._awaited for part in parts_of(each)}
+        awaited = {id(part) for each in self._awaited for part in parts_of(each)}
         return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in parts_of(error))
 
     def _may_be_caught_after(self, group: Any, error: BaseException) -> bool:
@@ -189,20 +189,21 @@ class Assertions:
         return self._may_be_caught(as_group, group._parent_task, group)
 
     def _may_be_caught(self, error: BaseException, task: Any, group: object = None) -> bool:
-        raised_in, first, has_handler = error.__traceback__, task, False
-        while task is not None:  # a handler may raise it again, so the application's later ones count too
+        raised_in, first = error.__traceback__, task
+        while task is not None:
             frames = frames_of(task)
             for frame, line in reversed(_places_outside(group, _down_to_application(frames))):
                 lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
-                if (is_own(frame) or not has_handler) and may_catch(error, [(frame, each) for each in lines]):
+                if may_catch(error, [(frame, each) for each in lines]):
                     if not is_own(frame):  # the tool decides whether anybody learns of it
                         self._bound_for_tools[task] = error
                     if task is not first:
-                        self._awaited.append((error, task))
-                    has_handler = True
+                        self._awaited.append(error)
+                        record_of(task).is_expected_to_catch = True
+                    return True
             is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
             task = record_of(task).creator() if is_awaited else None
-        return has_handler
+        return False
 
 
 def _places_outside(group: object, frames: list[FrameType]) -> list[tuple[FrameType, int]]:
