@@ -23,8 +23,8 @@ def table_of(found: Evidence) -> str:
     modules = ", ".join(sorted({f"`{model.checks}`" for model in found.outdated.values()}))
     warning = (
         f"**Since an edit, TLC has not checked {counted(len(found.outdated), 'model')} of {modules}.** They do not "
-        "count in this table. What the rest of this page says of these modules, and of their ties to the proofs, "
-        "is about the text before the edit."
+        "count in this table, so a *no* may only mean that a check is due. What the rest of this page says of these "
+        "modules, and of their ties to the proofs, is about the text before the edit."
     )
     return f"{textwrap.fill(warning, 120)}\n\n{text}"
 

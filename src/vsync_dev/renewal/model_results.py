@@ -69,6 +69,7 @@ def for_the_gate(directory: Path | None = None) -> Iterator[Work]:
         if later:
             print(f"{len(later)} slower models are left to `bash .ci/renew --release`.")
             _update_deferred(path, {name: {"digest": record.digests[name]} for name in later})
+        print("If a batch of models advises `vsync models --changed`, ignore that: this script goes on by itself.")
         for batch in _batches(due, selection):
             command("models", "--pin", *(model.name for model in batch), *_where(directory))()
             if {model.name for model in record.changed()} & {model.name for model in batch}:
