@@ -78,6 +78,8 @@ class _SemaphoreUsers:
             claim.ticket, claim.token, claim.permits = claim.number, other.token, other.permits
         self.sent.append((name, claim))
         self.machine.claim(name, claim)
+        if mistake == 1:  # it was refused, and its token will be given to a claim of any semaphore
+            claim.token = 0
 
     def release(self) -> None:
         name, claim = self.pick()
@@ -129,6 +131,8 @@ def semaphores(random: Random) -> None:
     weights |= {"abandon": 1, "reap": 1, "restart": 1}
     for name in ["ask", *random.choices([*weights], [*weights.values()], k=300)]:
         getattr(users, name)()
+        tokens = [claim.token for _, claim in users.claims]
+        assert len(tokens) == len({*tokens}), "TraceClaims knows a claim by its token, which a service gives out once"
 
 
 def locks(random: Random) -> None:
