@@ -5,6 +5,7 @@ Spec: DurabilityDecisions (SufficesByTheWatermark).
 
 import asyncio
 import contextlib
+from functools import partial
 
 import pytest
 from msgspec.structs import replace
@@ -14,6 +15,7 @@ from vsync import Refused, tools
 from vsync.node.durability.joins import Fate, fate_of, replacing
 from vsync.node.durability.marks import Known, Mark, restarted
 from vsync.node.net.peers import Peers
+from vsync.node.values.events import LOBBY
 from vsync.testing import simulate
 from vsync.tools.logs.log import CHANGES, LogFile
 
@@ -232,3 +234,18 @@ def test_only_the_best_log_at_a_node_restarts_the_service(nodes, copy_comes_afte
 
     simulate(main, nodes=nodes, faults=faults, directories=True, seconds=10)
     assert totals == dict.fromkeys(range(1, nodes + 1), 7)
+
+
+@pytest.mark.parametrize(("name", "warns"), [("tickets", True), (LOBBY + "tickets", False)])
+def test_who_enters_a_lobby_as_the_last_member_leaves_is_not_told_of_a_lost_state(name, warns, caplog) -> None:
+    """A lobby has no data, so that would be a false alarm at a restart. Some of these delays hit the moment."""
+
+    async def main(delay: float, node) -> None:
+        if node.number < 3:
+            await asyncio.sleep(1 + delay * (node.number - 1))
+            async with tools.Service(node, name):
+                await asyncio.sleep(0.1)
+
+    for milliseconds in range(100, 118, 3):
+        simulate(partial(main, milliseconds / 1000), on_trace=len)
+    assert ("group state lost" in caplog.text) == warns

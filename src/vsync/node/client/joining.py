@@ -31,7 +31,7 @@ from vsync.node.host.log import Log
 from vsync.node.host.waiters import time_limit
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
-from vsync.node.values.events import TOO_FEW, Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
+from vsync.node.values.events import LOBBY, TOO_FEW, Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
 from vsync.node.values.settings import unread_ticks_max
 from vsync.types import Address
 
@@ -215,7 +215,8 @@ def _accept_loss(call: calls.Join, membership: Membership, state: Transferable |
         raise StateLost(state_lost(call.group))
     if state and state.is_partial and membership.brought_state:
         raise StateIncomplete(f"the state of {call.group!r} was lost while it was loading: join again with a new one")
-    log.warning("group state lost; continuing with a new state", group=call.group)
+    if not call.group.startswith(LOBBY):  # which has no data
+        log.warning("group state lost; continuing with a new state", group=call.group)
 
 
 async def _leave(process: Process, membership: Membership | None) -> None:
