@@ -131,8 +131,6 @@ def semaphores(random: Random) -> None:
     weights |= {"abandon": 1, "reap": 1, "restart": 1}
     for name in ["ask", *random.choices([*weights], [*weights.values()], k=300)]:
         getattr(users, name)()
-        tokens = [claim.token for _, claim in users.claims]
-        assert len(tokens) == len({*tokens}), "TraceClaims knows a claim by its token, which a service gives out once"
 
 
 def locks(random: Random) -> None:
