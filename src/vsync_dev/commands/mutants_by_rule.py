@@ -9,6 +9,7 @@ import argparse
 import difflib
 import importlib.util
 import os
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 from random import Random
@@ -48,7 +49,11 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--again", action="store_true", help="with --by-rule: also try mutants that have a result")
     command.add_argument(
-        "--sample", type=positive, metavar="N", help="with --by-rule: repeat N stored kills of each side, by --seed"
+        "--sample",
+        type=positive,
+        metavar="N",
+        help="with --by-rule: repeat N stored kills of each side, by --seed; with --only TEST,... and --results, "
+        "measure how many of N stored kills of each protocol those tests catch alone",
     )
     command.add_argument("--results", type=Path, metavar="DIR", help="with --by-rule: keep the results there")
 
@@ -64,8 +69,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     others = ["--full", "--all-checks", "--output", "--write", "--hints", "--cores"]
     refuse_beside(arguments, "--by-rule", others, why="it stores its own results, and uses one core")
-    for option in ("--sample", "--list"):
-        refuse_beside(arguments, option, ["--effort", "--only", "--again"], why="it makes no new search")
+    refuse_beside(arguments, "--sample", ["--effort", "--again"], why="it makes no new search")
+    refuse_beside(arguments, "--list", ["--effort", "--only", "--again"], why="it makes no new search")
     if absent := [package for module, package in NEEDED.items() if importlib.util.find_spec(module) is None]:
         raise EngineError(how_to_install(*absent))
     from vsync_dev.mutants.by_rule.survey import NOT_RUN, Survey
@@ -75,6 +80,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     chosen = _selected(survey, arguments)
     if "code" in chosen and not arguments.list and not hasattr(os, "fork"):
         raise EngineError("mutants of the code need fork, which this system lacks: add --spec, or use Linux or macOS")
+    if arguments.sample and arguments.only:
+        return _measure(survey, chosen.get("code", ()), arguments, terminal)
     if arguments.sample:
         return _sample(survey, chosen, arguments, terminal)
     for side, mutants in chosen.items():
@@ -148,6 +155,28 @@ def _sample(
         terminal.show(_list(survey, "No longer killed", survivors))
     fields = {"sampled": len(sample), "outdated": [_json(survey, mutant) for mutant in survivors]}
     return Outcome(exit=Exit.VIOLATED if survivors else Exit.HOLDS, fields=fields)
+
+
+def _measure(
+    survey: Survey, mutants: Sequence[RuleMutant], arguments: argparse.Namespace, terminal: Terminal
+) -> Outcome:
+    """Shows how many mutants of a sample the tests of `--only` catch alone."""
+    from vsync_dev.mutants.by_rule import measuring
+
+    if not arguments.results:
+        raise InputError("a measurement would overwrite the project's records: add --results DIR")
+    sample = measuring.sample_of_kills(mutants, arguments.sample, arguments.seed)
+    if not sample:
+        raise InputError("there are no stored kills to measure with: add --code, and name modules of vsync.protocols")
+    findings = measuring.measure(sample, arguments.only.split(","), survey.store, terminal.say)
+    missed = [mutant for mutant in sample if not measuring.is_caught(findings[mutant])]
+    if missed:
+        terminal.show(_list(survey, "Not caught", missed))
+    for protocol, tried in Counter(mutant.protocol for mutant in sample).items():
+        caught = tried - sum(mutant.protocol == protocol for mutant in missed)
+        terminal.show(Text(f"{protocol}: {caught} of {tried} mutants are caught."))
+    fields = {"sampled": len(sample), "missed": [_json(survey, mutant) for mutant in missed]}
+    return Outcome(exit=Exit.VIOLATED if missed else Exit.HOLDS, fields=fields)
 
 
 def _show(

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,7 @@ from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
 from vsync_dev.mutants.by_rule.code_targets import TARGETS
+from vsync_dev.mutants.by_rule.measuring import sample_of_kills
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.run import run_spec
@@ -471,6 +473,37 @@ def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
             put(store, mutant, Outcome.KILLED, "scenario flush/sender_crashes_after_reaching_one", "expectation")
     code, report = by_rule("--code", "--sample", "3", "--results", tmp_path)
     assert (code, report["sampled"], {each["mutant"] for each in report["outdated"]}) == (1, 3, set(keys[1:]))
+
+
+@needs_fork
+def test_a_measurement_counts_an_exception_as_caught_and_drops_no_slow_test(tmp_path):
+    """No check would be quick enough for a search."""
+    keys = {
+        "forward: drop self._continuing[k] = continuing": "error",
+        "forward: drop self.flushes.add((self.who, k))": "killed",
+    }
+    program = (
+        "import sys; from vsync.cli import main; from vsync_dev.mutants.by_rule import code_search, measuring\n"
+        "code_search.CHECK_SECONDS_MAX = 0.001\n"
+        f"measuring.sample_of_kills = lambda mutants, *_: [each for each in mutants if each.key in {[*keys]}]\n"
+        "sys.exit(main(sys.argv[1:]))"
+    )
+    words = ["--code", "Flush", "--only", "test_cbcast.py::test_cbcast", "--sample", "2", "--results", tmp_path]
+    done = subprocess.run(
+        [sys.executable, "-c", program, "dev", "mutants", "--by-rule", *words], capture_output=True, text=True
+    )
+    assert "Flush: 2 of 2 mutants are caught." in done.stdout, done.stderr
+    assert {key: each.finding.outcome for key, each in Store(tmp_path).results("code", "Flush").items()} == keys
+
+
+def test_a_measurement_samples_the_killed_mutants_of_the_protocols():
+    mutants = code_mutants()
+    sample = sample_of_kills(mutants, 5, seed=1)
+    assert len([each for each in sample if each.protocol == "Lease"]) == 5
+    assert all("protocols" in each.path.parts for each in sample)
+    assert {Store().result(each).finding.outcome for each in sample[::10]} == {Outcome.KILLED}
+    assert sample_of_kills(mutants[::-1], 5, seed=1) == sample
+    assert sample_of_kills(mutants, 5, seed=2) != sample
 
 
 # -- The stored results -----------------------------------------------------------------------------------

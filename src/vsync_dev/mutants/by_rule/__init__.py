@@ -12,7 +12,7 @@ by a model or a test, or have a sentence that explains why none can. The two sid
 
 Begin with `mutant`, which defines a mutant as an edit of the source text. `results` stores what became of each in
 `../records`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
-for them and stores each result as it comes.
+for them and stores each result as it comes. `measuring` tries the killed ones with a few tests alone.
 
 `properties` says whether a property is a guarantee, a statement of progress, or a rule that restates the protocol. For
 a mutant that weakens a guard, the search continues until a guarantee is violated.

@@ -15,6 +15,7 @@ test of one of the ``TARGETS`` makes the same run each time, so it is stuck if i
 from __future__ import annotations
 
 import gc
+import math
 import os
 import resource
 import signal
@@ -58,9 +59,13 @@ class Reach(msgspec.Struct, frozen=True):
 
 
 class CodeSearch:
-    """The search for some of ``mutants``, which are all mutants of the code."""
+    """The search for some of ``mutants``, which are all mutants of the code.
 
-    def __init__(self, mutants: Sequence[RuleMutant], checks: Sequence[Check]) -> None:
+    With ``as_in_pytest``, no check is too slow to take part, and the first that does not pass ends a mutant's turn.
+    """
+
+    def __init__(self, mutants: Sequence[RuleMutant], checks: Sequence[Check], *, as_in_pytest: bool = False) -> None:
+        self.as_in_pytest = as_in_pytest
         self.numbers = {mutant: number for number, mutant in enumerate(mutants)}
         self.checks = checks
         self.reach: dict[str, Reach] = {}
@@ -79,19 +84,27 @@ class CodeSearch:
         """Find out which mutants affect which checks, unless a file in the folder ``cache`` says so."""
         texts = {path: probed(path, self._in(path)) for path in self._functions}
         file = cache / f"reach-{digest_of(b''.join(texts.values()).decode())}.json"
-        if file.is_file():
+        if file.is_file() and not self.as_in_pytest:
             self.reach = msgspec.json.decode(file.read_bytes(), type=dict[str, Reach])
         compiled = {path: compile(text, path, "exec") for path, text in texts.items()}
         try:
             for check in self.checks:
                 if check.name not in self.reach or self.reach[check.name].digest != check.digest:
                     found, _ = _forked(partial(self._probe, check, compiled))
+                    if self.as_in_pytest and not found:
+                        raise EngineError(f"{check.name} fails without any mutant: fix that first")
                     seconds, affected = found[0] if found else (0, ())
                     self.reach[check.name] = Reach(seconds, frozenset(affected), check.digest)
                 on_check(check.name)
         finally:
-            cache.mkdir(parents=True, exist_ok=True)
-            write_whole(file, msgspec.json.encode(self.reach).decode())
+            if not self.as_in_pytest:
+                cache.mkdir(parents=True, exist_ok=True)
+                write_whole(file, msgspec.json.encode(self.reach).decode())
+
+    def try_all(self, mutant: RuleMutant) -> Finding:
+        """Try all checks that a mutant affects, in the order in which they were given."""
+        affected = [check for check in self.checks if self.numbers[mutant] in self.reach[check.name].affected]
+        return self.run(mutant, affected, math.inf) if affected else Finding(outcome=Outcome.NO_EFFECT)
 
     def search(self, mutant: RuleMutant, effort: int) -> Finding:
         """Try the checks that a mutant affects."""
@@ -114,9 +127,9 @@ class CodeSearch:
         for report in reports:
             running = report if isinstance(report, str) else ""
             finding = finding if running else finding.or_stronger(msgspec.convert(report, Finding))
-        if status == ENDLESS or (running and mutant.protocol in TARGETS):
+        if status == ENDLESS or (running and (mutant.protocol in TARGETS or self.as_in_pytest)):
             finding = finding.or_stronger(Finding(outcome=Outcome.TIMEOUT, check=running))
-        if finding.outcome is Outcome.KILLED and not self._passes_unmutated(finding.check):
+        if finding.outcome is Outcome.KILLED and not self.as_in_pytest and not self._passes_unmutated(finding.check):
             raise EngineError(f"{finding.check} fails without any mutant: fix that first")
         return finding
 
@@ -157,7 +170,7 @@ class CodeSearch:
             for function in self._functions[path]:
                 function.__globals__["probes_"] = probes
         began = time.process_time()
-        signal.setitimer(signal.ITIMER_PROF, CHECK_SECONDS_MAX)
+        signal.setitimer(signal.ITIMER_PROF, 0 if self.as_in_pytest else CHECK_SECONDS_MAX)
         if check.run().outcome is Outcome.SURVIVED:
             yield time.process_time() - began, probes.affected
 
@@ -165,6 +178,7 @@ class CodeSearch:
         """Yield the name of each check when it begins, and its finding when it ends."""
         self._replace(mutant.path, compile(mutant.source(), mutant.path, "exec"))
         end, errors = time.process_time() + seconds, 0
+        errors_max = 0 if self.as_in_pytest else 20
         for check in checks:
             yield check.name
             usual = self.reach[check.name].seconds if check.name in self.reach else CHECK_SECONDS_MAX
@@ -172,7 +186,7 @@ class CodeSearch:
             _limit_waiting()
             yield (finding := check.run())
             errors += finding.outcome is Outcome.ERROR
-            if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 20:
+            if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > errors_max:
                 return
 
     def _replace(self, path: Path, module: CodeType) -> None:
