@@ -16,6 +16,7 @@ import warnings
 
 import pytest
 
+from support import machines
 from support.programs import skip_unless_in_ci
 from vsync.conform.isolation import without_local_constants
 from vsync.errors import EngineError
@@ -52,6 +53,7 @@ def _commands_do_not_wrap_their_lines():
 def pytest_configure(config: pytest.Config) -> None:
     """Prepare for the collection of the tests, which each worker repeats."""
     gc.set_threshold(20_000)
+    machines.keep_stderr()
     # Hypothesis would parse all imported modules and draw their literals, so its choices would depend on earlier tests.
     changes = contextlib.ExitStack()
     changes.enter_context(without_local_constants())

@@ -19,6 +19,7 @@ _NOT_SHRUNK: Final = "the failing runs of a NodesMachine are not shrunk"
 _NOT_PRINTED: Final = f"{_NOT_SHRUNK}, nor printed as programs"
 _NO_NOTES: Final = "outside a search, rules cannot call note(), event() or assume()"
 _NOISE: Final = "a NodesMachine may print a seed that does not repeat its run"
+_UNLIMITED: Final = "the failing runs of the protocols' models are not shrunk"
 
 PROVIDERS: Final = "hypothesis.internal.conjecture.providers"
 
@@ -47,6 +48,8 @@ NAMES: Final = {
     "BuildContext": ("hypothesis.control", f"{_NOT_SHRUNK}, and {_NO_NOTES}"),
     "current_reporter": ("hypothesis.reporting", _NOISE),
     "with_reporter": ("hypothesis.reporting", _NOISE),
+    "engine": ("hypothesis.internal.conjecture", _UNLIMITED),
+    "engine.MAX_SHRINKING_SECONDS": ("hypothesis.internal.conjecture", _UNLIMITED),
     "pretty": ("hypothesis.vendor.pretty", "the arguments of rules are printed with repr()"),
 }
 """For each name: its module, and the consequence if it is gone."""

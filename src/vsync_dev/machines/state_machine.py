@@ -23,12 +23,24 @@ class Search(RuleBasedStateMachine):
 
     only: ClassVar[str | None] = None
 
+    #: The TLA+ modules whose mistakes the machine is meant to find.
+    protocols: ClassVar[tuple[str, ...]] = ()
+
+    #: How many rules a run calls.
+    steps: ClassVar[int] = 40
+
+    #: How many runs plain `pytest` makes, how many of those `vsync verify` makes, and how many `pytest --effort 1`.
+    runs: ClassVar[int] = 60
+    runs_in_verify: ClassVar[int] = 20
+    long_runs: ClassVar[int] = 240
+
     #: How many rounds a calm system may take to come to rest.
     rounds_max: ClassVar[int] = 300
 
     def __init__(self) -> None:
         super().__init__()
         self.over = False
+        self.situations: set[str] = set()  # the hard situations that this run has reached
         self.demand = Demands(self.only).demand
 
     def attempt(self, what: Callable[[], object]) -> bool:

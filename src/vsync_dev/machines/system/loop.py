@@ -150,7 +150,7 @@ def one_run(number: int) -> tuple[Environment, Exception | None]:
                 errors.append(raised)  # from a precondition
             elif isinstance(raised, KeyboardInterrupt):
                 return
-            if not self.is_simplest and self.steps:
+            if not self.is_simplest and self.rules_called:
                 with contextlib.suppress(Exception):  # `explain` has noted it
                     super().teardown()
                 environments.append(self.environment)

@@ -1,0 +1,27 @@
+"""The state machines of the protocols. `vsync verify` makes the first runs of each, and `pytest` makes more.
+
+The system's model, which also stands for `Groups`, has its own campaign: `vsync_dev.machines.system.campaign`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
+from vsync_dev.machines.link_search import LinkSearch
+from vsync_dev.machines.multicast_models import CbcastSearch, OrderingSearch
+from vsync_dev.machines.site_views_search import SiteViewsSearch
+from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.state_transfer_search import StateTransferSearch
+
+SEARCHES: Final[tuple[type[Search], ...]] = (
+    # The multicasts
+    CbcastSearch,
+    OrderingSearch,
+    # Views and their state
+    SiteViewsSearch,
+    StateTransferSearch,
+    # Links, and what depends on time
+    LinkSearch,
+    FailureDetectorSearch,
+)

@@ -1,0 +1,156 @@
+"""Runs the state machine of a protocol until a run fails, says so at once, and shrinks that run for a limited time.
+
+The runs are numbered (`mutant_search`), so `pytest`, `vsync verify` and the search for mutants make the same ones.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import signal
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from attrs import frozen
+from hypothesis import HealthCheck, Phase, seed, settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from vsync.jobs.hypothesis_internals import has, private
+from vsync_dev.machines.mutant_search import BACKEND, IS_NUMBERED, NumberedRuns
+from vsync_dev.machines.oracle import Broken
+from vsync_dev.machines.state_machine import Search
+
+SHRINK_SECONDS: Final = 40.0
+"""Hypothesis then ends its attempt and repeats the best run, so the report comes within a minute."""
+RUN_SECONDS_MAX: Final = 10.0
+"""A run takes milliseconds. One that has used this much processor time is in an endless loop."""
+
+
+@frozen(kw_only=True)
+class Failure:
+    """A failing run of a machine. The notes of ``error`` have its steps, as a program."""
+
+    machine: type[Search]
+    run: int
+    error: Exception
+
+    @property
+    def sentence(self) -> str:
+        """Which run has failed, and why."""
+        why = str(self.error) if isinstance(self.error, Broken) else f"{type(self.error).__name__}: {self.error}"
+        return f"run {self.run} of {self.machine.__name__} fails: {why.removesuffix(': ')}"
+
+
+@frozen(kw_only=True)
+class Searched:
+    """The first failing run, if any; and for each hard situation, how many runs have reached it."""
+
+    failure: Failure | None
+    situations: Counter[str]
+
+
+class _EndlessRun(BaseException):
+    """Hypothesis would repeat and shrink a run that raises an Exception, and wait as long each time."""
+
+
+def first_failure(machine: type[Search], *, first: int, runs: int) -> Searched:
+    """Make the runs from number ``first`` on, until one fails or so many have held."""
+    return _run(machine, first, runs, (Phase.generate,))
+
+
+def shrunk(failure: Failure, seconds: float = SHRINK_SECONDS) -> Failure:
+    """Return the shortest variant of a failing run that Hypothesis finds in this time."""
+    if _is_endless(failure) or not IS_NUMBERED or not has("engine.MAX_SHRINKING_SECONDS", "with_reporter"):
+        return failure
+    with _shrinking_ends_after(seconds):
+        smaller = _run(failure.machine, failure.run, 1, (Phase.generate, Phase.shrink)).failure
+    return failure if smaller is None or _is_endless(smaller) else smaller
+
+
+def search(
+    machine: type[Search], *, first: int, runs: int, say: Callable[[str], None], shrinks: bool = True
+) -> Counter[str]:
+    """Make these runs, and return how many have reached each hard situation.
+
+    If one fails, tell ``say`` at once, and raise the error of the shrunk run.
+    """
+    __tracebackhide__ = True
+    searched = first_failure(machine, first=first, runs=runs)
+    if searched.failure is None:
+        return searched.situations
+    if not shrinks:
+        raise searched.failure.error
+    say(f"{searched.failure.sentence}\nShrinking that run, which takes up to a minute.")
+    raise shrunk(searched.failure).error
+
+
+def _is_endless(failure: Failure) -> bool:
+    return isinstance(failure.error.__cause__, _EndlessRun)
+
+
+def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]) -> Searched:
+    __tracebackhide__ = True
+    reached: dict[int, set[str]] = {}
+    options = settings(
+        backend=BACKEND,
+        derandomize=IS_NUMBERED,
+        database=None,
+        deadline=None,
+        max_examples=runs + 1,  # Hypothesis begins with the simplest run, which has no number
+        stateful_step_count=machine.steps,
+        phases=phases,
+        report_multiple_bugs=False,
+        print_blob=False,
+        suppress_health_check=list(HealthCheck),
+    )
+    NumberedRuns.number = first
+    failed: Exception | None = None
+    with _time_limit() as restart_clock:
+
+        def begin_run(state: Search) -> None:
+            restart_clock()
+            machine.__init__(state)
+            reached[NumberedRuns.number] = state.situations
+
+        watched: type[Search] = type(machine.__name__, (machine,), {"__init__": begin_run})
+        try:
+            run_state_machine_as_test(watched if IS_NUMBERED else seed(first)(watched), settings=options)
+        except _EndlessRun as endless:
+            failed = Broken("Settling", f"the run has not ended after {RUN_SECONDS_MAX:g} s of processor time")
+            failed.__cause__ = endless
+        except Exception as error:
+            failed = error
+    failure = Failure(machine=machine, run=max(first, NumberedRuns.number - 1), error=failed) if failed else None
+    return Searched(failure=failure, situations=Counter(name for names in reached.values() for name in names))
+
+
+@contextlib.contextmanager
+def _time_limit() -> Iterator[Callable[[], object]]:
+    """Yield a function that starts the clock of a run. Only the main thread, on Unix, can be interrupted."""
+    if not hasattr(signal, "setitimer") or threading.current_thread() is not threading.main_thread():
+        yield lambda: None
+        return
+
+    def interrupt(*_: object) -> None:
+        raise _EndlessRun
+
+    handler = signal.signal(signal.SIGVTALRM, interrupt)
+    try:
+        # The signal is repeated, since the teardown of the run may enter the same loop.
+        yield lambda: signal.setitimer(signal.ITIMER_VIRTUAL, RUN_SECONDS_MAX, RUN_SECONDS_MAX / 10)
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, handler)
+
+
+@contextlib.contextmanager
+def _shrinking_ends_after(seconds: float) -> Iterator[None]:
+    """Lower Hypothesis's own limit, and drop its warning, which would speak of five minutes."""
+    engine = private("engine")
+    usual, engine.MAX_SHRINKING_SECONDS = engine.MAX_SHRINKING_SECONDS, seconds
+    try:
+        with private("with_reporter")(lambda output: None):
+            yield
+    finally:
+        engine.MAX_SHRINKING_SECONDS = usual
