@@ -1,4 +1,4 @@
-"""Settings for all tests: the markers for other programs, and the generated sample traces.
+"""Settings for all tests: the markers for other programs, the generated sample traces, and the fixture `vsync`.
 
 A test marked ``java``, ``browser`` or ``pyodide`` is skipped, with the reason, if TLC, Chromium or Pyodide is missing.
 If VSYNC_IN_CI is set, it fails instead: the installation includes TLC, and `.ci/run` installs the other two.
@@ -17,6 +17,7 @@ import warnings
 import pytest
 
 from support import machines
+from support.command_line import CommandLine
 from support.programs import skip_unless_in_ci
 from vsync.conform.isolation import without_local_constants
 from vsync.errors import EngineError
@@ -48,6 +49,12 @@ def _commands_do_not_wrap_their_lines():
     with pytest.MonkeyPatch.context() as patch:
         patch.delenv("COLUMNS", raising=False)
         yield
+
+
+@pytest.fixture
+def vsync(capsys: pytest.CaptureFixture[str]) -> CommandLine:
+    """The command line, with tables of any width."""
+    return CommandLine(capsys)
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -22,7 +22,7 @@ jobs:
           python-version: "3.11"
       - uses: actions/setup-go@v5
         with:
-          go-version-file: tests/models/conform/designs/go.mod
+          go-version-file: tests/properties/conform/designs/go.mod
           cache-dependency-path: tests/**/go.sum
       - uses: actions/setup-node@v4
         with:

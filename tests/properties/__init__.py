@@ -1,1 +1,1 @@
-"""Tests of functions, files and commands. The folders mirror the packages of vsync."""
+"""The property-based tests. The README lists what each one states."""

@@ -3,7 +3,7 @@
 import tomllib
 from pathlib import Path
 
-SOLUTIONS = Path(__file__).parents[1] / "properties" / "learn" / "course" / "solutions"
+SOLUTIONS = Path(__file__).parents[1] / "cases" / "learn" / "course" / "solutions"
 
 
 def mistakes():

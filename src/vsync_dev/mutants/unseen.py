@@ -1,6 +1,6 @@
 """Mutants that no check finds, with the reason and the test that finds them.
 
-`tests/models/dev/test_mutants.py` finds each by a scenario of `traces/scenarios`, a schedule of moves, or a test of one
+`tests/cases/dev/test_mutants.py` finds each by a scenario of `traces/scenarios`, a schedule of moves, or a test of one
 state machine.
 """
 

@@ -40,7 +40,7 @@ def golden_traces(scenarios: Mapping[str, Path] | None = None) -> Iterator[str]:
 
 def signatures() -> Iterator[str]:
     """Find the changes of the public API. Its test knows how to list it."""
-    test = runpy.run_path(str(checkout_tests() / "properties" / "package" / "test_public_api.py"))
+    test = runpy.run_path(str(checkout_tests() / "cases" / "package" / "test_public_api.py"))
     if changes := test["changes_of"](test["entries_of"](public_names())):
         yield f"{changes}\nIf that is intended, accept it: {test['UPDATE']}"
 

@@ -21,7 +21,7 @@ from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.renewal.schedule import Work, store
 
-RECORD: Final = checkout_tests() / "properties" / "modelcheck" / "checked_ties.json"
+RECORD: Final = checkout_tests() / "cases" / "modelcheck" / "checked_ties.json"
 SECONDS: Final = 4
 SERVICES: Final = {"Service", "GroupService", "Store"}
 TIED_ELSEWHERE: Final = {

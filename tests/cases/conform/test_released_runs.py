@@ -1,17 +1,17 @@
-"""Runs that were saved before the protocol had a version 2 still replay. That release wrote those in `released/`."""
+"""Runs that were saved before the protocol had a version 2 still replay. Release 0.3.0 has written them."""
 
 import json
 import sys
-from pathlib import Path
 
 import pytest
 
 from support import gossip_node
 from support.log_node import log_nodes
+from support.paths import DATA
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.results import play
 
-RELEASED = Path(__file__).with_name("released")
+RELEASED = DATA / "0.3.0" / "conform"
 
 
 @pytest.mark.parametrize(("name", "rule"), [("causal", "Causal"), ("crash", "MulticastLiveness"), ("restart", None)])

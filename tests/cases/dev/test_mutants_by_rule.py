@@ -5,12 +5,12 @@ import os
 import shutil
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 from support.command_line import CommandLine, as_process
 from support.effort import sample
+from support.paths import DATA
 from support.releases import for_a_release
 from vsync.errors import InputError
 from vsync.locate import spec_directory
@@ -590,7 +590,7 @@ def test_saving_one_side_keeps_the_other(tmp_path):
 
 def test_records_of_version_1_are_read_and_carried_over(tmp_path):
     """`--results` may name a directory that a release with a file for each side has written."""
-    shutil.copytree(Path(__file__).with_name("mutant_records_1"), tmp_path, dirs_exist_ok=True)
+    shutil.copytree(DATA / "0.2.0" / "mutant_records_1", tmp_path, dirs_exist_ok=True)
     store = Store(tmp_path)
     spec, code = (dict(store.results(side, "Tank")) for side in KILLERS)
     killed = Finding(outcome=Outcome.KILLED, check="MCTank", by="LevelInv")

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from support.paths import DATA
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -15,7 +16,7 @@ from vsync_dev.recorded.draft import Draft
 from vsync_dev.recorded.recipes import RUNS, state_of, write, written
 from vsync_dev.renewal import RENEW
 
-OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
+OLD = sorted((DATA / "0.1.0-1" / "recorded").glob("*.jsonl"))
 
 
 @pytest.mark.record

@@ -5,12 +5,12 @@ The archive has what its `vsync learn --copy` wrote, and a run of each step as i
 
 import json
 import tarfile
-from pathlib import Path
 
 import pytest
 
 from support.effort import sample
 from support.lessons import ALL
+from support.paths import DATA
 from support.pictures import all_words, playbacks_in
 from support.student import serving, student_at
 from vsync.learn.answers import answer
@@ -22,7 +22,7 @@ from vsync.learn.server import Server
 
 @pytest.fixture
 def released(tmp_path):
-    with tarfile.open(Path(__file__).parent / "v0_1_0_2" / "lessons_and_runs.tar.gz") as archive:
+    with tarfile.open(DATA / "0.1.0-2" / "lessons_and_runs.tar.gz") as archive:
         for member in archive:
             (tmp_path / member.name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / member.name).write_bytes(archive.extractfile(member).read())

@@ -5,12 +5,12 @@ import shutil
 import subprocess
 import threading
 from importlib.resources import files
-from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
 
 from support.lessons import ALL
+from support.paths import DATA
 from support.pictures import all_words
 from vsync.errors import InputError
 from vsync.learn.counterexamples import with_playback
@@ -120,7 +120,7 @@ def test_the_legend_explains_only_the_names_that_the_run_has(name: str, present:
 
 def test_checks_that_an_earlier_release_has_recorded_are_drawn():
     """They have pictures in place of runs. The viewer shows the events in those."""
-    holds, violated = (with_playback(each["result"]) for each in recorded_in(Path(__file__).parent / "v0_3_0"))
+    holds, violated = (with_playback(each["result"]) for each in recorded_in(DATA / "0.3.0" / "lesson"))
     assert "playback" not in holds
     assert "p1 and p3 install view 2" in all_words(violated["playback"])
     assert len(violated["playback"]["marked"]) == len(violated["violations"][0]["events"])

@@ -4,20 +4,18 @@ import asyncio
 import gzip
 import signal
 from collections import Counter, defaultdict
-from pathlib import Path
 
 import pytest
 
-from models.node.v0_1_0_2 import shop
-from models.node.v0_3_0 import tickets
-from models.node.v0_7_0 import plant
 from support.node_clusters import Live, Log, Member, cluster_test, until
+from support.old_programs import plant, shop, tickets
+from support.paths import DATA
 from support.previous_release import command_of_previous_release, release_commits
 from vsync.node.net.peers import Peers
 from vsync.testing import replay, simulate
 from vsync.testing.local import PYTHON, LocalCluster
 
-FILES = Path(shop.__file__).parent
+FILES = DATA / "0.1.0-2"
 
 
 def test_its_data_directory_and_its_log_open(tmp_path):

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from models.node.v0_2_0 import orders
+from support.old_programs import orders
+from support.paths import DATA
 from support.previous_release import command_of_previous_release
 from vsync import Refused, tools
 from vsync.testing.local import PYTHON, LocalCluster
@@ -16,7 +17,7 @@ from vsync.testing.stepping import SteppedCluster
 
 
 def unpack(folder: Path) -> None:
-    with tarfile.open(Path(orders.__file__).with_name("directories.tar.xz")) as archive:
+    with tarfile.open(DATA / "0.2.0" / "directories.tar.xz") as archive:
         for file in filter(tarfile.TarInfo.isfile, archive):
             (path := folder / file.name).parent.mkdir(exist_ok=True)
             path.write_bytes(archive.extractfile(file).read())

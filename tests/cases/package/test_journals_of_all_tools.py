@@ -10,7 +10,7 @@ from functools import partial
 import pytest
 
 from support.later_release import STEPS, add_step
-from support.releases import FOLDER
+from support.paths import of_each_release
 from vsync import tools
 from vsync.testing import simulate
 from vsync.testing.journals import JournalReplay
@@ -19,7 +19,7 @@ from vsync.tools.members.upgrades import Upgrade, upgraded_view
 from vsync.tools.rpc.barriers import caught_up_everywhere
 
 
-@pytest.fixture(scope="module", params=sorted(FOLDER.glob("journals/*.tar.xz")), ids=lambda path: path.name)
+@pytest.fixture(scope="module", params=of_each_release("journals/{}.tar.xz").values(), ids=lambda path: path.name)
 def stored(request, tmp_path_factory):
     """A folder for each Python, which `support.released_tools` has written."""
     folder = tmp_path_factory.mktemp("journals")

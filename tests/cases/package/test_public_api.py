@@ -22,7 +22,7 @@ from vsync import public
 from vsync_dev.renewal import RENEW
 
 STORED = Path(__file__).with_name("public_api.txt")
-UPDATE = "python tests/properties/package/test_public_api.py"
+UPDATE = "python tests/cases/package/test_public_api.py"
 PROTOCOL_METHODS = {"__init__", "__call__", "__aenter__", "__aiter__", "__anext__", "__enter__", "__iter__", "__len__"}
 FUNCTIONS = ast.FunctionDef | ast.AsyncFunctionDef
 

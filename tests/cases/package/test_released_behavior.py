@@ -8,11 +8,12 @@ import json
 import pytest
 
 from support.effort import sample
+from support.paths import of_each_release
 from support.released_defaults import present_defaults
 from support.released_outputs import facts, facts_of, lost
-from support.releases import DEFAULTS, FOLDER, unpack_files
+from support.releases import DEFAULTS, unpack_files
 
-OUTPUTS = {path.name.removesuffix(".outputs.json"): path for path in sorted(FOLDER.glob("*.outputs.json"))}
+OUTPUTS = of_each_release("{}.outputs.json")
 MARKS = {"specification": [pytest.mark.java], "cluster": [pytest.mark.sockets]}
 OLDEST, *_, NEWEST = OUTPUTS
 

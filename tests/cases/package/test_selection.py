@@ -80,7 +80,7 @@ def test_the_gate_has_a_duration_for_each_test(suite, pytestconfig):
 
 def test_a_duration_is_asked_for_only_at_a_release_and_a_budget_only_warns(run, tmp_path):
     complete = "test_the_gate_has_a_duration_for_each_test"
-    tests = f"{TIERS}from properties.package.test_selection import suite, {complete}"
+    tests = f"{TIERS}from cases.package.test_selection import suite, {complete}"
     (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_slow": 10_000}))
     for arguments, failures in ("-n 1", []), ("-k gate", [complete]):
         output = run(tests, arguments)
@@ -167,7 +167,7 @@ def test_next(): pass
 @pytest.mark.parametrize(("in_ci", "outcome"), [("", "1 skipped"), ("1", "1 error")])
 def test_without_go_a_test_is_skipped_but_fails_in_ci(in_ci, outcome, tmp_path):
     """CI must not pass because a program is missing."""
-    test = "tests/models/conform/test_designs.py::test_etcd_passes"
+    test = "tests/properties/conform/test_designs.py::test_etcd_passes"
     command = [sys.executable, "-m", "pytest", "-n0", "-q", "-p", "no:cacheprovider", test]
     environment = os.environ | {"PATH": str(tmp_path), "VSYNC_IN_CI": in_ci}
     assert outcome in subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True).stdout

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import vsync
-from support.releases import FOLDER
+from support.paths import DATA
 from vsync import tools
 from vsync.node.client.inputs import LoopHooks
 from vsync.testing import replay
@@ -60,6 +60,6 @@ def test_a_session_of_0_7_0_looks_at_each_joiner_when_it_did(second_join, tmp_pa
                     await asyncio.sleep(seconds)
             return "done"
 
-    with tarfile.open(FOLDER / "switches/session-0.7.0.tar.xz") as archive:
+    with tarfile.open(DATA / "0.7.0/switches/session-0.7.0.tar.xz") as archive:
         (tmp_path / "journal").write_bytes(archive.extractfile(f"{second_join}.journal").read())
     assert replay(main, tmp_path / "journal") == "done"

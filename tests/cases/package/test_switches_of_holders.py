@@ -8,10 +8,10 @@ import contextlib
 import sys
 import tarfile
 import tempfile
-from pathlib import Path
 
 import pytest
 
+from support.paths import DATA
 from vsync import tools
 from vsync.testing import replay, simulate
 
@@ -113,7 +113,7 @@ RESULTS = {
 
 @pytest.mark.parametrize("main", RESULTS, ids=lambda main: main.__name__)
 def test_a_journal_of_0_8_0_replays_with_its_result(main, tmp_path):
-    with tarfile.open(Path(__file__).parent / "released/switches/holders-0.8.0.tar.xz") as archive:
+    with tarfile.open(DATA / "0.8.0/switches/holders-0.8.0.tar.xz") as archive:
         (tmp_path / "journal").write_bytes(archive.extractfile(main.__name__).read())
     assert replay(main, tmp_path / "journal") == RESULTS[main]
 

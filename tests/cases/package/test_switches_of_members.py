@@ -14,10 +14,11 @@ from types import SimpleNamespace
 import pytest
 
 import vsync
+from support.paths import DATA
 from vsync import tools
 from vsync.testing import Diverged, replay, simulate
 
-ARCHIVE = Path(__file__).parent / "released/switches/members-0.8.0.tar.xz"
+ARCHIVE = DATA / "0.8.0/switches/members-0.8.0.tar.xz"
 
 
 async def gives_up_a_migration(node):

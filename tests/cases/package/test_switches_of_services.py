@@ -13,10 +13,11 @@ from pathlib import Path
 import pytest
 
 import vsync
+from support.paths import DATA
 from vsync import tools
 from vsync.testing import Diverged, replay, simulate
 
-ARCHIVE = Path(__file__).parent / "released/switches/services-0.8.0.tar.xz"
+ARCHIVE = DATA / "0.8.0/switches/services-0.8.0.tar.xz"
 
 
 async def refuses_an_action(node):

@@ -5,12 +5,11 @@ from __future__ import annotations
 import functools
 import inspect
 import sys
-from pathlib import Path
 
+from models.toolkit.test_toolkit import CHOSEN_TOOLS, Toolkit
+from models.toolkit.tools import TOOLS
+from support.paths import ROOT
 from vsync import tools
-
-from .test_toolkit import CHOSEN_TOOLS, Toolkit
-from .tools import TOOLS
 
 REASONS = {
     "operators' procedures are for `ProcedureSearch`": "backup restore force_recovery Recovery.nodes",
@@ -35,7 +34,7 @@ def public_calls():
 
 def test_each_public_call_is_made(monkeypatch):
     """One run has all rules of all tools. A call counts only if the model itself makes it."""
-    missing, folder = set(), str(Path(__file__).parent)
+    missing, folder = set(), str(ROOT / "tests" / "models" / "toolkit")
 
     def noting(name, function):
         @functools.wraps(function)

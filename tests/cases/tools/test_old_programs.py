@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 import vsync
-from models.tools.test_queues import build, finish
+from cases.tools.data.test_queues import build, finish
 from support.node_clusters import Live, cluster_test
 from support.services import services
 from vsync import tools

@@ -7,10 +7,10 @@ import dataclasses
 import pytest
 
 import vsync
-from models.tools.test_being_in_a_session import Kit, enter
-from models.tools.test_inspect import shown
-from models.tools.test_queue_outcomes import now
-from models.tools.test_queues import build, finish
+from cases.tools.data.test_queue_outcomes import now
+from cases.tools.data.test_queues import build, finish
+from cases.tools.members.test_being_in_a_session import Kit, enter
+from cases.tools.test_inspect import shown
 from support.node_clusters import Live, cluster_test
 from support.services import services
 from vsync import blocking, tools

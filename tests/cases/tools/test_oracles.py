@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 import vsync
+from models.toolkit.test_toolkit import Toolkit
 from vsync import tools
-
-from .test_toolkit import Toolkit
 
 
 @pytest.fixture(scope="module")

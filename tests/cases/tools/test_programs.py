@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from models.toolkit.test_toolkit import Toolkit
 from vsync import tools
-
-from .test_toolkit import Toolkit
 
 
 def test_closing_a_session_under_a_block_abandons_its_lock():

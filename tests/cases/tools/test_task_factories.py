@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 import vsync
-from models.tools.test_callback_errors import *  # noqa: F403
-from models.tools.test_cohorts import *  # noqa: F403
-from models.tools.test_entries import *  # noqa: F403
-from models.tools.test_entries import call_once
-from models.tools.test_launcher import *  # noqa: F403
-from models.tools.test_read_gate import *  # noqa: F403
-from models.tools.test_session_services import *  # noqa: F403
+from cases.tools.coordination.test_launcher import *  # noqa: F403
+from cases.tools.members.test_cohorts import *  # noqa: F403
+from cases.tools.members.test_read_gate import *  # noqa: F403
+from cases.tools.members.test_session_services import *  # noqa: F403
+from cases.tools.rpc.test_entries import *  # noqa: F403
+from cases.tools.rpc.test_entries import call_once
+from cases.tools.test_callback_errors import *  # noqa: F403
 from vsync.node.host.tasks import start_task
 from vsync.testing.virtual_loop import PROCESS, VirtualLoop
 

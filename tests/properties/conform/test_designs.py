@@ -5,7 +5,7 @@ from functools import cache
 import attrs
 import pytest
 
-from models.conform.designs.planting import SOURCE, build, read_bugs
+from properties.conform.designs.planting import SOURCE, build, read_bugs
 from support import effort
 from support.programs import require_go_modules, require_program
 from vsync.conform import Settings, check_program, run_scenario

@@ -2,7 +2,7 @@
 
 import pytest
 
-from models.conform.libraries.catalog import SEARCHES
+from properties.conform.libraries.catalog import SEARCHES
 from support.paths import ROOT
 from vsync.conform import Scenario, Settings, check_program, run_scenario
 from vsync.conform.moves import Crash, Lose, Multicast, Until

@@ -1,6 +1,6 @@
 """An application that runs on release 0.1.0-2 as on this one.
 
-That release has written the files beside it, by `python shop.py DIRECTORY`: the data directory of node 1 of a cluster
+That release has written files to `tests/data`, by `python shop.py DIRECTORY`: the data directory of node 1 of a cluster
 of one, and the journal of node 2 of a cluster of two.
 """
 

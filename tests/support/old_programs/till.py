@@ -1,4 +1,4 @@
-"""An application of which release 0.3.0 has written the files beside it, by `python till.py DIRECTORY`.
+"""An application of which release 0.3.0 has written files to `tests/data`, by `python till.py DIRECTORY`.
 
 They are the journal of its second start, of version 2 and in two parts, and the log from which that start began.
 """
@@ -22,7 +22,7 @@ async def sell(node, directory=""):
 
 
 if __name__ == "__main__":
-    data, here = Path(sys.argv[1]), Path(__file__).parent
+    data, here = Path(sys.argv[1]), Path(__file__).parents[2] / "data" / "0.3.0"
     simulate(sell, nodes=1, directory=data)
     (here / "shop.log.sqlite.gz").write_bytes(gzip.compress((data / "shop.log.sqlite").read_bytes(), mtime=0))
     simulate(sell, nodes=1, directory=data, journal=data / "till.journal", rotate_bytes=3000, rotate_files=0)

@@ -3,7 +3,7 @@
 Hypothesis draws a block of bytes for the run, and one for each of its *episodes*; they seed all choices. An episode is
 a series of requests and faults, after which the group settles. Most episodes are `turns`, or the many small faults of
 `sustained`. The few others have a shape that those seldom give, such as a series of rival leaders. Add one only if the
-planted bugs of tests/models/conform/designs show that it is needed.
+planted bugs of tests/properties/conform/designs show that it is needed.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Which tasks of an event loop cannot continue before another one has ended.
 
-This module reads private fields of asyncio, and ``tests/models/tools/test_task_graph.py`` fails if they change. Where
-it does not understand a wait, it finds nobody: a deadlock is then missed, but none is invented.
+It reads private fields of asyncio, and ``tests/cases/tools/locking/test_task_graph.py`` fails if they change.
+Where it does not understand a wait, it finds nobody: a deadlock is then missed, but none is invented.
 
 From Python 3.14 on, asyncio's call graph says which tasks await a future. That alone is not enough, because it lists a
 task from the moment at which it calls ``gather`` or ``TaskGroup.create_task``. The task may still be running, and

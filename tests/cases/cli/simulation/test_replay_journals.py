@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from models.node.v0_3_0 import till
 from support.command_line import as_process, unwrapped
+from support.old_programs import till
+from support.paths import DATA
 from vsync.testing import simulate
 
 PROGRAM = """\
@@ -156,7 +157,7 @@ def test_a_mistake_is_explained(vsync, words, message):
 def test_an_old_journal_never_opens_a_log(vsync, tmp_path):
     """The program names a real directory."""
     Path("old.py").write_text(f"from {till.__name__} import sell\nmain = lambda node: sell(node, 'real')\n")
-    vsync("replay", Path(till.__file__).with_name("till.journal.gz"), "--main", "old.py")
+    vsync("replay", DATA / "0.3.0" / "till.journal.gz", "--main", "old.py")
     assert "This older journal lacks" in vsync.out
     assert not Path("real").exists()
 

@@ -6,12 +6,12 @@ import asyncio
 import gzip
 import json
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
+from support.paths import DATA
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.piece_modules import Recorded
 from vsync.modelcheck.validation.protocol import accepted_parts, check_protocol_with_tlc
@@ -30,7 +30,7 @@ from vsync_dev.recorded.scripted import ScriptedRun
 Lines = list[dict[str, Any]]
 
 NO_GROUP = Address(1, 1, 9, Kind.GROUP)
-RELEASED = Path(__file__).with_name("recorded_by_0.5.0")
+RELEASED = DATA / "0.5.0"
 
 
 def two_members() -> ScriptedRun:

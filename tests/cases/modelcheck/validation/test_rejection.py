@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from properties.modelcheck import test_boundary, test_contents
+from cases.modelcheck.validation import test_boundary, test_contents
 from vsync.locate import spec_file, traces_directory
 from vsync.modelcheck.validation import protocol
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc

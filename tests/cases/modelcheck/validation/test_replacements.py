@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from properties.modelcheck.test_boundary import accepted_among, two_members
+from cases.modelcheck.validation.test_boundary import accepted_among, two_members
 from properties.modelcheck.test_store_histories import sequential
 from support.command_line import unwrapped
 from support.paths import ROOT

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import gzip
-from pathlib import Path
 
 import pytest
 
 import vsync
 from support.node_clusters import Live, Log, cluster_test, counting
+from support.paths import DATA
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.running import served
@@ -83,4 +83,4 @@ def test_a_logged_service_of_0_4_0_is_replayed() -> None:
             await asyncio.sleep(0.6)
             return await stock.get("sold")
 
-    assert replay(main, Path(__file__).with_name("v0_4_0") / "stock.journal.gz") == 7
+    assert replay(main, DATA / "0.4.0" / "stock.journal.gz") == 7

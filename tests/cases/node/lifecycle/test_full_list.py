@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from msgspec.structs import replace
 
-from models.node.test_node_changes import admin, join, new_host, roles, stop, works
+from cases.node.supervision.test_node_changes import admin, join, new_host, roles, stop, works
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError

@@ -6,8 +6,8 @@ import shutil
 import pytest
 
 import vsync
-from models.node.test_creation import serve
-from models.node.test_node_changes import admin, new_host
+from cases.node.supervision.test_node_changes import admin, new_host
+from cases.node.test_creation import serve
 from support.node_clusters import VIRTUAL, Live, cluster_test, until
 from vsync.node.operations.initialization import initialize
 from vsync.node.values.watermark_names import HAS_HELD_NOTHING, removals_in

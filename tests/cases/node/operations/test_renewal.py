@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 import vsync
-from models.node.v0_1_0_2 import ledger
 from support.command_line import unwrapped
 from support.node_clusters import until
+from support.old_programs import ledger
 from support.previous_release import command_of_previous_release
 from vsync.cli import main
 from vsync.node.net.network import Network

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from msgspec.structs import replace
 
-from models.node.test_lease_rules import FIRST, Host, in_virtual_time
+from cases.node.site.test_lease_rules import FIRST, Host, in_virtual_time
 from support.lifecycle import ALL, SYSTEM, member, site
 from vsync.messages import Commitment
 from vsync.node.site.view_checks import ViewChecks

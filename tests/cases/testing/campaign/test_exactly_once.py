@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from properties.testing.campaign.test_workloads import verdicts
+from cases.testing.campaign.test_workloads import verdicts
 from support.effort import seeds
 from vsync.cli import main
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for

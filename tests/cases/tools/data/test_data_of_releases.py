@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from models.node.v0_3_0 import console
+from support.old_programs import console
 from support.previous_release import command_of_previous_release
 from vsync.node.client.state import paced, run_synchronously
 from vsync.node.values.bodies import decoder_of, encoded

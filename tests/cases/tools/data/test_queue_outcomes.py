@@ -8,7 +8,7 @@ import pickle
 import pytest
 
 import vsync
-from models.tools.test_queues import build, fail, finish
+from cases.tools.data.test_queues import build, fail, finish
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools

@@ -16,6 +16,7 @@ import pytest
 
 from support.hooked_sqlite import hooked
 from support.node_clusters import Live, cluster_test, until
+from support.paths import DATA
 from support.services import VIRTUAL, logged_services, services
 from vsync import tools
 from vsync.node.values.bodies import decoder_of
@@ -201,7 +202,7 @@ def test_a_kill_at_every_write_of_a_checkpoint_that_overlaps_with_updates(tmp_pa
 def test_the_log_file_shrinks_with_the_state(is_old: bool, tmp_path) -> None:
     """With its write-ahead file, while the member runs."""
     if is_old:
-        packed = Path(__file__).parent.parent / "node" / "v0_1_0_2" / "shop.log.sqlite.gz"
+        packed = DATA / "0.1.0-2" / "shop.log.sqlite.gz"
         (path := tmp_path / "s.log.sqlite").write_bytes(gzip.decompress(packed.read_bytes()))
         with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as sql:
             sql.execute("DELETE FROM records")

@@ -9,12 +9,12 @@ import gzip
 import itertools
 import shutil
 import sqlite3
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from support.node_clusters import until
+from support.paths import DATA
 from vsync import tools
 from vsync.cli.cluster.status import _rows
 from vsync.node.host.metrics import HISTOGRAMS, Histogram, open_metrics
@@ -437,10 +437,10 @@ def test_a_log_is_cut_and_extended_in_one_write(tmp_path) -> None:
         assert file.read() == Batch(Mark(2, 1, 14), items, [*changes[:3], ("c", b"6")])
 
 
-@pytest.mark.parametrize("release", ["v0_1_0_2", "v0_3_0"])
+@pytest.mark.parametrize("release", ["0.1.0-2", "0.3.0"], ids=["v0_1_0_2", "v0_3_0"])
 def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) -> None:
     """In the first version of the format, each record has one change."""
-    packed = Path(__file__).parent.parent / "node" / release / "shop.log.sqlite.gz"
+    packed = DATA / release / "shop.log.sqlite.gz"
     (path := tmp_path / "log").write_bytes(gzip.decompress(packed.read_bytes()))
     with contextlib.closing(LogFile(path)) as file:
         before = file.read()

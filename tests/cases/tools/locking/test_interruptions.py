@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import vsync
-from models.tools.test_sessions import build, holding, interrupt
+from cases.tools.members.test_sessions import build, holding, interrupt
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools

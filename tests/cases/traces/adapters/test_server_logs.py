@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from properties.traces.test_patterns import HEAD, VIEW, rule
+from cases.traces.adapters.test_patterns import HEAD, VIEW, rule
 from support.command_line import unwrapped
 
 

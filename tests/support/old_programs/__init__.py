@@ -1,0 +1,1 @@
+"""Programs that old releases can run too, or whose runs they have written to `tests/data`."""
