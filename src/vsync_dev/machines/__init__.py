@@ -9,7 +9,7 @@ fails too. The tests run these searches on the correct code, and `vsync dev muta
 Begin with `state_machine`, whose class `Search` is the common base, and then with one search:
 
 - `site_views_search`, `link_search`, `failure_detector_search` and `state_transfer_search`: one protocol each;
-- `multicast_models`: the multicast protocols, over views that `agreed_views` decides for them;
+- `multicast_models`: the multicast protocols, with the rules of `agreed_views`. `multicast_steps` checks each step;
 - `site_model`: whole sites in the simulator, with the oracles of `system`. `recording` shows a run to those, and writes
   it as a trace.
 

@@ -1,190 +1,256 @@
-"""An environment for single protocols: the test itself decides the sequence of views.
+"""The moves that Hypothesis chooses for a multicast protocol, over views that the search itself decides.
 
-Processes crash, or are excluded although they work, and others join; each process is told of the views one
-after the other.  Who is excluded and works on is told nothing.
+Hypothesis switches off some rules in each run, so a run has only some kinds of fault. Every rule ends with *traffic*, a
+few multicasts and the packets that they cause, so the members keep working after each fault, whichever rules are on.
+Traffic also says which channels are slow. They may stay so from rule to rule, so a member can fall views behind.
 
-Spec: FlushEnvironment (Agree, Crash, Lose) and Flush!ToldNext.
+A choice among members or channels is a number, taken modulo their count. A set of members is a bit mask.
+
+Spec: FlushEnvironment.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
+from functools import partial
+from typing import ClassVar, NamedTuple, TypeVar
 
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis.stateful import rule
 
-from vsync.messages import Packet
-from vsync.types import Address, Kind, View
-from vsync_dev.machines.oracle import Oracle
-from vsync_dev.machines.state_machine import Channels, Search
-from vsync_dev.machines.strategies import BUSY, FOUNDERS, one_of, some, some_of
+from vsync.messages import Data, Flush, Ready
+from vsync.types import Address
+from vsync_dev.machines.multicast_steps.flush_rules import Limits
+from vsync_dev.machines.multicast_steps.run import Run
+from vsync_dev.machines.state_machine import Search
 
-PROCESSES_MAX = 7
+T = TypeVar("T")
+
+MEMBERS_MAX = 5
+
+
+class Beat(NamedTuple):
+    """One multicast, and what follows it."""
+
+    sender: int
+    kind: int
+    to: int  # a mask; 0 for the whole view
+    then: str
+
+
+class Slow(NamedTuple):
+    """The channels in which packets wait. That from a member to itself carries its news of views."""
+
+    which: str  # as before; none; those from a member; those to it; or some, by the masks
+    who: int
+    mask: int
+    other_mask: int
+    packets: int  # which kinds of packet wait there, with all that is behind them
+
+
+class Traffic(NamedTuple):
+    """What the members do after a fault."""
+
+    slow: Slow
+    beats: list[Beat]
+
+
+CHOICE = st.integers(0, 59)  # each count up to 6 divides the number of choices
+MASK = st.integers(0, 2**MEMBERS_MAX - 1)
+_PAIRS = st.integers(0, 2 ** (MEMBERS_MAX**2) - 1)
+_WHICH = ("as before", "as before", "none", "some", "some", "some", "from", "from", "to")
+_THEN = (
+    "nothing", "pass on", "pass on", "one channel", "one round", "rounds", "rounds", "rounds and timers",
+    "rounds and timers",
+)  # fmt: skip
+_SLOW = st.tuples(st.sampled_from(_WHICH), CHOICE, _PAIRS, _PAIRS, CHOICE).map(Slow._make)
+_BEAT = st.tuples(CHOICE, CHOICE, MASK, st.sampled_from(_THEN)).map(Beat._make)
+TRAFFIC = st.tuples(_SLOW, st.lists(_BEAT, min_size=1, max_size=8)).map(Traffic._make)
+#: The members of the first view, oldest first. The order of their ages need not be that of their addresses.
+FOUNDERS = st.sampled_from(((1, 2, 3), (3, 1, 2), (1, 2, 3, 4), (4, 2, 3, 1), (2, 5, 1, 4, 3), (2, 1), (2, 3, 1, 4)))
+
+
+def pick(options: Sequence[T], choice: int) -> T:
+    return options[choice % len(options)]
+
+
+def masked(options: Sequence[T], mask: int) -> list[T]:
+    return [option for bit, option in enumerate(options) if mask >> bit & 1]
 
 
 class AgreedViews(Search):
-    """The views so far, the processes that know them, the running processes, and the packets in flight."""
+    """The rules that all multicast protocols have. A subclass has a first rule that calls ``begin``."""
 
-    causal = True
+    #: Whether timers fire in every round.
+    are_timers_quick: ClassVar[bool] = False
 
     def __init__(self) -> None:
         super().__init__()
-        self.oracle = Oracle(self.only, causal=self.causal)
-        self.views: list[View] = []
-        self.told: dict[Address, int] = {}
-        self.running: set[Address] = set()
-        self.crashed: set[Address] = set()
-        self.channels: Channels[Packet] = Channels()
-        self.asked = 0
+        self.run: Run
+        self.has_begun = False
+        self.kinds: Sequence[str] = ()
+        self.always_to = 0  # a mask of members that every list has
+        self.slow: set[tuple[Address, Address]] = set()
+        self.slow_packets: tuple[type, ...] = (object,)
+        # The choices for `slow_packets`. If only one phase of a protocol is slow, members get far into the next one.
+        self.delayed: list[tuple[type, ...]] = [(object,), (Data,), (Ready,), (Flush,), (Ready,), (object,)]
+        self.next_sender: Address | None = None
 
-    # -- What there is --------------------------------------------------------------------------
+    def begin(self, run: Run, kinds: Sequence[str] = ("cbcast",)) -> None:
+        """Let the first members install view 1."""
+        self.run, self.kinds, self.has_begun = run, kinds, True
+        self.attempt(self.calm_down)
 
-    @property
-    def members(self) -> tuple[Address, ...]:
-        """The members of the last view."""
-        return self.views[-1].members
+    def new_run(self, protocol: type, founders: Sequence[int], limits: Limits) -> Run:
+        return Run(protocol, founders, limits, self.only, self.situations)
 
-    def view(self, number: int) -> View:
-        return self.views[number - 1]
-
-    def next_view(self, p: Address) -> View | None:
-        """The next view to tell p; for a joiner, the first view that contains it."""
-        if p not in self.told:
-            return next(view for view in self.views if p in view.members)
-        number = self.told[p] + 1
-        if number <= len(self.views) and p in self.view(number).members:
-            return self.view(number)
-        return None
-
-    def to_be_told(self) -> list[Address]:
-        return sorted(p for p in self.running if self.next_view(p) is not None)
-
-    def from_excluded(self, q: Address, p: Address, packet: Packet) -> bool:
-        """Whether p knows that q is excluded from the view of this packet, or from a later one."""
-        told = self.told.get(p, 0)
-        return packet.view <= told and q not in self.view(told).members
-
-    def lossy(self) -> list[tuple[Address, Address]]:
-        """The channels of processes that have crashed."""
-        return [ends for ends in self.channels.waiting() if ends[0] in self.crashed]
-
-    def stayers(self) -> list[Address]:
-        """The running members of the last view."""
-        return sorted(p for p in self.members if p in self.running)
+    def explain(self, error: Exception) -> None:
+        error.add_note(f"The last inputs of {self.run.protocol.__name__}, with {self.run.shared.limits}:")
+        error.add_note(self.run.last_inputs(8))
 
     # -- Rules ----------------------------------------------------------------------------------
 
-    @initialize(initial=FOUNDERS, busy=BUSY)
-    def found(self, initial: int, busy: list[int]) -> None:
-        """All initial members install view 1, and some of them multicast."""
-        self.views.append(View(id=1, members=tuple(process(number) for number in range(1, initial + 1))))
-        for p in self.members:
-            self.start(p)
-            self.tell(p)
-        for number in busy:
-            self.multicast_from(self.members[number % initial])
+    @rule(traffic=TRAFFIC, more=TRAFFIC)
+    def go_on(self, traffic: Traffic, more: Traffic) -> None:
+        """The members work without a fault."""
+        self.work(traffic)
+        self.work(more)
 
-    @rule(data=st.data(), joins=st.booleans(), excluded=st.booleans())
-    @precondition(some(stayers))
-    def agree(self, data: Any, joins: bool, excluded: bool) -> None:
-        """Add the next view: without some crashed members, and perhaps without a working one."""
-        crashed = [p for p in self.members if p in self.crashed]
-        gone = set(some_of(data, crashed, "crashed"))
-        if excluded and len(self.stayers()) > 1:
-            gone.add(one_of(data, self.stayers(), "excluded"))
-        newest = len(self.running) + len(self.crashed) + 1
-        came = (process(newest),) if joins and newest <= PROCESSES_MAX else ()
-        if gone or came:
-            self.append_view(gone, came)
+    @rule(traffic=TRAFFIC)
+    def join(self, traffic: Traffic) -> None:
+        """A member joins, if there is room."""
+        self.agree([], joiners=len(self.run.members) < MEMBERS_MAX)
+        self.work(traffic)
 
-    def append_view(self, gone: set[Address], came: tuple[Address, ...] = ()) -> None:
-        stay = tuple(p for p in self.members if p not in gone)
-        self.views.append(View(id=len(self.views) + 1, members=stay + came))
-        for p in came:
-            self.start(p)
+    @rule(
+        victims=st.lists(CHOICE, min_size=1, max_size=2),
+        kept=st.integers(0, 2),
+        lossy=MASK,
+        is_noticed=st.booleans(),
+        traffic=TRAFFIC,
+    )
+    def crash(self, victims: list[int], kept: int, lossy: int, is_noticed: bool, traffic: Traffic) -> None:
+        """Members crash. Their slow channels, and some others, lose packets.  Spec: Flush!Crash, Flush!Lose."""
+        for who in victims:
+            if len(stayers := self.run.stayers()) > 1:
+                p = pick(stayers, who)
+                self.run.crash(p)
+                for q in stayers:
+                    if (p, q) in self.slow or q in masked(stayers, lossy):
+                        self.run.lose(p, q, kept if q in masked(stayers, lossy) else 0)
+        if is_noticed or len(self.run.stayers()) < 3:
+            self.agree([])
+        self.work(traffic)
 
-    @rule(data=st.data())
-    @precondition(some(to_be_told))
-    def forward(self, data: Any) -> None:
-        """A process is told of its next view.  Spec: Flush!Forward."""
-        self.tell(one_of(data, self.to_be_told(), "process"))
+    @rule(who=CHOICE, effects=st.integers(0, 4), traffic=TRAFFIC)
+    def crash_during_a_step(self, who: int, effects: int, traffic: Traffic) -> None:
+        """A member will crash between two effects of its next step. Those that have crashed before are excluded."""
+        self.agree([])
+        self.run.crash_after[pick(self.run.stayers(), who)] = effects
+        self.work(traffic)
 
-    def tell(self, p: Address) -> None:
-        view = self.next_view(p)
-        assert view is not None
-        before = self.view(view.id - 1).members if view.id > 1 else ()
-        self.told[p] = view.id
-        self.tells(p, view, tuple(q for q in view.members if q in before))
+    @rule(who=CHOICE, traffic=TRAFFIC)
+    def exclude(self, who: int, traffic: Traffic) -> None:
+        """The next view lacks a member that works on."""
+        stayers = self.run.stayers()
+        self.agree([pick(stayers, who)] if len(stayers) > 1 else [])
+        self.work(traffic)
 
-    @rule()
-    def wait(self) -> None:
-        """Do nothing, and check that nothing changes."""
+    @rule(who=CHOICE, source=CHOICE, traffic=TRAFFIC)
+    def bad_input(self, who: int, source: int, traffic: Traffic) -> None:
+        """A member gets inputs that it must refuse or ignore."""
+        self.work(traffic)
+        stayers = self.run.stayers()
+        self.attempt(lambda: self.run.give_bad_input(pick(stayers, who), pick(stayers, source)))
 
-    @rule(data=st.data())
-    @precondition(lambda self: len(self.stayers()) > 1)
-    def crash(self, data: Any) -> None:
-        """A process crashes.  Spec: Flush!Crash."""
-        self.stop(one_of(data, self.running, "process"))
+    # -- Their parts ----------------------------------------------------------------------------
 
-    def stop(self, p: Address) -> None:
-        self.running.discard(p)
-        self.crashed.add(p)
-        self.channels.drop_to(p)
-        self.oracle.crashes(str(p))
+    def agree(self, excluded: list[Address], joiners: int = 0) -> None:
+        """Add a view without these members and the crashed ones. A joiner makes up for a view that gets too small."""
+        gone = [p for p in self.run.members if p in excluded or p not in self.run.running]
+        if gone or joiners:
+            self.run.change_view(gone, joiners or len(self.run.members) - len(gone) < 3)
 
-    @rule(data=st.data())
-    @precondition(some(lossy))
-    def lose(self, data: Any) -> None:
-        """The last packets of a crashed process are lost.  Spec: Flush!Lose."""
-        p, q = one_of(data, self.lossy(), "channel")
-        most = len(self.channels.packets[p, q])
-        self.channels.shorten(p, q, data.draw(st.integers(1, most), label="packets lost"))
+    def slow_down(self, slow: Slow) -> None:
+        if slow.which == "as before":
+            return
+        self.slow_packets = pick(self.delayed, slow.packets)
+        members = self.run.members
+        p = pick(members, slow.who)
+        pairs = [(q, r) for q in members for r in members]
+        self.slow = {
+            "none": set(),
+            "some": set(masked(pairs, slow.mask & slow.other_mask)),
+            "from": {(p, q) for q in masked(members, slow.mask | slow.other_mask) if q != p},
+            "to": {(q, p) for q in masked(members, slow.mask | slow.other_mask)},
+        }[slow.which]
+
+    def may_arrive(self, q: Address, p: Address) -> bool:
+        packets = self.run.channels.get((q, p))
+        return (
+            packets is not None
+            and bool(packets)
+            and not ((q, p) in self.slow and isinstance(packets[0], self.slow_packets))
+        )
+
+    def work(self, traffic: Traffic) -> None:
+        self.slow_down(traffic.slow)
+        for beat in traffic.beats:
+            self.attempt(partial(self.play, beat))
+        self.attempt(self.run.oracle.between_moves)
+
+    def play(self, beat: Beat) -> None:
+        run = self.run
+        # Members that were excluded long ago would only repeat themselves.
+        recent = [p for p in run.running if p in run.members or p in run.views[max(len(run.views) - 1, 1)].members]
+        p = self.next_sender if self.next_sender in recent else pick(recent, beat.sender)
+        assert p is not None
+        self.next_sender = None
+        run.multicast(p, masked(run.members, beat.to | self.always_to) or None, pick(self.kinds, beat.kind))
+        turn = beat.sender + beat.to  # which channel or timer comes first
+        if beat.then == "pass on":  # one receiver gets all that p has sent it, and multicasts next: a causal chain
+            if receivers := [q for q in recent if self.may_arrive(p, q)]:
+                self.next_sender = pick(receivers, turn)
+                while self.may_arrive(p, self.next_sender):
+                    run.arrive(p, self.next_sender)
+        elif beat.then == "one channel":  # even a slow one
+            if channels := run.in_flight():
+                ends = pick(channels, turn)
+                while run.channels.get(ends):
+                    run.arrive(*ends)
+        elif beat.then != "nothing":
+            for _ in range(1 if beat.then == "one round" else 3):
+                self.round(turn, with_timers=beat.then == "rounds and timers")
+
+    def round(self, turn: int, *, with_timers: bool) -> bool:
+        """Tell each member a view, and let the packets in flight arrive, unless they are slow. Return if any did."""
+        run, before = self.run, len(self.run.inputs)
+        for p in [*run.running]:
+            if run.untold[p] and (p, p) not in self.slow:
+                run.tell(p)
+        due = [(ends, len(run.channels[ends])) for ends in run.in_flight()]
+        first = turn % max(len(due), 1)
+        for ends, packets in due[first:] + due[:first]:
+            for _ in range(packets):
+                if self.may_arrive(*ends):
+                    run.arrive(*ends)
+        for p in [*run.running]:
+            if run.timers[p] and (with_timers or self.are_timers_quick):
+                run.fire(p, turn + len(run.inputs))
+        return len(run.inputs) > before
 
     # -- The end --------------------------------------------------------------------------------
 
     def calm_round(self) -> bool:
-        """Exclude crashed processes, tell everybody all views, and let all packets arrive."""
-        if not self.stayers():
+        """Exclude the members that have crashed, and let everything arrive."""
+        if not self.has_begun:
             return False
-        if gone := {p for p in self.members if p in self.crashed}:
-            self.append_view(gone)
-        going = bool(gone)
-        while to_be_told := self.to_be_told():
-            self.tell(to_be_told[0])
-            going = True
-        for q, p in self.channels.waiting():
-            going = True
-            if self.channels.packets[q, p]:
-                self.arrive_at(p, q)
-        return going
+        self.slow.clear()
+        self.run.crash_after.clear()
+        if crashed := [p for p in self.run.members if p not in self.run.running]:
+            self.run.change_view(crashed)
+        return self.round(0, with_timers=True)
 
     def at_rest(self) -> None:
-        """Check that all members of the last view run, have installed it, and lack nothing."""
-        if self.stayers():
-            for p in sorted(self.running - set(self.members)):
-                self.stop(p)  # it was excluded; its site would shut down
-            self.oracle.has_settled({str(p) for p in self.members})
-
-    # -- What the protocol does -----------------------------------------------------------------
-
-    def start(self, p: Address) -> None:
-        """A process starts."""
-        self.running.add(p)
-        self.oracle.joins(str(p))
-
-    def tells(self, p: Address, view: View, continuing: tuple[Address, ...]) -> None:
-        """Tell p of a view."""
-        raise NotImplementedError
-
-    def multicast_from(self, p: Address) -> None:
-        """Let p multicast."""
-        raise NotImplementedError
-
-    def arrive_at(self, p: Address, q: Address) -> None:
-        """Let the next packet from q arrive at p."""
-        raise NotImplementedError
-
-
-def process(number: int) -> Address:
-    """The address of the n-th process, which has its own site."""
-    return Address(number, 1, 1, Kind.PROCESS)
+        if self.has_begun:
+            self.run.check_end()

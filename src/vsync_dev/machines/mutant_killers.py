@@ -14,11 +14,11 @@ from vsync_dev.machines.state_transfer_search import StateTransferSearch
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
 KILLERS: dict[str, tuple[type[Search], int]] = {
-    "cbcast": (CbcastSearch, 40),
+    "cbcast": (CbcastSearch, CbcastSearch.steps),
     "site views": (SiteViewsSearch, 40),
     "system": (SystemSearch, STEPS),
-    "lists": (FewKinds, 40),
-    "ordering": (OrderingSearch, 40),
+    "lists": (FewKinds, FewKinds.steps),
+    "ordering": (OrderingSearch, OrderingSearch.steps),
     "failure detector": (FailureDetectorSearch, 30),
     "link": (LinkSearch, 40),
     "state transfer": (StateTransferSearch, 40),

@@ -16,6 +16,7 @@ from collections import defaultdict
 #: The rules of the oracle that are no formula of VSProperties.
 OWN_RULES = {
     "AgeOrder": "who stays keeps the rank among those who stay; who comes is younger, and comes but once",
+    "AllowedStep": "each step of a multicast protocol is one that its rules allow, and none that is due is left out",
     "AgreementOnViews": "a number stands for one view, members and order, whoever installs it",
     "FlushIsSafe": "when flush returns, all members of the view have delivered what came before the call",
     "LeaveIsClean": "who leaves has multicast all that was asked of it before",

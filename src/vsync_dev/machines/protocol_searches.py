@@ -9,13 +9,14 @@ from typing import Final
 
 from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
 from vsync_dev.machines.link_search import LinkSearch
-from vsync_dev.machines.multicast_models import CbcastSearch, OrderingSearch
+from vsync_dev.machines.multicast_models import CbcastSearch, FlushSearch, OrderingSearch
 from vsync_dev.machines.site_views_search import SiteViewsSearch
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.state_transfer_search import StateTransferSearch
 
 SEARCHES: Final[tuple[type[Search], ...]] = (
     # The multicasts
+    FlushSearch,
     CbcastSearch,
     OrderingSearch,
     # Views and their state

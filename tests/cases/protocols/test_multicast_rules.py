@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.multicast_runs import GroupCbcastRun, MulticastRun
+from support.multicast_runs import MulticastRun
 from vsync.protocols import cbcast_lists
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast import CbcastMachine
@@ -14,17 +14,15 @@ RUNS = 10
 
 @pytest.mark.parametrize("batch", range(8))
 @pytest.mark.parametrize("few", [8, 3, 1], ids=["small", "mixed", "large"])
-def test_random_runs(few, batch, monkeypatch):
+def test_random_runs(few, batch):
     """The reference machine, in views that are small, large, or change from one to the other."""
-    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     for run in range(RUNS):
         MulticastRun(GbcastMachine, f"{few} {batch} {run}", few).run()
 
 
 @pytest.mark.parametrize("few", [8, 1], ids=["small", "large"])
-def test_random_runs_with_an_index(few, monkeypatch):
+def test_random_runs_with_an_index(few):
     """The machine that sites run follows the same rules."""
-    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     for run in range(2 * RUNS):
         MulticastRun(IndexedMulticast, f"{few} {run}", few).run()
 
@@ -40,4 +38,4 @@ def test_random_runs_of_the_lower_layers(machine):
 def test_random_runs_in_a_single_group(batch):
     """The CBCAST with vector times."""
     for run in range(2 * RUNS):
-        GroupCbcastRun(CbcastMachine, f"{batch} {run}", None).run()
+        MulticastRun(CbcastMachine, f"{batch} {run}", cbcast_lists.ACKNOWLEDGE_SITES).run()

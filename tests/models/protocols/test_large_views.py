@@ -13,9 +13,8 @@ from __future__ import annotations
 from collections import Counter
 
 import pytest
-from hypothesis.stateful import run_state_machine_as_test
 
-from support import effort
+from support import effort, machines
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
@@ -144,10 +143,17 @@ def test_no_message_goes_through_the_gatherer() -> None:
     assert held == {f"{TWO}:1"}
 
 
-def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
+class LargeViews(OrderingSearch):
+    """`OrderingSearch` has large views in some of its runs. Here all but the smallest are large."""
+
+    few = (2,)
+    runs = 30
+    long_runs = 240
+
+
+def test_all_primitives() -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
-    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", 2)
-    run_state_machine_as_test(OrderingSearch)
+    machines.search(LargeViews)
 
 
 @pytest.mark.long

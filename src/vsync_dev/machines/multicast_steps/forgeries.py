@@ -1,0 +1,57 @@
+"""Packets that no correct member sends, which a member must refuse without changing its state.
+
+Spec: Flush!Genuine, Abcast!GenuineNumber, Gbcast!GenuineForAll.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from vsync.messages import (
+    AllSettled,
+    Close,
+    Data,
+    Flush,
+    Handover,
+    Message,
+    NumberGiven,
+    NumberNoted,
+    NumberProposed,
+    Packet,
+    Ready,
+    Released,
+)
+from vsync.types import Address, MessageId
+from vsync_dev.machines.multicast_steps.epoch_rules import EpochRules
+from vsync_dev.machines.multicast_steps.flush_rules import FlushRules
+from vsync_dev.machines.multicast_steps.order_rules import OrderRules
+
+STRANGER = Address.of_site(999)
+
+
+def forgeries(receiver: FlushRules, q: Address) -> Iterator[tuple[Address, Packet]]:
+    """Yield such packets with their senders. q is another member of the view that the receiver has installed."""
+    p, k = receiver.who, receiver.current
+    genuine, of_receiver, of_stranger = (Message(id=MessageId(sender, 999), view=k) for sender in (q, p, STRANGER))
+    of_next_view = Message(id=genuine.id, view=k + 1)
+    yield STRANGER, Ready(view=k)
+    yield q, Ready(view=0)
+    yield q, Data(view=k, message=of_receiver)
+    yield q, Data(view=k, message=of_next_view)
+    yield q, Data(view=k, message=genuine, carried=(of_stranger,))
+    yield q, Flush(view=k, unstable=(genuine,))
+    yield q, Flush(view=k, unstable=(of_next_view,))
+    if q in receiver.shared.views.get(k + 1, receiver.shared.views[k]).members:
+        yield q, Flush(view=k + 1, unstable=(genuine, of_stranger))
+    if isinstance(receiver, OrderRules):
+        not_for_q = [m.id for m in receiver.held.values() if m.id.sender == p and q not in m.to]
+        for id in (genuine.id, *not_for_q):
+            yield q, NumberProposed(view=k, id=id, number=1)
+            yield q, NumberNoted(view=k, id=id)
+        yield q, NumberGiven(view=k, id=of_receiver.id, number=1)
+        yield q, Released(view=k, id=of_receiver.id)
+    if isinstance(receiver, EpochRules):
+        yield q, Close(view=k, epoch=receiver.epoch, messages=(of_next_view,))
+        yield q, Handover(view=k, epoch=receiver.epoch, messages=(of_stranger,))
+        if q != receiver.members[0]:
+            yield q, AllSettled(view=k, epoch=receiver.epoch)
