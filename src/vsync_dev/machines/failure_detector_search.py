@@ -2,7 +2,8 @@
 
 The state machines alone, under a virtual clock: heartbeats are delayed, sites are paused, crash, are excluded and
 come back as new incarnations.  The model knows when each packet came and when each timer fired, and nothing
-of estimators.
+of estimators. Each detector also checks its own steps. Partitions, and the reports about them, are left to
+``vsync_dev.machines.peers.detector_search``.
 
 Spec: FailureDetector (ExcludedInv, OverloadProp, MistakesInv, OwnHeartbeatProp, PatientInv,
 StrongCompletenessProp, EventualStrongAccuracyProp).
@@ -22,6 +23,7 @@ from hypothesis.stateful import initialize, precondition, rule
 from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.types import Address
+from vsync_dev.machines.peers.detector_rules import CheckedDetector
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.strategies import one_of, some
 
@@ -55,6 +57,12 @@ class Entry:
 
 class FailureDetectorSearch(Search):
     """Sites that watch each other, with virtual time."""
+
+    protocols = ("FailureDetector",)
+    steps = 30
+    runs = 40
+    runs_in_verify = 12
+    long_runs = 160
 
     #: How long a heartbeat may take, in milliseconds.
     slowest_ms: ClassVar[int] = 1200
@@ -251,7 +259,9 @@ class FailureDetectorSearch(Search):
     def begin(self, number: int) -> None:
         self.incarnations[number] += 1
         site = Address.of_site(number, self.incarnations[number])
-        self.machines[site] = FailureDetectorMachine(site, PACE)
+        is_checked = self.only is None
+        detector = CheckedDetector(site, PACE, self.situations) if is_checked else FailureDetectorMachine(site, PACE)
+        self.machines[site] = detector
 
     def agree(self, sites: set[Address]) -> None:
         """All running sites of a new view install it; the others stop."""

@@ -20,7 +20,7 @@ KILLERS: dict[str, tuple[type[Search], int]] = {
     "lists": (FewKinds, FewKinds.steps),
     "ordering": (OrderingSearch, OrderingSearch.steps),
     "failure detector": (FailureDetectorSearch, 30),
-    "link": (LinkSearch, 40),
+    "link": (LinkSearch, LinkSearch.steps),
     "state transfer": (StateTransferSearch, 40),
 }
 

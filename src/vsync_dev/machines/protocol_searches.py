@@ -10,6 +10,11 @@ from typing import Final
 from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
 from vsync_dev.machines.link_search import LinkSearch
 from vsync_dev.machines.multicast_models import CbcastSearch, FlushSearch, OrderingSearch
+from vsync_dev.machines.peers.detector_search import DetectorSearch
+from vsync_dev.machines.peers.heartbeats_search import HeartbeatsSearch
+from vsync_dev.machines.peers.lease_search import LeaseSearch
+from vsync_dev.machines.peers.stream_search import StreamSearch
+from vsync_dev.machines.peers.watermarks_search import WatermarksSearch
 from vsync_dev.machines.site_views_search import SiteViewsSearch
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.state_transfer_search import StateTransferSearch
@@ -24,5 +29,10 @@ SEARCHES: Final[tuple[type[Search], ...]] = (
     StateTransferSearch,
     # Links, and what depends on time
     LinkSearch,
+    StreamSearch,
+    DetectorSearch,
     FailureDetectorSearch,
+    HeartbeatsSearch,
+    LeaseSearch,
+    WatermarksSearch,
 )

@@ -2,9 +2,9 @@
 
 import pytest
 
-from support.detector_runs import SITES, DetectorRun, Peer
+from support.detector_runs import SITES, DetectorRun
 from vsync.errors import LocalProtocolError
-from vsync.protocols.failure_detector import FailureDetectorMachine
+from vsync.protocols.failure_detector import Estimator, FailureDetectorMachine, Record
 
 RUNS = 10
 
@@ -25,8 +25,11 @@ def test_each_input_refuses_a_time_that_is_past(call):
 
 
 def test_an_irregular_site_gets_more_time_than_a_steady_one_with_the_same_longest_silence():
-    detector, steady, irregular = FailureDetectorMachine(SITES[0]), Peer(0), Peer(0)
-    steady.longest = irregular.longest = 2000
+    detector = FailureDetectorMachine(SITES[0])
+    steady, irregular = (
+        Record(heard_ms=0, since_ms=0, back_ms=0, estimator=Estimator.beginning(100), longest=2000, timeout=400)
+        for _ in range(2)
+    )
     for interval_ms in (100, 2000) * 20:
         steady.estimator.learn(2000)
         irregular.estimator.learn(interval_ms)
