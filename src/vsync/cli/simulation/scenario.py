@@ -87,13 +87,24 @@ class ScenarioReport:
 
     @property
     def failures(self) -> tuple[str, ...]:
-        """The reasons why the scenario does not hold."""
+        """The reasons why the scenario does not hold, as JSON has them."""
         found = list(self.result.failures)
         if self.spec is not None:
             found += filter(None, [self.spec.disagreement(self.result.check_result) or self.spec.rejection])
         if self.golden not in ("", SAME, WRITTEN):
             found.append(self.golden)
         return tuple(found)
+
+    @property
+    def rejection(self) -> list[str]:
+        """The report of the step that TLC has rejected, beginning with its headline; empty if there is none."""
+        return self.spec.told(str(self.trace or f"{self.name}.jsonl")) if self.spec else []
+
+    @property
+    def headlines(self) -> list[str]:
+        """The `failures` as they are shown: a rejected step by the headline of its report."""
+        rejected = self.spec.rejection if self.spec else ""
+        return [*(each for each in self.failures if not (rejected and each.endswith(rejected))), *self.rejection[:1]]
 
     @property
     def exit(self) -> Exit:
@@ -267,7 +278,8 @@ def _details(report: ScenarioReport, columns: int, *, whole: bool) -> Iterator[T
     """Yield the verdict on one scenario, its timeline (what fits a screen, unless `whole`), and next commands."""
     scenario = report.result.scenario
     head = [Text(_verdict(report), style=STYLES[report.exit])]
-    head += [Text(f"- {failure}", style="red") for failure in report.failures]
+    head += [Text(f"- {failure}", style="red") for failure in report.headlines]
+    head += map(Text, report.rejection[1:])
     head += [Text(report.error, style="yellow")] if report.error else []
     head += [Text(), Text.assemble((f"{scenario.title}. ", "bold"), scenario.prose), Text()]
     tail = [Text(), suggested(_next_commands(report), columns)]
@@ -343,7 +355,7 @@ def _summary(reports: Sequence[ScenarioReport], columns: int) -> Iterator[Text]:
     style = STYLES[Exit.worst(each.exit for each in reports)]
     head = [Text(f"{len(reports)} scenarios: {verdict}; {met} expectations met.", style)]
     for each in failing:
-        reasons = "; ".join(each.failures) or each.error
+        reasons = "; ".join(each.headlines) or each.error
         head.append(Text.assemble((f"  {each.name}: ", "bold"), (reasons, STYLES[each.exit])))
     example = _command_to_repeat((failing or reports)[0])
     tail = [Text(), suggested({example: "shows its timeline", "vsync scenario --list": "lists all scenarios"}, columns)]

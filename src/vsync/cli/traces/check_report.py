@@ -26,7 +26,7 @@ from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.unused import SKIPPED_LINES
 from vsync.traces.files import opened
-from vsync.traces.format import KINDS, open_trace
+from vsync.traces.format import KINDS
 
 EXPLAINED_EVENTS_MAX = 100_000
 """With more events than this, an explanation takes too long."""
@@ -49,7 +49,7 @@ STATUS_STYLES = {Status.HELD: "green", Status.VIOLATED: "bold red", Status.FOLLO
 def report_one(each: FileResult, columns: int, covered: Sequence[Text] = ()) -> Iterator[RenderableType]:
     """Yield the summary for a single file. `covered` says what TLC has checked."""
     head: list[RenderableType] = [Text.assemble(f"{each.file}: ", (each.headline, STYLES[each.exit])), *_notes(each)]
-    head += [*_rejected_step(each), *_why_rejected(each), *covered]
+    head += [*_rejected_step(each), *covered]
     yield from head
     if each.check_result is None:
         return
@@ -117,29 +117,9 @@ def _logs_involved(each: FileResult, result: CheckResult) -> list[tuple[str, int
     return [logs[index] for index in sorted(indexes)]
 
 
-def _why_rejected(each: FileResult) -> list[Text]:
-    """Return the explanation of the line that TLC has rejected, if any."""
-    return [Text(line) for line in each.spec.protocol.explanation] if each.spec and each.spec.protocol else []
-
-
-def _rejected_step(each: FileResult) -> Iterator[Text]:
-    """Name the protocol step that TLC has rejected, if any."""
-    if each.spec and each.spec.protocol and each.spec.rejection:
-        with open_trace(each.path) as reader:
-            step = next((fields for line, fields in reader.objects() if line == each.spec.protocol.line), {})
-        if "action" in step:
-            yield Text(
-                f"That step is {step['action']} of {step.get('site') or step.get('process') or step.get('node')}."
-            )
-        if origin := _origin_of_rejected(each):
-            yield Text(f"Lines are counted through all files: that one is {origin}.")
-
-
-def _origin_of_rejected(each: FileResult) -> str:
-    """Return the log and the line in it that TLC has rejected, if the trace is merged from several."""
-    line = each.spec.protocol.line if each.spec and each.spec.protocol else None
-    places = [f"{log}:{line - first + 1}" for log, first in each.first_lines.items() if line and first <= line]
-    return places[-1] if places else ""
+def _rejected_step(each: FileResult) -> list[Text]:
+    """Return the report of the step that TLC has rejected, if any, without a headline that the verdict already has."""
+    return [Text(line) for place, line in enumerate(each.rejection) if place or line not in each.verdict]
 
 
 def _explain(each: FileResult, columns: int, height: int) -> tuple[list[RenderableType], bool]:
@@ -230,7 +210,7 @@ def report_many(
     noun = "file" if all(each.is_file for each in results) else "trace"
     yield (totals := totals_of([each.exit for each in results], noun))
     failing = [each for each in results if each.exit]
-    lines = [Text.assemble(f"  {each.file}: ", (_brief(each), STYLES[each.exit])) for each in failing]
+    lines = [Text.assemble(f"  {each.file}: ", (each.verdict, STYLES[each.exit])) for each in failing]
     tail = [*_notes_on_many(results), *covered, *_explain_first(failing, columns)]
     left = ROWS_MAX - _height((totals, *tail), columns) - 1
     for index, line in enumerate(lines):
@@ -253,15 +233,6 @@ def totals_of(results: Sequence[Exit], noun: str) -> Text:
     }
     counts = ", ".join(f"{number} {verbs[exit][number != 1]}" for exit, number in sorted(exits.items()))
     return Text(f"{counted(len(results), noun)}: {counts}.", style=STYLES[Exit.worst(exits)])
-
-
-def _brief(each: FileResult) -> str:
-    """Return the verdict, without TLC's long reason for rejecting a step."""
-    rejected = each.check_result is not None and each.check_result.accepted and each.spec and each.spec.rejection
-    if not rejected or not each.spec or not each.spec.protocol:
-        return each.verdict
-    origin = _origin_of_rejected(each)
-    return each.verdict.removesuffix(f": {each.spec.protocol.reason}") + (f" ({origin})" if origin else "")
 
 
 def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
@@ -298,7 +269,7 @@ def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
         if (result := each.check_result) and (result.violations or result.conflicts) and each.is_file:
             explain = command("vsync", "explain", each.file, *each.verdict_flags)
             return [Text(), suggested({explain: "says why"}, columns)]
-        if why := _why_rejected(each):
+        if why := _rejected_step(each):
             return [Text(), Text(f"Why TLC rejects {each.file}:"), *why]
     return []
 

@@ -92,6 +92,11 @@ class FileResult(CheckedTrace):
         return self.spec.disagreement(result) if self.spec and result else ""
 
     @property
+    def rejection(self) -> list[str]:
+        """The report of the step that TLC has rejected, beginning with its headline; empty if there is none."""
+        return self.spec.told(self.file, self.first_lines) if self.spec else []
+
+    @property
     def missing_event(self) -> str:
         """The essential kind of event that may be misnamed in the trace, if any."""
         return missing_event(self.check_result) if self.check_result else ""
@@ -111,7 +116,7 @@ class FileResult(CheckedTrace):
             return TraceVerdict(NOT_CHECKED, f"not checked: {self.error.removeprefix(f'{self.file}: ')}")
         tlc = TlcOpinion(
             has_failed=bool(self.error),
-            rejection=self.spec.rejection if self.spec else "",
+            rejection="".join(self.rejection[:1]),
             disagreement=self.disagreement,
             steps=self.spec.protocol.steps if self.spec and self.spec.protocol else 0,
         )

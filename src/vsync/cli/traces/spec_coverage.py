@@ -121,9 +121,7 @@ def _guarantees(agreed: Sequence[FileResult]) -> Iterator[Text]:
         sampled = sum(each.events for each in parts)
         scope += f", but only on samples of {PART_MESSAGES} messages at a time ({sampled:,} of {events:,} events)"
     is_accepted = all(each.spec and each.spec.accepted for each in agreed)
-    rejections = "".join(f"; {each.spec.rejection}" for each in agreed if each.spec and each.spec.rejection)
-    more = rejections if len(agreed) == 1 else ""
-    yield Text(f"TLC agrees on the guarantees{scope}{more}.", style="green" if is_accepted else "red")
+    yield Text(f"TLC agrees on the guarantees{scope}.", style="green" if is_accepted else "red")
 
 
 def _scope(results: Sequence[FileResult]) -> str:

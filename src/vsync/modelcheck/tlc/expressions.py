@@ -250,6 +250,12 @@ class Expression:
         for inner in self._inner():
             yield from inner.variables()
 
+    def subexpressions(self) -> Iterator[Expression]:
+        """Yields itself, and all expressions in its text."""
+        yield self
+        for inner in self._inner():
+            yield from inner.subexpressions()
+
     def state_names(self) -> Iterator[Expression]:
         """Yields the variables that it reads, and the definitions without parameters that depend on them."""
         if not self.operator:

@@ -122,6 +122,12 @@ class Obstacle(msgspec.Struct, kw_only=True):
         sides: The two sides, if it is an equation.
         terms: Other values on which it depends.
         state: The variables that were asked for, before the step.
+        operator: The outermost operator of the condition, as the parser calls it.
+        operands: Its operands; of a quantifier, the sets.
+        names: The values of the parameters in the condition, and of their fields, such as `e.p`.
+        entered: The definitions of `within`, each with the values of its parameters.
+        used: The definitions that the condition applies. Each has the name and the module of the place that does so.
+        before: The value of the first of the `sides` before the step, if it is a `variable`.
     """
 
     variable: str
@@ -132,6 +138,12 @@ class Obstacle(msgspec.Struct, kw_only=True):
     sides: list[Term]
     terms: list[Term]
     state: dict[str, str] = {}
+    operator: str = ""
+    operands: list[Term] = []
+    names: dict[str, str] = {}
+    entered: list[Call] = []
+    used: list[Call] = []
+    before: str | None = None
 
 
 class Algorithm(msgspec.Struct, frozen=True, kw_only=True):

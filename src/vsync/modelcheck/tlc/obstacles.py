@@ -21,13 +21,15 @@ from typing import Any, Final
 import attrs
 from jpype import JException
 
-from vsync.modelcheck.tlc.expressions import AND, OR, QUANTIFIERS, Expression, is_a
-from vsync.modelcheck.tlc.facts import Obstacle, Term
+from vsync.modelcheck.tlc.expressions import AND, CONSTANT_LEVEL, OR, QUANTIFIERS, Expression, is_a
+from vsync.modelcheck.tlc.facts import Call, Obstacle, Term
 from vsync.modelcheck.tlc.nearest import CHOICES_MAX, assignments
 
 TERMS_MAX: Final = 6
 DEPTH_MAX: Final = 6
 """How far below a condition its values are looked for."""
+USED_DEPTH_MAX: Final = 2
+"""And how far the definitions that it applies."""
 _LISTS: Final = ("Differing", "Broken")
 _FILTERS: Final = ("$SubsetOf", "$SetOfAll")
 
@@ -184,7 +186,46 @@ def _obstacle(path: tuple[Expression, ...], variable: str = "") -> Obstacle:
         within=list(dict.fromkeys("!".join(name) for each in path if (name := each.defined_as))),
         sides=sides if len(sides) == 2 else [],
         terms=[term for term in terms.values() if term not in sides][:TERMS_MAX],
+        operator=condition.operator,
+        operands=[
+            Term(text=each.source, value=_written(each) or "?")
+            for each in (condition.sets if condition.operator in QUANTIFIERS else condition.operands)
+        ],
+        names=_names(compared),
+        entered=[_call(*name, each) for each in path if (name := each.defined_as)],
+        used=list(_used(condition, USED_DEPTH_MAX)),
+        before=_written(_with_next(compared, compared.run.states[0]).operands[0]) if variable and sides else None,
     )
+
+
+def _names(condition: Expression) -> dict[str, str]:
+    """Returns the values of the parameters in a condition, of their fields, and of the numbers that it names."""
+    names = {}
+    for each in condition.subexpressions():
+        whole = each.operands[0] if each.operator == "$RcdSelect" else each
+        is_of_line = whole is not each and whole.operator == "line"
+        is_number = each.defined_as and not each.operands and each.level == CONSTANT_LEVEL
+        if not (whole.is_variable or is_of_line or is_number) or not (value := _written(each)):
+            continue
+        if not is_number or value.isdecimal():
+            names[each.source] = value
+    return names
+
+
+def _call(module: str, name: str, formula: Expression) -> Call:
+    arguments = [_written(each) or "?" for each in formula.operands if not is_a(each.node, "OpArgNode")]
+    parameters = [str(each.getName()) for each in formula.original.getParams()]
+    names = dict(zip(parameters, arguments, strict=True)) if len(parameters) == len(arguments) else {}
+    return Call(module=module, name=name, arguments=arguments, names=names, within=[])
+
+
+def _used(formula: Expression, depth: int) -> Iterator[Call]:
+    """Yields the definitions that a formula applies, and then those that these apply."""
+    applied = [each for each in formula.subexpressions() if each.defined_as] if _is_in_sources(formula) else []
+    yield from (_call(each.module, each.operator, each) for each in applied)
+    for each in applied if depth > 1 else ():
+        with suppress(JException):
+            yield from _used(each.meaning, depth - 1) if each.meaning else ()
 
 
 def _terms(formula: Expression, depth: int) -> Iterator[Term]:

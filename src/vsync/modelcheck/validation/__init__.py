@@ -11,9 +11,12 @@ A trace has two kinds of events, and each has its own check. Both write the trac
   `start_orders`. `pieces` gives TLC a few thousand steps at a time, in the modules that `piece_modules` writes, and
   `scope` says which names are alive in each.
   `by_value` spares TLC from evaluating expensive arguments again and again, and `pruning` from parsing what no step
-  uses. `rejection` explains why a line is not allowed, and `mismatches` which message was skipped or changed.
-  `omissions` says what a verdict leaves out, and `replacements` which edits of the specification TLC has not read.
-  `remarks` collects what TLC says beside a verdict.
+  uses. `omissions` says what a verdict leaves out, and `replacements` which edits of the specification TLC has not
+  read. `remarks` collects what TLC says beside a verdict.
+
+`rejection` tells a step that is not allowed. `step_words` says what the site did, `condition_words` what the
+specification has instead, and `mismatches` which message was skipped or changed. `step_values` and `run_names` turn
+TLC's numbers back into the names of a replay, and `methods` finds the Python behind the step.
 
 Begin with `agreement.check_by_spec`, which runs both checks, and compares TLC's verdict on the guarantees with that of
 the Python checker in `vsync.check`. If they differ, one of the two has a bug.

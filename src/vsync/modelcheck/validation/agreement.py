@@ -72,6 +72,10 @@ class SpecCheckResult:
             return ""
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
+    def told(self, file: str = "", first_lines: Mapping[str, int] | None = None) -> list[str]:
+        """Returns the report of the rejected step, if there is one. See `ProtocolResult.told`."""
+        return self.protocol.told(file, first_lines) if self.protocol else []
+
     @property
     def warnings(self) -> tuple[str, ...]:
         """TLC's warnings about the specification, from both checks. They change no verdict."""
@@ -259,6 +263,7 @@ def _check_protocol(
             foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []
+            packed.release()  # the lines of all traces are kept, for the report of a rejection
 
     try:
         results = check_protocol_with_tlc(
@@ -283,8 +288,8 @@ def _check_protocol(
         parts = (paths[:half], paths[half:])
         return [each for part in parts for each in _check_protocol(part, stop, on_evaluated, cores, prefix, on_steps)]
     return [
-        (_at_line_of_file(check_result, lines) if check_result.steps + check_result.unchecked else None, reason)
-        for check_result, lines, reason in zip(results, numbers, foreign, strict=True)
+        (_as_in_file(check_result, path, lines) if check_result.steps + check_result.unchecked else None, reason)
+        for check_result, path, lines, reason in zip(results, paths, numbers, foreign, strict=True)
     ]
 
 
@@ -315,7 +320,16 @@ def _with_line_of_file(problem: InputError, numbers: Sequence[Sequence[int]]) ->
     return re.sub(place, lambda found: f"{found[1]}{numbers[0][int(found[2]) - 2]}", str(problem))
 
 
-def _at_line_of_file(check_result: ProtocolResult, numbers: Sequence[int]) -> ProtocolResult:
-    """Returns the verdict with its line number in the file, where blank lines count."""
-    line = None if check_result.line is None else numbers[check_result.line - 2]
-    return attrs.evolve(check_result, line=line)
+def _as_in_file(check_result: ProtocolResult, path: Path | str, numbers: Sequence[int]) -> ProtocolResult:
+    """Returns the verdict with the line numbers of the file, where blank lines count, and the names of its header."""
+    if check_result.line is None:
+        return check_result
+    check_result = attrs.evolve(check_result, line=numbers[check_result.line - 2])
+    if (rejection := check_result.rejection) is None:
+        return check_result
+    related = rejection.related
+    if related and related.line:
+        related = attrs.evolve(related, line=numbers[related.line - 2])
+    with open_trace(path) as reader:
+        rejection = attrs.evolve(rejection, related=related, names=rejection.names.with_header(reader))
+    return attrs.evolve(check_result, rejection=rejection, explanation=rejection.lines())

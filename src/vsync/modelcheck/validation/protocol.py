@@ -19,7 +19,6 @@ Spec: TraceCbcast, TraceFailureDetector, TraceGbcast, TraceLink, TraceSiteViews,
 from __future__ import annotations
 
 import contextlib
-import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -51,7 +50,7 @@ from vsync.modelcheck.validation.recorded.system import TRACE_SYSTEM, is_of_whol
 from vsync.modelcheck.validation.recorded.tools import TRACE_TOOLS
 from vsync.modelcheck.validation.recorded.watermarks import TRACE_WATERMARKS
 from vsync.modelcheck.validation.recorded.writing import Line, Steps, Writer
-from vsync.modelcheck.validation.rejection import explanations
+from vsync.modelcheck.validation.rejection import Rejection, rejections
 from vsync.modelcheck.validation.replacements import unread_edits
 
 __all__ = ["WRITERS", "OnEvaluated", "ProtocolResult", "Recorded", "accepted_parts", "check_protocol_with_tlc"]
@@ -78,8 +77,8 @@ class ProtocolResult:
     of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it, and
     ``not_compared`` what was received in the run without being compared. ``unread_edits`` names the edited
     definitions of the specification that were replaced for this trace. ``warnings`` are TLC's own.
-    ``before`` counts the steps before the rejected line in the same way. ``explanation`` has the details of
-    ``reason`` as lines of text, if they were asked for.
+    ``before`` counts the steps before the rejected line in the same way. ``rejection`` is the report of the
+    rejected step, if that was asked for, and ``explanation`` has it as lines of text.
     """
 
     accepted: bool
@@ -98,6 +97,24 @@ class ProtocolResult:
     unread_edits: tuple[str, ...] = field(default=(), eq=False)
     explanation: tuple[str, ...] = field(default=(), eq=False)
     warnings: tuple[str, ...] = field(default=(), eq=False)
+    rejection: Rejection | None = field(default=None, eq=False, repr=False)
+
+    def told(self, file: str = "", first_lines: Mapping[str, int] | None = None) -> list[str]:
+        """Returns the report of the rejected step, beginning with its headline; nothing if the trace is accepted.
+
+        Args:
+            file: The name of the trace. Without one, lines have only their numbers.
+            first_lines: If the trace is merged from several logs, the line at which each of them begins.
+        """
+
+        def place(line: int) -> str:
+            logs = [(log, first) for log, first in (first_lines or {file: 1}).items() if log and first <= line]
+            return f"{logs[-1][0]}:{line - logs[-1][1] + 1}" if logs else f"line {line}"
+
+        if self.line is None:
+            return []
+        headline = f"the specification does not allow the step at {place(self.line)}"
+        return [headline, *(self.rejection.lines(place) if self.rejection else [f"{self.module}: {self.reason}"])]
 
     def up_to_rejection(self) -> ProtocolResult:
         """Returns the verdict on the steps before the rejected line. The others count as not checked."""
@@ -144,7 +161,7 @@ def check_protocol_with_tlc(
         EngineError: If TLC gives no complete verdict.
     """
     writers = (*WRITERS, TRACE_TOOLS)
-    written = [_WrittenTrace(trace, writers) for trace in traces]
+    written = [_WrittenTrace(trace, writers, keeps_lines=explain) for trace in traces]
     counted = {part: marks for trace in written for part, marks in trace.counted.items()}
     on_steps(sum(map(sum, counted.values())), 0)
 
@@ -186,15 +203,15 @@ def _check_modules(replayer: Replayer, modules: list[list[Recorded]], cores: int
 
 
 def _explain(traces: Sequence[_WrittenTrace], replayer: Replayer) -> None:
-    """Sets the explanation of each rejected trace."""
+    """Sets the report of each rejected trace."""
     rejected = {part: trace for trace in traces if (part := trace.first_rejected())}
     for module in sorted({part.module for part in rejected}):
         pieces = [part.rejected_piece for part in rejected if part.module == module and part.rejected_piece]
         for batch in replayer.batches(pieces):
             owners = [rejected[piece.recorded] for piece in batch]
-            actions = [trace.actions[trace.result().line or 0] for trace in owners]
-            for trace, lines in zip(owners, explanations(batch, actions, replayer.stop), strict=True):
-                trace.explanation = lines
+            found = rejections(batch, [trace.lines for trace in owners], replayer.stop)
+            for trace, rejection in zip(owners, found, strict=True):
+                trace.rejection = rejection
 
 
 class _WrittenTrace:
@@ -203,7 +220,7 @@ class _WrittenTrace:
     A line may become several steps, also of several modules. ``counted`` has a 1 for the first, and a 0 for the others.
     """
 
-    def __init__(self, trace: Sequence[Line], writers: Sequence[Writer]) -> None:
+    def __init__(self, trace: Sequence[Line], writers: Sequence[Writer], *, keeps_lines: bool = False) -> None:
         left = bytearray([0, 0, *map(is_recorded_step, trace)])  # by line number
         self.counted: dict[Recorded, bytearray] = {}
         for part in (part for writer in writers for part in _parts(writer, trace) if part.lines):
@@ -215,8 +232,8 @@ class _WrittenTrace:
         self._not_checked = Counter(str(line["action"]).partition("!")[0] for line in unchecked)
         self._lacks_directories = lacks_directories(trace)
         self._not_compared = tuple(not_compared(trace)) if is_of_whole_sites(trace) else ()
-        self.actions = ["", "", *(sys.intern(str(line.get("action", ""))) for line in trace)]  # by line number
-        self.explanation: tuple[str, ...] = ()
+        self.lines = trace if keeps_lines else ()
+        self.rejection: Rejection | None = None
 
     def first_rejected(self) -> Recorded | None:
         """The part with the earliest rejected line, if there is one."""
@@ -259,7 +276,8 @@ class _WrittenTrace:
             module=first.module,
             line=line,
             reason=reason,
-            explanation=self.explanation,
+            explanation=self.rejection.lines() if self.rejection else (),
+            rejection=self.rejection,
         )
 
 

@@ -1,9 +1,19 @@
-"""Explains why TLC rejects a line: by the condition that is false, or by a variable with both its values.
+"""Tells a step that TLC has rejected. All commands and tests that report one get their words from here::
+
+    the specification does not allow the step at logs/n3.jsonl:85
+    According to the trace, n3 learns the number of a message (id: m2, number: 3, q: n1).
+    But its `number` is wrong: the trace has 3, where the specification has 4.
+    The next packet from n1 to n3 was sent at logs/n1.jsonl:92: n1 gives its message m2 the final number: ...
+    This is false in ... TraceGbcastSteps!AbcastStep (TraceGbcastSteps.tla, line 78):
+    ...
+    Python: vsync.protocols.abcast.AbcastMachine.receive_order
 
 TLC only says that a trace stops. So the piece that has the line is replayed once more in TLC's evaluator, where
-`vsync.modelcheck.tlc.obstacles` takes the next step apart. Nothing here knows a guard of any module, so the explanation
-also fits a specification that has just been edited. It has no part in the verdict. If the line is about what a process
-gets, `mismatches` puts a sentence in front.
+`vsync.modelcheck.tlc.obstacles` takes the next step apart. `step_words` then says what the site did, and
+`condition_words` what the specification has instead. Both take their words from the comments in the specification, as
+the story of a counterexample does. Nothing here knows a guard of any module, so the report also fits a specification
+that has just been edited. If the line is about what a process gets, `mismatches` has the sentence. None of this has a
+part in the verdict.
 
 Spec: the Trace modules.
 """
@@ -12,25 +22,32 @@ from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Iterator, Sequence
-from importlib import import_module
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, islice
 from string import digits
 from typing import Any, Final
 
+import attrs
 import msgspec
 
-from vsync.actions import ACTIONS
 from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.locate import module_folders
+from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tla.values import as_text, differences, read_value
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
 from vsync.modelcheck.tlc.steps import ask_process
 from vsync.modelcheck.validation.by_value import line_in_original
+from vsync.modelcheck.validation.condition_words import ConditionTeller
+from vsync.modelcheck.validation.methods import OTHER_METHODS, methods_of
 from vsync.modelcheck.validation.mismatches import QUEUES, in_words
 from vsync.modelcheck.validation.piece_modules import Piece, write_modules
-from vsync.modelcheck.validation.recorded.numbering import with_names
+from vsync.modelcheck.validation.recorded.writing import Line
+from vsync.modelcheck.validation.run_names import RunNames
+from vsync.modelcheck.validation.step_values import StepValues
+from vsync.modelcheck.validation.step_words import Related, related_step, step_sentence
+
+__all__ = ["OTHER_METHODS", "Rejection", "explanations", "rejections"]
 
 VALUE_LENGTH_MAX: Final = 400
 WHOLE_LENGTH_MAX: Final = 120
@@ -38,91 +55,63 @@ WHOLE_LENGTH_MAX: Final = 120
 SHOWN_MAX: Final = 3
 """How many variables, differences of two values, or enclosing definitions are shown."""
 
-#: The modules whose import registers all actions.
-_MACHINES: Final = (
-    "site.linked_site", "protocols.cbcast", "protocols.lease", "protocols.watermarks", "protocols.site_views.witness",
-    "node.lifecycle.machine", "node.durability.machine", "node.durability.list_changes",
-)  # fmt: skip
-_BEGINS: Final = "vsync.protocols.groups.calls.GroupsCalls.begin_multicast"
-_TELLS: Final = ("vsync.site.outputs.Outputs.tell", "vsync.site.delivery_queue.DeliveryQueue.pass_through")
-#: The code behind the definitions for which no method is registered as an action.
-OTHER_METHODS: Final = {
-    "Boundary!StartProcess": ("vsync.site.site.Site.start",),
-    "Boundary!CallMulticast": ("vsync.site.site.Site.multicast",),
-    "Boundary!CallFlush": ("vsync.site.site.Site.flush",),
-    "Boundary!LackDestinations": (_BEGINS,),
-    "Boundary!SendAsAsked": (_BEGINS, "vsync.site.batching.BatchingQueue.take_batch"),
-    "Boundary!AskDelivery": ("vsync.site.flush_calls.FlushCalls.call",),
-    "Boundary!ConfirmDelivery": ("vsync.site.flush_calls.FlushCalls.take_finished",),
-    "Boundary!ReturnAsCalled": ("vsync.site.flush_calls.FlushCalls.take_finished",),
-    **{f"Boundary!{name}": _TELLS for name in ("Tell", "EndInput", "EndProcess")},
-    "TraceContents!Configure": ("vsync.site.site.Site.configure",),
-    "TraceContents!Deliver": ("vsync.protocols.groups.actions.GroupsActions.deliver", *_TELLS),
-    "TraceContents!DeliverReply": ("vsync.site.replies.DirectReplies.received",),
-    "TraceContents!Hand": (
-        "vsync.node.server.process_proxy.ProcessProxy.handle",
-        "vsync.node.site.notices.Notices.emit",
-    ),
-    "TraceContents!CatchUp": (
-        "vsync.node.server.memberships.Memberships.handle",
-        "vsync.node.site.notices.Notices.emit",
-    ),
-    "TraceContents!AskToSave": ("vsync.node.server.memberships.Memberships.handle",),
-    "TraceContents!Join": ("vsync.node.server.memberships.Memberships.note_groups",),
-    "TraceContents!SaveState": ("vsync.node.client.state.Sender.finish",),
-    "TraceContents!LoadState": ("vsync.node.site.transfers.Upload.give", "vsync.node.client.state.Receiver.load"),
-    "TraceAnnouncements!Announce": (
-        "vsync.node.net.peers.Peers.announce",
-        "vsync.node.lifecycle.roster.Roster.others",
-        "vsync.node.lifecycle.discovery.DiscoveryMachine.hello",
-    ),
-    "Semaphores!P": ("vsync.tools.locking.claims.SemaphoresMachine.p",),
-    "Semaphores!V": ("vsync.tools.locking.claims.SemaphoresMachine.v",),
-    "Semaphores!Fail": ("vsync.tools.locking.claims.SemaphoresMachine.fail",),
-    "Semaphores!Await": ("vsync.tools.locking.claims.SemaphoresMachine.block",),
-    "TraceClaims!Bequeaths": ("vsync.tools.locking.claims.SemaphoresMachine.bequeath",),
-    "TraceClaims!Begins": ("vsync.tools.locking.claims.SemaphoresMachine.begin",),
-    "GracePeriod!Claim": ("vsync.tools.locking.claims.SemaphoresMachine.claim",),
-    "GracePeriod!Open": ("vsync.tools.locking.claims.SemaphoresMachine.open",),
-    "TraceTools!Transfer": (
-        "vsync.tools.locking.claims.SemaphoresMachine.load",
-        "vsync.tools.locking.locks.LocksMachine.load",
-    ),
-    "TraceTools!StandBy": ("vsync.tools.members.cohorts.CohortMachine",),
-    "Transactions!Ask": ("vsync.tools.locking.locks.LocksMachine.ask",),
-    "Transactions!Commit": ("vsync.tools.locking.locks.LocksMachine.end",),
-    "Transactions!Abort": ("vsync.tools.locking.locks.LocksMachine.end",),
-    "Transactions!Withdraw": ("vsync.tools.locking.locks.LocksMachine.withdraw",),
-    "Transactions!Fail": ("vsync.tools.locking.locks.LocksMachine.fail",),
-    "Migration!Announce": ("vsync.tools.coordination.migration.Roster.announce",),
-    "Migration!HandOver": ("vsync.tools.coordination.migration.Roster.hand_over",),
-    "Migration!Withdraw": ("vsync.tools.coordination.migration.Roster.withdraw",),
-    "Migration!Install": ("vsync.tools.coordination.migration.Roster.ranked",),
-    "CoordinatorCohort!Coordinates": ("vsync.tools.members.cohorts.CohortMachine.take_over",),
-    "CoordinatorCohort!Unanswered": ("vsync.tools.rpc.replies.CallMachine.answered",),
-}
+
+@attrs.frozen(kw_only=True)
+class Rejection:
+    """The report of a rejected step. Its texts have addresses and numbers of lines, until `lines` replaces them.
+
+    Attributes:
+        sentences: What the site did, and what the specification has instead.
+        related: The earlier step that has a part in it, if there is one.
+        legend: What the specification says about the names in the sentences.
+        details: The false condition with its values, and the Python methods.
+        names: What a replay calls the sites and messages.
+    """
+
+    sentences: tuple[str, ...]
+    related: Related | None
+    legend: tuple[str, ...]
+    details: tuple[str, ...]
+    names: RunNames
+
+    def lines(self, place: Callable[[int], str] = "line {}".format) -> tuple[str, ...]:
+        """Returns the report without its headline. `place` says where the line with some number is."""
+        related = self.related
+        texts = [*self.sentences, *([related.sentence] if related else []), *self.legend, *self.details]
+        lines = self.names.substituted(texts)
+        if related and related.line:  # only now, since the name of a file may look like an address
+            lines[len(self.sentences)] = lines[len(self.sentences)].replace(related.PLACE, place(related.line))
+        return tuple(lines)
+
+
+def rejections(
+    pieces: Sequence[Piece], traces: Sequence[Sequence[Line]], stop: threading.Event | None = None
+) -> list[Rejection]:
+    """Returns the report for each piece that TLC has rejected.
+
+    Args:
+        pieces: Pieces that fit into one run of TLC.
+        traces: For each, the lines of its trace after the header.
+        stop: Ends the search when another thread sets it.
+    """
+    return [_rejection(*each) for each in zip(pieces, traces, _obstacles_of_each(pieces, stop), strict=True)]
 
 
 def explanations(
     pieces: Sequence[Piece], actions: Sequence[str], stop: threading.Event | None = None
 ) -> list[tuple[str, ...]]:
-    """Returns the lines of an explanation for each piece that TLC has rejected.
+    """Like `rejections` for pieces without their traces: returns only the details, given each rejected action."""
+    return [tuple(_details(*each)) for each in zip(pieces, actions, _obstacles_of_each(pieces, stop), strict=True)]
 
-    Args:
-        pieces: Pieces that fit into one run of TLC.
-        actions: The action of the rejected line of each; empty if that is a service event.
-        stop: Ends the search when another thread sets it.
-    """
+
+def _obstacles_of_each(pieces: Sequence[Piece], stop: threading.Event | None) -> list[list[Obstacle]]:
     try:
         found = _obstacles(pieces, stop)
     except EngineStopped:
         raise
     except (EngineError, OSError):
         found = {}
-    return [
-        tuple(_explanation(piece, action, found.get(trace, [])))
-        for trace, (piece, action) in enumerate(zip(pieces, actions, strict=True), start=1)
-    ]
+    return [found.get(trace, []) for trace in range(1, len(pieces) + 1)]
 
 
 def _obstacles(pieces: Sequence[Piece], stop: threading.Event | None) -> dict[int, list[Obstacle]]:
@@ -139,18 +128,43 @@ def _obstacles(pieces: Sequence[Piece], stop: threading.Event | None) -> dict[in
     return found
 
 
-def _explanation(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterator[str]:
-    names = piece.recorded.steps.names
-    if obstacles and (sentence := in_words(piece.recorded.steps, piece.recorded.rejected_step, obstacles[0])):
-        yield sentence
-    lines = [with_names(line, names) for obstacle in obstacles[:SHOWN_MAX] for line in _described(obstacle)]
+def _rejection(piece: Piece, trace: Sequence[Line], obstacles: Sequence[Obstacle]) -> Rejection:
+    recorded = piece.recorded
+    index = recorded.lines[recorded.rejected_step] - 2
+    line, action = trace[index], str(trace[index].get("action", ""))
+    modules = modules_used(spec_file(f"{recorded.module}.tla"), module_folders())
+    details = list(_details(piece, action, obstacles))
+    related: Related | None = None
+    legend: list[str] = []
+    if obstacles and (sentence := in_words(recorded.steps, recorded.rejected_step, obstacles[0])):
+        sentences = [sentence]
+    else:
+        actors = {str(line[key]) for key in ("process", "site", "node") if key in line}
+        teller = ConditionTeller(modules, StepValues(recorded.steps), action, actors)
+        instead = teller.sentences(obstacles[:SHOWN_MAX])
+        sentences = [f"According to the trace, {step_sentence(line, modules)}", *instead]
+        legend = [f"  {each}" for each in teller.legend(obstacles[:SHOWN_MAX], " ".join(instead))]
+        related = related_step(trace, index, modules, obstacles)
+    if related and related.sender_action:
+        details += (f"Python: {method} (sends the packet)" for method in methods_of(related.sender_action))
+    return Rejection(
+        sentences=tuple(sentences),
+        related=related,
+        legend=tuple(legend),
+        details=tuple(details),
+        names=RunNames.of_lines(trace),
+    )
+
+
+# -- The details: the condition as it is written, and its values in TLC's notation -----------------
+
+
+def _details(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterator[str]:
+    values = StepValues(piece.recorded.steps)
+    lines = [values.renamed(line, obstacle) for obstacle in obstacles[:SHOWN_MAX] for line in _described(obstacle)]
     yield from lines or ["TLC's evaluator could not find the condition that is false."]
-    for module in _MACHINES:
-        import_module(f"vsync.{module}")
-    methods = [ACTIONS[action]] if action in ACTIONS else []
-    for name in (action, *(name for obstacle in obstacles for name in obstacle.within)):
-        methods += OTHER_METHODS.get(name, ())
-    yield from (f"Python: {method}" for method in dict.fromkeys(methods))
+    definitions = (name for obstacle in obstacles for name in obstacle.within)
+    yield from (f"Python: {method}" for method in methods_of(action, definitions))
 
 
 def _described(obstacle: Obstacle) -> Iterator[str]:

@@ -90,7 +90,10 @@ def report(found: Run, error: Exception, path: Path) -> str:
     run, error, is_finished = shrinking.shrink(found, error)
     run.write(path, has_failed=True)
     try:
-        verdict = _objection(check_by_spec([path], cores=1)[0]) or "An oracle fails, though TLC finds no wrong step."
+        verdict = (
+            _objection(check_by_spec([path], cores=1)[0], str(path))
+            or "An oracle fails, though TLC finds no wrong step."
+        )
     except VsyncError as obstacle:
         verdict = f"TLC has not checked this run: {obstacle}"
     made = run.after_setup
@@ -195,7 +198,7 @@ def validate(runs: Sequence[Run], folder: Path, *, cores: int | None = 1) -> Val
         paths = [run.write(Path(scratch, f"rejected-{number}.jsonl")) for number, run in enumerate(runs, 1)]
         results = check_by_spec(paths, cores=cores) if paths else []
         for path, result in zip(paths, results, strict=True):
-            if objection := _objection(result):
+            if objection := _objection(result, str(folder / path.name)):
                 folder.mkdir(parents=True, exist_ok=True)
                 saved = command(shutil.copy(path, folder))
                 problems.append(
@@ -204,9 +207,9 @@ def validate(runs: Sequence[Run], folder: Path, *, cores: int | None = 1) -> Val
     return Validation(results=results, problems=problems)
 
 
-def _objection(result: SpecCheckResult) -> str:
-    if result.protocol and result.rejection:
-        return "\n".join([result.rejection, *result.protocol.explanation])
+def _objection(result: SpecCheckResult, file: str) -> str:
+    if result.rejection:
+        return "\n".join(result.told(file))
     if not result.accepted:
         return f"TLC finds {', '.join(sorted({name for _, name in result.service.first_events}))} violated"
     if result.protocol is None or result.protocol.unchecked:

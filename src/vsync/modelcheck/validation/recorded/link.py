@@ -103,7 +103,20 @@ class _Pair:
                 ends = {"p": self._end(line["site"]), "q": self._end(line["arguments"]["q"])}
                 steps += [(number, record({"action": f'"{what}"', "shown": '""'} | ends)) for what in fate]
         steps.sort(key=lambda step: step[0])
-        return Steps(prologue="sites |-> 2", processes=2, incarnations=self.incarnations, steps=steps)
+        sites = {
+            (place, incarnation): f"{site}.{incarnation}"
+            for place, site in enumerate(self.sites, start=1)
+            for incarnation in range(1, self.incarnations + 1)
+        }
+        return Steps(
+            prologue="sites |-> 2",
+            processes=2,
+            incarnations=self.incarnations,
+            steps=steps,
+            ends=sites,
+            notation=f"An end p is a site p[1] with an incarnation p[2]. TLC numbers the sites {self.sites[0]} and "
+            f"{self.sites[1]} as 1 and 2.",
+        )
 
     def _received(self) -> Counter[int]:
         """For each line that sends a datagram, how often that arrives."""

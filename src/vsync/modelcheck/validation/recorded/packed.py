@@ -55,6 +55,10 @@ class Packed(Sequence[T]):
         block, place = divmod(range(len(self))[index], BLOCK_ITEMS)
         return marshal.loads(self._block(block)[place])
 
+    def release(self) -> None:
+        """Frees the blocks that have been unpacked."""
+        self._open.clear()
+
     def _block(self, number: int) -> list[bytes]:
         if number == len(self._blocks):
             return self._last
@@ -90,6 +94,10 @@ class PackedLines:
             self._raise_if_stopped()
             self._latest = index, self._lines[index]
         return self._latest[1]
+
+    def release(self) -> None:
+        """Frees what has been unpacked. The lines can still be read."""
+        self._lines.release()
 
     def _raise_if_stopped(self) -> None:
         if self._stop is not None and self._stop.is_set():

@@ -55,6 +55,13 @@ def _view_of(line: Line) -> _View:
     return _View(line["arguments"]["system"], int(view["id"]), tuple(view["sites"]), tuple(voters_of(view)))
 
 
+def _notation(name: str, values: Sequence[int]) -> str:
+    """Says which watermark some steps concern, and for which of its values TLC has other numbers."""
+    renumbered = [f"{rank} for {value}" for rank, value in enumerate(values) if rank != value]
+    shown = f" TLC has the ranks of its values, such as {', '.join(renumbered[-3:])}." if renumbered else ""
+    return f"The watermark is {name!r}.{shown}"
+
+
 class _Run:
     """The steps of all nodes."""
 
@@ -93,6 +100,7 @@ class _Run:
             prologue=f"views |-> <<{views}>>",
             names=self._names.numbers,
             steps=steps,
+            notation=_notation(name, values),
         )
 
     def _arguments(self, line: Line) -> tuple[dict[str, Any], Mapping[str, int]]:

@@ -48,6 +48,10 @@ class Steps:
     """Whose steps they are, if each process is checked by itself."""
     subjects: Sequence[str] = ()
     """In that case, what each step is about, such as "message 2.1.1:3". Only the report of a rejection uses them."""
+    ends: Mapping[tuple[int, int], str] = field(factory=dict)
+    """For that report, the sites for which pairs of numbers stand, if the module has no `names`."""
+    notation: str = ""
+    """And a sentence on the other numbers that differ from those of the trace."""
 
 
 @frozen(kw_only=True)
