@@ -106,13 +106,13 @@ def main() -> int:
             traces = {trace: {arguments.module} for trace, modules in traces.items() if arguments.module in modules}
         runs = [steps_in(trace, modules) for trace, modules in traces.items()]
         taken.update(line["action"] for run in runs for line in run)
-        for trace, result in zip(traces, check_protocol_with_tlc(runs), strict=True):
+        for trace, result in zip(traces, check_protocol_with_tlc(runs, explain=True), strict=True):
             if result.accepted and result.steps:
                 accepted += 1
                 trace.unlink()
             else:
                 rejected += 1
-                print(f"{trace}: {result.reason or 'no step was checked'}")
+                print(f"{trace}:", "\n".join(result.told()) or "no step was checked")
         print(f"after seed {seed}: {accepted} runs are accepted, {rejected} rejected", flush=True)
     print(f"{taken.total()} steps:", ", ".join(f"{count} {name}" for name, count in taken.most_common()))
     if not rejected:

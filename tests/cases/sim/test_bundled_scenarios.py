@@ -84,6 +84,8 @@ def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification(tmp
     paths = write_traces_for_tlc(explained, tmp_path)
     verdicts = check_by_spec(paths, cores=1, on_evaluated=exercised.evaluated)
     pairs = zip(paths, verdicts, strict=True)
+    report = next(filter(None, (v.told(str(path)) for path, v in zip(paths, verdicts, strict=True))), [])
+    assert not report, "\n".join(report)
     assert [(path, v.rejection, v.unusable) for path, v in pairs if not v.accepted or v.unusable] == []
     assert all(v.protocol is not None and v.protocol.steps > 20 for v in verdicts)
     assert [*gaps_of_traces(exercised, explained).sentences()] == []

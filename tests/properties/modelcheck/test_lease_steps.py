@@ -6,6 +6,7 @@ import json
 import attrs
 import pytest
 
+from support.rejections import assert_accepted
 from vsync import tools
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
@@ -122,7 +123,7 @@ def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
         ("Watermarks!Enter", [line for line in unaware if line["clock"] <= joiner["clock"]]),
     ]
     results = protocol.check_protocol_with_tlc([*good, *(trace for _, trace in bad)])
-    assert all(result.accepted and result.steps for result in results[:3]), results
+    assert_accepted(good, results[:3])
     rejected = [each.line and trace[each.line - 2]["action"] for each, (_, trace) in zip(results[3:], bad, strict=True)]
     assert rejected == [action for action, _ in bad]
 

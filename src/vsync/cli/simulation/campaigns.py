@@ -153,15 +153,23 @@ def run_and_check(
 
 
 def problems(campaign: Campaign, spec_directory: Path | None = None) -> Iterator[str]:
-    """Yield a sentence for each problem. `spec_directory` is the specification that TLC has read, if it is a copy."""
+    """Yield a sentence for each problem; for the first step that TLC has rejected, with its report.
+
+    `spec_directory` is the specification that TLC has read, if it is a copy.
+    """
     where = ("--spec-directory", spec_directory) if spec_directory else ()
     if campaign.stopped:
         yield campaign.stopped
     for failed in campaign.report.failures:
         again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
         yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {layout.command(failed.trace)}{again}"
-    for sample, sentence in campaign.disagreements:
-        yield f"seed {sample.seed}: {sentence}; see vsync check --spec {layout.command(sample.trace, *where)}"
+    results = {sample.seed: result for sample, result in campaign.checked}
+    for place, (sample, sentence) in enumerate(campaign.disagreements):
+        report = []
+        if (result := results.get(sample.seed)) and result.rejection and sentence.endswith(result.rejection):
+            sentence, *report = result.told(str(sample.trace))
+        again = f"seed {sample.seed}: {sentence}; see vsync check --spec {layout.command(sample.trace, *where)}"
+        yield again if place else "\n".join([again, *report])  # the others mostly have the same cause
     for sample, result in campaign.checked:
         if result.unusable:
             yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"

@@ -10,6 +10,7 @@ from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.many_files import CheckedTrace
 from vsync.check.narration.events import SITES
 from vsync.check.results import CheckResult, Status, TlcCheckResult
+from vsync.check.show.naming import OF_NODES
 from vsync.check.summary import ViewSummary
 from vsync.check.verdict import (
     HOLDS,
@@ -132,14 +133,17 @@ class FileResult(CheckedTrace):
         if self.check_result is None or self.is_supplement:
             return self.verdict
         counts = self.check_result.counts
-        processes = counts.processes
-        if any(
-            finding.group == SITES for finding in self.check_result.findings
-        ):  # the simulator's sites are members, too
-            processes -= len({span.log.name for span in self.loaded().spans.get(SITES, ())})
-        return (
-            f"{self.verdict} ({counted(counts.events, 'event')}, {counted(processes or counts.processes, 'process')})"
-        )
+        processes = counts.processes - len(self._sites()) or counts.processes
+        return f"{self.verdict} ({counted(counts.events, 'event')}, {counted(processes, 'process')})"
+
+    def _sites(self) -> set[str]:
+        """Return the sites that have events of their own, which makes them look like processes."""
+        assert self.check_result is not None, "an unreadable file has no events"
+        if any(finding.group == SITES for finding in self.check_result.findings):  # the simulator records their views
+            return {span.log.name for span in self.loaded().spans.get(SITES, ())}
+        if self.check_result.source.startswith(OF_NODES):  # a site writes marks, such as that it counts on witnesses
+            return {name for name in self.loaded().compact.logs if name.count(".") == 1}
+        return set()
 
     def as_json(self) -> dict[str, Any]:
         """Return this file's entry in the JSON list `files`."""

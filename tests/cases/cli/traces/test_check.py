@@ -293,9 +293,12 @@ def test_a_step_that_the_specification_forbids_is_named(vsync: CommandLine, tmp_
     assert file["judgement"]["accepted"], "the guarantees are not concerned"
     assert file["spec"]["rejected"]["line"] == number + 1
     assert "promised" in file["spec"]["rejected"]["reason"]
-    heading, specified, recorded, *_, method = file["spec"]["rejected"]["explanation"]
-    assert heading.startswith("The variable promised differs")
-    assert specified.removeprefix("  the specification has ").isdigit()
-    assert recorded.removeprefix("  the trace has ").isdigit()
+    did, instead, *_, method = file["spec"]["rejected"]["explanation"]
+    promised = fields["variables"]["promised"]
+    assert did.startswith(f"According to the trace, {fields['site']} accepts the proposal")
+    assert instead == (
+        "The step is allowed, but its `promised` is wrong afterwards: "
+        f"the trace has {promised}, where the specification has {promised - 1}."
+    )
     assert method.startswith("Python: vsync.protocols.site_views.")
     assert f"does not allow line {number + 1}:" in file["disagreement"]

@@ -159,7 +159,7 @@ def test_a_uniform_abcast_in_a_plain_batch_is_rejected(monkeypatch: pytest.Monke
     lines = mixed_calls()
     (result,) = check_protocol_with_tlc([lines], explain=True)
     assert result.line == places(lines, action="Groups!Multicast")[1] + 2
-    assert result.explanation[2:5] == (
+    assert result.rejection.details[1:4] == (
         "    boundary[p].asked[place].kind = kind",
         '  boundary[p].asked[place].kind is "uniform"',
         '  kind is "abcast"',

@@ -1,19 +1,26 @@
-"""A rejection names the condition that is false, or the variable with both its values, and the Python method."""
+"""A rejection says which site did what, and what the specification has instead. The condition and the method follow."""
 
 from __future__ import annotations
 
 import json
 import pkgutil
+import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from cases.modelcheck.validation import test_boundary, test_contents
-from vsync.locate import spec_file, traces_directory
+from vsync.check.narration import Names
+from vsync.locate import module_folders, spec_file, traces_directory
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.validation import protocol
+from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync.modelcheck.validation.methods import OTHER_METHODS
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
-from vsync.modelcheck.validation.rejection import OTHER_METHODS
+from vsync.modelcheck.validation.run_names import RunNames
+from vsync.modelcheck.validation.step_words import senders_of_packets, step_sentence
+from vsync.protocols.flush import FlushMachine
 
 FORBIDDEN = traces_directory() / "forbidden"
 
@@ -33,6 +40,7 @@ def test_an_edit_of_the_specification_is_explained_at_its_line(vsync: Any, tmp_p
     assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 1
     said, line = " ".join(vsync.out.split()), len(before.splitlines()) + 1
     assert f"Groups!Verify (Groups.tla, line {line}): applied[s] > 99 applied[s] is 2 s is 1.1 " in said
+    assert "The specification allows that only if `applied[1.1]` is greater than 99. But it is 2." in said
     assert "Python: vsync.protocols.groups.actions.GroupsActions.verify" in said
 
 
@@ -41,8 +49,8 @@ def test_an_edit_of_the_specification_is_explained_at_its_line(vsync: Any, tmp_p
 def test_a_variable_is_shown_with_both_its_values() -> None:
     """Each value is attributed to the side that has it."""
     (result,) = check_protocol_with_tlc([lines_of(FORBIDDEN / "flush/keeps_what_is_stable.jsonl")], explain=True)
-    assert result.explanation[0].startswith("The variable received differs after the step")
-    assert result.explanation[1:3] == ("  the specification has {<<1.1.1, 1>>}", "  the trace has {}")
+    assert result.explanation[1].endswith("afterwards: the specification has m1, which the trace lacks.")
+    assert result.explanation[-3:-1] == ("  the specification has {m1}", "  the trace has {}")
     assert result.explanation[-1] == "Python: vsync.protocols.flush.FlushMachine.forward"
 
 
@@ -52,12 +60,17 @@ def test_every_forbidden_trace_is_explained() -> None:
     """By a condition of the recorded step, and not of another action that is disabled too."""
     paths = sorted(FORBIDDEN.rglob("*.jsonl"))
     results = check_protocol_with_tlc(map(lines_of, paths), explain=True)
-    explained = {path.stem: result.explanation for path, result in zip(paths, results, strict=True)}
-    for name, lines in explained.items():
-        assert lines[0].startswith(("This is false", "The variable")), name
-        assert lines[-1].startswith("Python: "), name
-    assert "Flush!Confirm > Flush!HasFlushes" in explained["confirms_too_early"][0]
-    assert explained["delivers_some_of_it"][1].strip() == "m.ids = e.ids"
+    told = {path.stem: result for path, result in zip(paths, results, strict=True)}
+    for name, result in told.items():
+        assert result.explanation[0].startswith("According to the trace, "), name
+        assert result.explanation[1].startswith(("The specification allows", "The step is allowed", "But its")), name
+        assert result.rejection.details[0].startswith(("This is false", "The variable")), name
+        assert result.explanation[-1].startswith("Python: "), name
+        assert not re.search(r"\d{6}", " ".join(result.rejection.sentences)), name
+    assert "Flush!Confirm > Flush!HasFlushes" in told["confirms_too_early"].rejection.details[0]
+    assert told["delivers_some_of_it"].rejection.details[1].strip() == "m.ids = e.ids"
+    assert "the trace has <<m3>>, where the specification has <<m3, m5, m4>>" in told["delivers_some_of_it"].told()[2]
+    assert "only if 3.1 is in `linked[1.1]`. But `linked[1.1]` is {3.2}." in told["listens_to_the_old"].told()[2]
 
 
 @pytest.mark.java
@@ -68,8 +81,104 @@ def test_an_early_abcast_of_a_site_is_explained_by_its_order() -> None:
     delivery = next(line for line in lines if line.get("action") == "Abcast!DeliverInOrder")
     order = next(place for place, line in enumerate(lines) if line.get("action") == "Abcast!Order")
     (result,) = check_protocol_with_tlc([[*lines[:order], delivery]], explain=True)
-    assert "Abcast!DeliverInOrder" in result.explanation[0]
-    assert "ReadyInOrder" in result.explanation[1]
+    assert "Abcast!DeliverInOrder" in result.rejection.details[0]
+    assert "ReadyInOrder" in result.rejection.details[1]
+
+
+@pytest.mark.java
+def test_a_scenario_tells_a_rejection_as_a_check_of_its_trace_does(vsync: Any, tmp_path: Path, monkeypatch) -> None:
+    """With the names of the scenario, the line of the trace, the condition and the method."""
+    monkeypatch.setattr(FlushMachine, "has_readies", FlushMachine.has_flushes)
+    trace = tmp_path / "run.jsonl"
+    assert vsync("scenario", "handover", "--spec", "-o", trace) == 1
+    of_scenario = "".join(vsync.out.split())
+    (result,) = check_by_spec([trace], cores=1)
+    headline, did, instead, *_, method = report = result.told(str(trace))
+    assert "".join("".join(report).split()) in of_scenario
+    assert headline == f"the specification does not allow the step at {trace}:{result.protocol.line}"
+    assert re.match(r"According to the trace, (alpha|beta) installs the next view", did)
+    assert re.match(
+        r"The specification allows that only if <<(alpha|beta), 2>> is in `readies\[(alpha|beta)\]`", instead
+    )
+    assert method.startswith("Python: vsync.protocols.gbcast.")
+
+
+@pytest.mark.java
+def test_a_wrong_packet_is_traced_to_the_step_that_sent_it() -> None:
+    """The mistake may be in either method. The lines are those of the logs from which the trace is merged."""
+    run = test_contents.lines_of()
+    order = next(line for line in run if line.get("action") == "Abcast!Order")
+    wrong = with_line(run, changed(number=99), action="Abcast!ReceiveOrder")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(protocol, "WRITERS", (protocol.TRACE_SYSTEM,))
+        (result,) = check_protocol_with_tlc([wrong], explain=True)
+    headline, _, instead, sender, *_, method = result.told("merged", {"a.log": 1, "b.log": result.line})
+    assert headline == "the specification does not allow the step at b.log:1"
+    assert instead == (
+        f"But its `number` is wrong: the trace has 99, where the specification has {order['variables']['clock']}."
+    )
+    assert f"was sent at a.log:{run.index(order) + 2}: 2.1 gives its message " in sender
+    assert method == "Python: vsync.protocols.abcast.AbcastMachine.order (sends the packet)"
+
+
+SENT_BY = {
+    "Flush!ReceiveFlush": "Flush!Forward",
+    "Abcast!ReceiveProposal": "Abcast!Propose",
+    "Abcast!ReceiveOrder": "Abcast!Order",
+    "Abcast!ReceiveNoted": "Abcast!Note",
+    "Abcast!ReceiveRelease": "Abcast!Release",
+    "Gbcast!ReceiveHandover": "Gbcast!HandOver",
+}
+
+
+def test_the_sender_of_a_packet_is_found_by_counting() -> None:
+    """In the correct sample traces, it is always a step that sends packets of that kind."""
+    found = set()
+    for lines in map(lines_of, (traces_directory() / "good").rglob("*.jsonl")):
+        for index, line in enumerate(lines):
+            if line.get("action") in SENT_BY and (senders := senders_of_packets(lines, index)) is not None:
+                found.add((line["action"], lines[senders[0]]["action"]))
+    assert found == {*SENT_BY.items()}
+
+
+def test_the_sentence_on_a_step_names_who_takes_it_and_no_parameter() -> None:
+    """For a step of each action in the sample traces."""
+    steps = {
+        line["action"]: line
+        for path in (traces_directory() / "good").rglob("*.jsonl")
+        for line in lines_of(path)
+        if "action" in line
+    }
+    assert len(steps) > 90
+    modules = {}
+    for module in {action.partition("!")[0] for action in steps}:
+        modules |= modules_used(spec_file(f"{module}.tla"), module_folders())
+    for line in steps.values():
+        sentence = step_sentence(line, modules)
+        assert (line.get("process") or line["site"]) in sentence, sentence
+        assert not re.search(r"`|(?<![\w:'])[b-zB-Z](?![\w:])", sentence), sentence
+
+
+def test_a_name_keeps_its_address_only_if_that_tells_two_things_apart() -> None:
+    """A message of a site is called by what it carries, and a network address by its node."""
+    names = RunNames(Names({"2.1.1:7": "m1"}, by_node=True), {"2.1:21": "2.1.1:7", "10.0.0.2:7001": "n2"})
+    texts = ["2.1 sends 2.1:21 and 2.1:22 for 2.1.1.", "10.0.0.2:7001 has {3.1, 3.2}, and not 10.0.0.9:7001"]
+    assert names.substituted(texts) == [
+        "n2 sends m1 and n2:22 for n2.",
+        "n2 has {n3 (3.1), n3 (3.2)}, and not 10.0.0.9:7001",
+    ]
+
+
+def test_a_site_that_writes_a_mark_is_not_counted_as_a_process(vsync: Any, tmp_path: Path) -> None:
+    """A node notes that it counts on the witness of a stopped one."""
+    lines = [
+        {"format": "vsync-trace", "version": 1, "source": "vsync node"},
+        {"event": "install", "process": "1.1.1", "group": "g1.1.1", "view": {"id": 1, "members": ["1.1.1"]}},
+        {"event": "mark", "process": "1.1", "label": "counts on witnesses", "sites": ["2.1"]},
+    ]
+    (tmp_path / "n1.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    vsync("check", tmp_path / "n1.jsonl")
+    assert "(2 events, 1 process)" in " ".join(vsync.out.split())
 
 
 def with_line(lines: list[Any], change: Any, **fields: Any) -> list[Any]:
@@ -93,7 +202,7 @@ def changed(**new: Any) -> Any:
 def sentences(runs: list[Any], writer: Any) -> list[str]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(protocol, "WRITERS", (writer,))  # the others would accept, and take their time
-        return [result.explanation[0] for result in check_protocol_with_tlc(runs, explain=True)]
+        return [result.rejection.sentences[0] for result in check_protocol_with_tlc(runs, explain=True)]
 
 
 @pytest.mark.java
