@@ -127,7 +127,6 @@ SENT_BY = {
     "Abcast!ReceiveOrder": "Abcast!Order",
     "Abcast!ReceiveNoted": "Abcast!Note",
     "Abcast!ReceiveRelease": "Abcast!Release",
-    "Gbcast!ReceiveHandover": "Gbcast!HandOver",
 }
 
 
