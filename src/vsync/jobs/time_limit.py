@@ -19,15 +19,17 @@ class TimedOut(BaseException):
 
 
 @contextlib.contextmanager
-def time_limit(seconds: float, *, of_processor: bool = False) -> Iterator[None]:
+def time_limit(seconds: float, *, of_processor: bool = False, again_seconds: float = 0) -> Iterator[None]:
     """Ends the block with TimedOut after this much elapsed time, or processor time.
 
-    Does nothing outside the main thread, as only that can be interrupted.
+    With `again_seconds`, it is raised again at that interval until the block has ended. That is for a block that may
+    catch it, as an event loop does. Does nothing outside the main thread, as only that can be interrupted.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    with _by_timer(seconds, of_processor) if hasattr(signal, "setitimer") else _by_thread(seconds, of_processor):
+    limit = _by_timer if hasattr(signal, "setitimer") else _by_thread
+    with limit(seconds, of_processor, again_seconds):
         yield
 
 
@@ -36,10 +38,10 @@ def _end(number: int, frame: FrameType | None) -> None:
 
 
 @contextlib.contextmanager
-def _by_timer(seconds: float, of_processor: bool) -> Iterator[None]:
+def _by_timer(seconds: float, of_processor: bool, again_seconds: float) -> Iterator[None]:
     timer, number = (signal.ITIMER_VIRTUAL, signal.SIGVTALRM) if of_processor else (signal.ITIMER_REAL, signal.SIGALRM)
     before = signal.signal(number, _end)
-    signal.setitimer(timer, seconds)
+    signal.setitimer(timer, seconds, again_seconds)
     try:
         yield
     finally:
@@ -48,15 +50,18 @@ def _by_timer(seconds: float, of_processor: bool) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _by_thread(seconds: float, of_processor: bool) -> Iterator[None]:
+def _by_thread(seconds: float, of_processor: bool, again_seconds: float) -> Iterator[None]:
     clock = time.process_time if of_processor else time.monotonic
     end, over = clock() + seconds, threading.Event()
 
     def watch() -> None:
+        nonlocal end
         while not over.wait(max(0.001, end - clock())):
             if clock() >= end:
                 _thread.interrupt_main(signal.SIGABRT)  # a signal that Windows has, and nothing else sends
-                return
+                if not again_seconds:
+                    return
+                end = clock() + again_seconds
 
     before = signal.signal(signal.SIGABRT, _end)
     watcher = threading.Thread(target=watch, daemon=True)

@@ -30,6 +30,20 @@ def test_an_endless_loop_is_interrupted(implementation, of_processor):
         never_end()
 
 
+def test_a_limit_that_is_repeated_ends_a_block_that_has_survived_it(implementation):
+    """As an event loop does, which catches whatever a callback raises."""
+
+    def survive_once():
+        with contextlib.suppress(TimedOut):
+            while True:
+                pass
+        while True:
+            pass
+
+    with pytest.raises(TimedOut), time_limit(0.05, of_processor=True, again_seconds=0.05):
+        survive_once()
+
+
 def test_code_that_ends_in_time_is_not_interrupted(implementation):
     """Code that ends in time is not interrupted, and signal handlers are restored."""
     before = [signal.getsignal(number) for number in (signal.SIGALRM, signal.SIGVTALRM, signal.SIGABRT)]
