@@ -3,15 +3,16 @@
 ``spec/checks/traces/coverage.toml`` explains each part that is not covered. An uncovered part without an explanation is
 a gap.
 
-The *scripted* runs come first: the scenarios, and the recipes of the recorded traces. Then rounds of *seeded* runs
-follow until no gap is left, so no verdict depends on what one seed does. For the same reason, only the scripted runs
-can make an explanation outdated: a seeded run may reach a rare statement by luck.
+The *scripted* runs come first: the scenarios, the recipes of the recorded traces, and the fixed runs. Then rounds of
+*seeded* runs follow until no gap is left, so no verdict depends on what one seed does. For the same reason, only the
+scripted runs can make an explanation outdated: a seeded run may reach a rare statement by luck.
 
 Spec: the Trace modules.
 """
 
 from __future__ import annotations
 
+import json
 import tomllib
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
@@ -42,6 +43,7 @@ from vsync.traces.format import open_trace
 from vsync.wire.parts import PART_BYTES
 from vsync_dev.driven import DrivenSites
 from vsync_dev.exercised import Exercised, Expression
+from vsync_dev.fixed_runs.catalogue import fixed_runs
 from vsync_dev.mutants.whole_view import WholeViewRun
 from vsync_dev.recorded.catalogue import recipes
 from vsync_dev.recorded.recipes import RUNS, write
@@ -181,6 +183,8 @@ class RunCoverage:
                     deque(replay(reader), maxlen=0)
             _multicast_in_parts()
             _hold_replies()
+        for make in fixed_runs().values():  # only their actions count: the seeded runs reach the code of nodes
+            self.exercised.take(json.loads(line) for trace in make() for line in trace.splitlines() if line)
         self._missed_by_scripts = self.missing()
 
     def run_round(self, seeds: Sequence[int]) -> None:

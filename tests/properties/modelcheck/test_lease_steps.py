@@ -1,13 +1,11 @@
 """TLC follows the leases and watermarks of simulated nodes under faults, and rejects the steps of planted bugs."""
 
-import asyncio
 import json
 
 import attrs
 import pytest
 
 from support.rejections import assert_accepted
-from vsync import tools
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.modelcheck.validation import protocol
@@ -16,7 +14,7 @@ from vsync.protocols import lease
 from vsync.protocols.lease import LeaseMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.watermarks import WatermarksMachine
-from vsync.testing.simulation import Simulation
+from vsync_dev.fixed_runs.on_nodes import calm, crashes_and_a_restart, logged_service, one_crash, traces_of
 
 
 @pytest.fixture(autouse=True)
@@ -24,53 +22,12 @@ def only_these_modules(monkeypatch):
     monkeypatch.setattr(protocol, "WRITERS", (protocol.TRACE_LEASE, protocol.TRACE_WATERMARKS))
 
 
-async def main(node):
-    service = tools.Service(node, "store")
-    tools.Map(service, "table", int)
-    tools.Recovery(service)
-    async with service:
-        await service.serve()
-
-
-async def calm(cluster):
-    await cluster.ready()
-    await asyncio.sleep(0.3)
-
-
-async def crash(cluster):
-    await calm(cluster)
-    cluster.crash(3)
-    await asyncio.sleep(0.2)
-
-
-async def many_faults(cluster):
-    """A node is killed and returns, one loses power, and then two restart the cluster."""
-    await crash(cluster)
-    cluster.start(3)
-    await calm(cluster)
-    cluster.crash(1, power=False)
-    await asyncio.sleep(2)
-    cluster.crash(2, 3)
-    cluster.start(1, 2)
-    await asyncio.sleep(6.5)
-
-
 def recorded(faults, *bug, **settings):
     """The steps of the nodes, and then the trace of each system."""
-
-    async def run():
-        simulation.cluster.start(1, 2, 3)
-        await faults(simulation.cluster)
-        simulation.cluster.crash(1, 2, 3)
-
-    with (
-        pytest.MonkeyPatch.context() as patch,
-        Simulation(main, 3, 1, (0.001, 0.005), True, False, {"steps": True, **settings}) as simulation,
-    ):
+    with pytest.MonkeyPatch.context() as patch:
         if bug:
             patch.setattr(*bug)
-        simulation.run(run)
-        texts = [path.read_text() for path in (simulation.node_steps(), *simulation.traces())]
+        texts = traces_of(logged_service, faults, 3, **settings)
     runs = [[(0, json.loads(line)) for line in text.splitlines()[1:] if line] for text in texts]
     return [[line for _, line in as_one_run(lines)] for lines in runs]
 
@@ -91,11 +48,11 @@ def granting_after_a_vote(trace):
 
 @pytest.mark.java
 def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
-    good = recorded(many_faults)
+    good = recorded(crashes_and_a_restart)
     assert len(good) == 3
     taken = {line.get("action") for trace in good for line in trace}
     assert {name for name in ACTIONS if name.startswith(("Lease!", "Watermarks!"))} <= taken
-    nodes, sites = recorded(crash)
+    nodes, sites = recorded(one_crash)
     receive = LeaseMachine._receive_grant
 
     def counts_from_arrival(self, by, m, voters_min):
@@ -110,10 +67,10 @@ def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
     bad = [
         ("Lease!Install", recorded(calm, lease, "DRIFT", 0)[1]),
         ("Lease!ReceiveGrant", recorded(calm, LeaseMachine, "_receive_grant", counts_from_arrival)[1]),
-        ("Lease!Tick", recorded(crash, LeaseMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1]),
+        ("Lease!Tick", recorded(one_crash, LeaseMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1]),
         (
             "SiteViews!Propose",
-            recorded(crash, SiteViewsMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1],
+            recorded(one_crash, SiteViewsMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1],
         ),
         ("Lease!ReceiveGrant", changed(sites, "Lease!ReceiveGrant", voters_min=3)),
         ("Lease!Grant", granting_after_a_vote(sites)),
