@@ -36,10 +36,20 @@ class Failure:
     error: Exception
 
     @property
+    def why(self) -> str:
+        """The rule that the run has broken, or the exception."""
+        why = str(self.error) if isinstance(self.error, Broken) else f"{type(self.error).__name__}: {self.error}"
+        return why.removesuffix(": ")
+
+    @property
     def sentence(self) -> str:
         """Which run has failed, and why."""
-        why = str(self.error) if isinstance(self.error, Broken) else f"{type(self.error).__name__}: {self.error}"
-        return f"run {self.run} of {self.machine.__name__} fails: {why.removesuffix(': ')}"
+        return f"run {self.run} of {self.machine.__name__} fails: {self.why}"
+
+    @property
+    def is_endless(self) -> bool:
+        """Whether the run was ended by the time limit."""
+        return isinstance(self.error.__cause__, _EndlessRun)
 
 
 @frozen(kw_only=True)
@@ -61,11 +71,11 @@ def first_failure(machine: type[Search], *, first: int, runs: int) -> Searched:
 
 def shrunk(failure: Failure, seconds: float = SHRINK_SECONDS) -> Failure:
     """Return the shortest variant of a failing run that Hypothesis finds in this time."""
-    if _is_endless(failure) or not IS_NUMBERED or not has("engine.MAX_SHRINKING_SECONDS", "with_reporter"):
+    if failure.is_endless or not IS_NUMBERED or not has("engine.MAX_SHRINKING_SECONDS", "with_reporter"):
         return failure
     with _shrinking_ends_after(seconds):
         smaller = _run(failure.machine, failure.run, 1, (Phase.generate, Phase.shrink)).failure
-    return failure if smaller is None or _is_endless(smaller) else smaller
+    return failure if smaller is None or smaller.is_endless else smaller
 
 
 def search(
@@ -83,10 +93,6 @@ def search(
         raise searched.failure.error
     say(f"{searched.failure.sentence}\nShrinking that run, which takes up to a minute.")
     raise shrunk(searched.failure).error
-
-
-def _is_endless(failure: Failure) -> bool:
-    return isinstance(failure.error.__cause__, _EndlessRun)
 
 
 def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]) -> Searched:

@@ -10,7 +10,8 @@ have a module each:
 - `apalache_models`: `--engine apalache`;
 - `exported_models`: `--export`, which writes models into a folder for other tools.
 
-`verify` checks a selection of everything: models, scenarios and simulated runs. `verify_uses` is its part for
-conformance tests, lessons and traces, and `verify_proofs` the part of `vsync verify --full` that needs z3.
-`edit_verdict` says what its problems mean for an edit.
+`verify` checks a selection of everything: models, scenarios and simulated runs. `verify_steps` is its part for the
+fixed runs that TLC compares, `verify_machines` that for the state machine of each protocol, and `verify_uses` that for
+conformance tests, lessons and traces. `verify_proofs` is the part of `vsync verify --full` that needs z3.
+`verify_report` has its text, and `edit_verdict` says what its problems mean for an edit.
 """

@@ -19,13 +19,14 @@ from vsync import conform
 from vsync.check.checker import check_file
 from vsync.cli.terminal import Terminal
 from vsync.conform.starters import write_starter
+from vsync.errors import EngineError
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.workers import results_of
 from vsync.learn.checking import faults_of
 from vsync.learn.lesson import Lesson, lessons_in
 from vsync.locate import traces_directory
 from vsync.shell import command
-from vsync.sim.replaying.replay import Replay, ReplayResult
+from vsync.sim.replaying.replay import Replay, ReplayResult, describe_error
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync.traces.format import open_trace
@@ -100,7 +101,12 @@ def try_uses(chosen: Sequence[Use], terminal: Terminal, *, cores: int | None) ->
 
 def _run(named: tuple[str, Check]) -> tuple[str, list[str]]:
     name, check = named
-    return name, [*check()]
+    try:
+        return name, [*check()]
+    except (EngineError, MemoryError, OSError):
+        raise
+    except Exception as error:  # the checks run the protocols, and a mistake in one must not end the report
+        return name, [f"{name.lower()}: a check has raised {describe_error(error)}"]
 
 
 def _conformance() -> Use:

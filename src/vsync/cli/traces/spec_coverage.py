@@ -3,7 +3,7 @@
 import threading
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from rich.text import Text
 
@@ -12,6 +12,9 @@ from vsync.cli.terminal import PROGRESS_LINES, Meter, Terminal
 from vsync.cli.traces.file_result import FileResult
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.parts import PART_MESSAGES
+
+if TYPE_CHECKING:
+    from vsync.modelcheck.validation.protocol import ProtocolResult
 
 #: What a run may have steps of, with the modules whose names show that it has.
 _SUBJECTS: Final = {
@@ -99,11 +102,15 @@ def coverage(results: Sequence[FileResult]) -> Iterator[Text]:
         yield Text(f"{subject} has no protocol steps{_scope(results)}. {_HOW_TO_RECORD}", style="dim")
 
 
-def spec_warnings(results: Sequence[SpecCheckResult]) -> Iterator[Text]:
-    """Yield TLC's warnings, and one for each edited definition in whose place TLC has used another."""
-    for warning in dict.fromkeys(warning for each in results for warning in each.warnings):
+def spec_warnings(results: Sequence[SpecCheckResult], of_steps: Sequence["ProtocolResult"] = ()) -> Iterator[Text]:
+    """Yield TLC's warnings, and one for each edited definition in whose place TLC has used another.
+
+    `of_steps` are the results for further traces, of which TLC has checked only the protocol events.
+    """
+    warnings = [*(each.warnings for each in results), *(each.warnings for each in of_steps)]
+    for warning in dict.fromkeys(warning for each in warnings for warning in each):
         yield Text(f"TLC warns: {warning}", style="yellow")
-    protocols = [each.protocol for each in results if each.protocol]
+    protocols = [*(each.protocol for each in results if each.protocol), *of_steps]
     for phrase, count in Counter(phrase for each in protocols for phrase in each.unread_edits).items():
         scope = f" in {count} of {len(protocols)} traces" if count < len(protocols) else ""
         yield Text(f"The steps were not compared with your edit of {phrase}{scope}.", style="yellow")

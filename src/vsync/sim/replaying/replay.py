@@ -272,7 +272,7 @@ def replay(reader: TraceReader) -> Iterator[Step]:
     return iter(Replay(reader))
 
 
-def describe_error(error: Exception) -> str:
+def describe_error(error: BaseException) -> str:
     """Describe an exception in one line: its class, its message, and where it was raised."""
     if isinstance(error, VsyncError):
         return str(error)

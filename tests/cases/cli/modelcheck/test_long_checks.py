@@ -10,7 +10,7 @@ from distributed import LocalCluster
 
 from support.command_line import CommandLine
 from support.effort import sample
-from vsync.cli.modelcheck import verify
+from vsync.cli.modelcheck import verify, verify_steps
 from vsync.cli.simulation import campaigns
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog import ranking, running
@@ -205,6 +205,7 @@ def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limi
 def test_the_last_line_names_an_edited_module_that_no_run_has_used(vsync, spec, monkeypatch) -> None:
     """TLC accepts a run, but that says nothing about a tool. It does count for the flush."""
     monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    monkeypatch.setattr(verify_steps, "_fixed_runs", dict)
     ignored = shutil.ignore_patterns("models.toml", "results.toml", "ranking.toml")
     shutil.copytree(spec_directory(), spec, ignore=ignored, dirs_exist_ok=True)
     (spec / "results.toml").touch()

@@ -7,7 +7,7 @@ import pytest
 
 from support.paths import ROOT
 from support.previous_release import release_commits, spec_of_previous_release
-from vsync.cli.modelcheck import verify
+from vsync.cli.modelcheck import verify, verify_steps
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import unread
 from vsync.modelcheck.catalog.models import load_models
@@ -27,6 +27,7 @@ def change(copy, module):
 def copy(spec, monkeypatch):
     """Today's modules, with the models of a counter."""
     monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    monkeypatch.setattr(verify_steps, "_fixed_runs", dict)
     (spec / "ranking.toml").touch()  # without kills, only the quick model runs
     (spec / "results.toml").touch()
     ignored = shutil.ignore_patterns("models.toml", "results.toml", "ranking.toml")
