@@ -11,20 +11,23 @@ import vsync
 from support.paths import DATA
 from vsync import tools
 from vsync.node.client.inputs import LoopHooks
+from vsync.node.client.old_steps import OldStep
 from vsync.testing import replay
-from vsync.testing.players.switches import SWITCHES, switches_of
+from vsync.testing.players.switches import old_steps_of
 from vsync.testing.players.timer_callbacks import timer_callback_of
 
 
-def test_the_source_asks_for_exactly_the_switches_that_are_listed():
+def test_the_source_asks_for_each_old_step():
+    """And no two steps are aliases, although they have one release."""
     sources = (path.read_text() for path in Path(vsync.__file__).parent.rglob("*.py"))
-    assert {name for text in sources for name in re.findall(r'replays_before\(\s*"(.*?)"', text)} == set(SWITCHES)
+    asked = {name for text in sources for name in re.findall(r"replays\(\s*OldStep\.(\w+)", text)}
+    assert asked == {step.name for step in OldStep}
 
 
 def test_a_switch_applies_to_all_journals_before_its_release_and_to_no_other():
-    assert all(switches_of(None).values())
-    assert not any(switches_of(vsync.__version__).values())
-    assert not any(switches_of(first)[change] for change, first in SWITCHES.items())
+    assert old_steps_of(None) == tuple(OldStep)
+    assert not old_steps_of(vsync.__version__)
+    assert not any(step in old_steps_of(step.changed_in) for step in OldStep)
 
 
 def test_the_timer_of_a_sleep_is_known_whatever_asyncio_calls_its_callback():

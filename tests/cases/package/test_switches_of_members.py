@@ -114,17 +114,17 @@ async def slow_and_hang(cluster):
 
 #: For each switch: the program, the node whose journal is kept, its result, and the options of the simulation.
 CASES = {
-    "a join waits for the withdrawal of a successor": (gives_up_a_migration, 2, False, {"nodes": 2}),
-    "a member takes the time from another before it answers for it": (succeeds_a_member_that_fails, 2, 2, {}),
-    "a service restarts only from the log that was surveyed": (runs_a_second_copy, 1, [1, None], {"nodes": 1}),
-    "the blocks that show one status share its group": (
+    "JOIN_DOES_NOT_WAIT_FOR_A_WITHDRAWAL": (gives_up_a_migration, 2, False, {"nodes": 2}),
+    "MEMBER_TELLS_THE_TIME_BEFORE_IT_IS_CORRECTED": (succeeds_a_member_that_fails, 2, 2, {}),
+    "SERVICE_RESTARTS_FROM_A_LOG_THAT_WAS_NOT_SURVEYED": (runs_a_second_copy, 1, [1, None], {"nodes": 1}),
+    "EACH_BLOCK_JOINS_THE_GROUP_OF_ITS_STATUS": (
         has_a_slow_disk_that_hangs,
         2,
         "refused",
         {"faults": slow_and_hang, "seconds": 27},
     ),
-    "a joiner tries the empty credentials": (adds_a_check, 2, "refused", {"nodes": 2}),
-    "a member repeats its request once the new rules are confirmed": (
+    "JOINER_TRIES_ONLY_ITS_OWN_CREDENTIALS": (adds_a_check, 2, "refused", {"nodes": 2}),
+    "MEMBER_DOES_NOT_REPEAT_A_REFUSED_REQUEST": (
         scans_behind_a_filter,
         1,
         "refused",
@@ -135,11 +135,13 @@ CASES = {
 
 @pytest.mark.parametrize("switch", CASES)
 def test_a_journal_gives_its_result_only_with_its_switch(switch, tmp_path, monkeypatch):
+    from vsync.node.client.old_steps import OldStep  # the release that records the journals lacks it
+
     main, _, result, _ = CASES[switch]
     with tarfile.open(ARCHIVE) as archive:
         (tmp_path / "journal").write_bytes(archive.extractfile(f"{main.__name__}.journal").read())
     assert replay(main, tmp_path / "journal") == result
-    monkeypatch.setitem(sys.modules["vsync.testing.players.switches"].SWITCHES, switch, "0.8.0")  # 0.8.0 lacks it
+    monkeypatch.setattr(OldStep[switch], "changed_in", "0.8.0")  # as if 0.8.0 had not taken it
     with contextlib.suppress(Diverged):
         assert replay(main, tmp_path / "journal") != result
 

@@ -88,23 +88,25 @@ async def joins_with_an_updating_entry(node):
 
 #: For each program: the switch that it needs, the number of nodes, the one whose journal is kept, and its result.
 CASES = {
-    refuses_an_action: ("only a member answers, and its cohorts hear of each refusal", 1, 1, 5),
-    cannot_send_a_result: ("an update has succeeded even if its result cannot be sent", 2, 1, "excluded"),
-    sends_just_before_it_stops: ("a drained member waits for its requests in flight and its answers", 1, 1, []),
+    refuses_an_action: ("FORMER_MEMBER_ANSWERS_AND_COHORTS_MISS_REFUSALS", 1, 1, 5),
+    cannot_send_a_result: ("UNSENT_RESULT_FAILS_ITS_UPDATE", 2, 1, "excluded"),
+    sends_just_before_it_stops: ("DRAIN_DOES_NOT_WAIT_FOR_CALLS_AND_ANSWERS", 1, 1, []),
     drains_for_two_minutes: (None, 1, 1, "done"),
-    joins_with_an_updating_entry: ("a joiner compares its updating entries with those of the members", 2, 2, 5),
+    joins_with_an_updating_entry: ("JOINER_DOES_NOT_COMPARE_ITS_ENTRIES", 2, 2, 5),
 }
 
 
 @pytest.mark.parametrize("main", CASES)
 def test_a_journal_replays_as_recorded_only_with_its_switch(main, tmp_path, monkeypatch, caplog):
+    from vsync.node.client.old_steps import OldStep  # the release that records the journals lacks it
+
     switch, _, _, result = CASES[main]
     with tarfile.open(ARCHIVE) as archive:
         (tmp_path / "journal").write_bytes(archive.extractfile(f"{main.__name__}.journal").read())
     assert replay(main, tmp_path / "journal") == result
     assert "differs from the journal" not in caplog.text
     if switch:
-        monkeypatch.setitem(sys.modules["vsync.testing.players.switches"].SWITCHES, switch, "0.8.0")  # 0.8.0 lacks it
+        monkeypatch.setattr(OldStep[switch], "changed_in", "0.8.0")  # as if 0.8.0 had not taken it
         with contextlib.suppress(Diverged):
             assert replay(main, tmp_path / "journal") != result or "differs from the journal" in caplog.text
 

@@ -14,7 +14,7 @@ Code of vsync that runs as part of an application reads the outside world throug
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final, Protocol, TypeVar
 
@@ -50,9 +50,6 @@ class Inputs(Protocol):
 OWNER: Final = ContextVar[Inputs | None]("journal", default=None)
 """The inputs of the application that the running code belongs to, if it has a journal."""
 
-SWITCHED: Final = ContextVar[Mapping[str, bool] | None]("switches", default=None)
-"""In a replay, whether the journal is older than each change that ``vsync.testing.players.switches`` lists."""
-
 
 def current_inputs() -> Inputs | None:
     """Return the ``OWNER``. A thread inherits the variable too, but an event loop in it is another application."""
@@ -79,12 +76,6 @@ def is_replay() -> bool:
     """Whether the running code is replayed from a journal."""
     owner = current_inputs()
     return owner is not None and owner.is_replay
-
-
-def replays_before(change: str) -> bool:
-    """Whether the running code is replayed from a journal that was written before this change of vsync's steps."""
-    switched = SWITCHED.get()
-    return switched is not None and switched[change]
 
 
 def closes_generator(coroutine: object) -> bool:
