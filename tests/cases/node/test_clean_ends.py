@@ -51,8 +51,10 @@ def run_cancelling(victim):
     return vsync.run(main, address=address, cluster=[address], failure_seconds=30)
 
 
-def test_a_cancellation_is_a_clean_end_only_if_it_is_that_of_main():
-    """Any code may cancel that. The ``CancelledError`` of another task is a failure."""
-    assert run_cancelling("main") is None
-    with pytest.raises(RuntimeError, match="main raised CancelledError"):
-        run_cancelling("helper")
+@pytest.mark.parametrize("victim", ["main", "helper"])
+def test_any_cancellation_ends_the_program_and_a_stray_one_is_logged(victim, caplog):
+    """Any code may cancel ``main``. The ``CancelledError`` of another task may be a mistake, so its line is named."""
+    assert run_cancelling(victim) is None
+    strays = [each for each in caplog.records if "main raised CancelledError" in each.getMessage()]
+    assert len(strays) == (victim == "helper")
+    assert all("await helper" in each.fields["traceback"] for each in strays)
