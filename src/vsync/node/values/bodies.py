@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import Any, Final, get_origin
 
 import msgspec
+from msgspec import inspect
 
 from vsync.errors import InputError, LocalProtocolError
 from vsync.node.values.events import Refused
@@ -84,6 +85,40 @@ def checked_decoder_of(kind: Any, what: str = "the values") -> Callable[[Any], A
             raise NotAType(f"the type of {what} cannot be decoded ({error}): use one that msgspec supports") from None
         name = type(kind).__name__
         raise NotAType(f"the type of {what} is given as an instance of {name}: pass the class") from None
+
+
+def is_decodable(kind: Any) -> bool:
+    """Return whether values can be decoded as this type.
+
+    msgspec accepts any class in a type, such as ``object``, and fails only when it meets a value for that. So a record
+    with such a field is still decodable if its values need not have one: the field has a default, or is a collection.
+    """
+    try:
+        decoder_of(kind)
+    except (TypeError, NameError):
+        return False
+    whole = inspect.type_info(kind)
+    parts, seen = [whole], set()
+    while parts:
+        part = parts.pop()
+        if isinstance(part, inspect.CustomType) and part.cls not in (Address, SymbolTable):
+            return False
+        if id(part) not in seen:  # a type may contain itself
+            seen.add(id(part))
+            parts += _parts_of(part)
+    return True
+
+
+def _parts_of(kind: inspect.Type) -> list[inspect.Type]:
+    records = (inspect.StructType, inspect.DataclassType, inspect.NamedTupleType)
+    if isinstance(kind, records):
+        required = [field.type for field in kind.fields if field.required]
+        return [each for each in required if isinstance(each, (inspect.CustomType, *records))]
+    if isinstance(kind, inspect.TypedDictType):
+        return [field.type for field in kind.fields]
+    values = msgspec.structs.astuple(kind)
+    parts = [part for value in values for part in (value if isinstance(value, tuple) else [value])]
+    return [part for part in parts if isinstance(part, inspect.Type)]
 
 
 def _decoder_of(messages: Any) -> Callable[[Any], Any]:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from collections.abc import Iterable
 from datetime import timedelta
 from functools import partial
 from typing import TypedDict
@@ -12,6 +13,7 @@ import pytest
 from vsync import Refused, tools
 from vsync.testing import simulate
 from vsync.tools import Request, Service
+from vsync.types import Address
 
 
 def call_once(build, body=None):
@@ -86,6 +88,58 @@ def duck_typed(database, request: object) -> str:
 def test_any_callable_gets_its_body_as_it_is_annotated(declare, handler, kind: str) -> None:
     """One that is no function is still accepted if its annotation is of no use."""
     assert call_once(lambda service: declare(service, name="e")(handler), Order(1)) == kind
+
+
+class Tree(TypedDict):
+    children: "list[Tree]"
+    label: object
+
+
+class Tagged(msgspec.Struct):
+    count: int
+    tag: object
+
+
+class MaybeTagged(msgspec.Struct):
+    count: int
+    notes: list[object]
+    tag: object = None
+
+
+@pytest.mark.parametrize(
+    ("kind", "argument", "expected"),
+    [
+        (object, 1, 1),
+        (dict[str, object], {"to": "ann"}, {"to": "ann"}),
+        (list[dict[str, object]] | None, [{"to": "ann"}], [{"to": "ann"}]),
+        (Iterable[str], ["ann"], ["ann"]),
+        (Tree, {"children": [], "label": 1}, {"children": [], "label": 1}),
+        (Tagged, {"count": 1, "tag": 2}, {"count": 1, "tag": 2}),
+        (MaybeTagged, {"count": 1, "notes": []}, MaybeTagged(1, [])),
+        (tuple[Order, Address], [{"count": 1}, str(Address(1, 1))], (Order(1), Address(1, 1))),
+    ],
+)
+def test_a_partial_runs_although_nothing_can_be_decoded_as_its_annotation(kind, argument, expected) -> None:
+    """As an entry, and as an action, which would be deleted from its schedule. Any other annotation still counts."""
+    got = []
+
+    def act(got, job: kind) -> None:
+        got.append(job)
+
+    def serve(got, request: Request[kind]) -> None:
+        got.append(request.body)
+
+    async def main(node):
+        service = Service(node, "s")
+        service.entry(partial(serve, got), name="e")
+        scheduler = tools.Scheduler(tools.Clock(service), "mail", partial(act, got))
+        async with service:
+            await service.send("e", argument)
+            await scheduler.set("ann", 0, argument)
+            await asyncio.sleep(0.1)
+
+    simulate(main, nodes=1)
+    assert got == [expected, expected]
 
 
 def test_an_update_that_is_no_function_gets_its_change_undecoded() -> None:
