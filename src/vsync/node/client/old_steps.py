@@ -45,6 +45,7 @@ class OldStep(Enum):
     UNSENT_RESULT_FAILS_ITS_UPDATE = "0.9.0"
     DRAIN_DOES_NOT_WAIT_FOR_CALLS_AND_ANSWERS = "0.9.0"
     JOINER_DOES_NOT_COMPARE_ITS_ENTRIES = "0.9.0"
+    STRAY_CANCELLATION_OF_A_SAVE_IS_IGNORED = "0.10.0"
 
 
 REPLAYED_STEPS: Final = ContextVar[tuple[OldStep, ...]]("replayed steps", default=())
