@@ -46,6 +46,7 @@ class OldStep(Enum):
     DRAIN_DOES_NOT_WAIT_FOR_CALLS_AND_ANSWERS = "0.9.0"
     JOINER_DOES_NOT_COMPARE_ITS_ENTRIES = "0.9.0"
     STRAY_CANCELLATION_OF_A_SAVE_IS_IGNORED = "0.10.0"
+    SIGNAL_REPLIES_WITH_ITS_RESULT = "0.10.0"
 
 
 REPLAYED_STEPS: Final = ContextVar[tuple[OldStep, ...]]("replayed steps", default=())

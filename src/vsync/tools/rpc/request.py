@@ -40,6 +40,7 @@ class Request(Generic[T]):
     body: T
     _instead_of: Address | None = None  # the member from which a migration has passed it on
     _stands_by = False  # whether this member is a cohort, which answers only if it takes over
+    _sends_result = True  # whether what the handler returns is the reply
     _cohorts: tuple[Address, ...] = ()  # those that stand by after this member
     _seconds: float | None = None  # the timeout of its task
     _outcome: Raw | BaseException | None = None  # the result or the error of an update, once the data has seen it
@@ -121,7 +122,7 @@ class Request(Generic[T]):
 
     def _finish(self, result: Any) -> None:
         """Answer with what an entry returned: None is a null reply."""
-        if result is not None and (self.wants_replies or self._copies):
+        if result is not None and self._sends_result and (self.wants_replies or self._copies):
             self.reply(result)
         self.skip()
 
