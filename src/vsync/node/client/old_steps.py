@@ -47,6 +47,7 @@ class OldStep(Enum):
     JOINER_DOES_NOT_COMPARE_ITS_ENTRIES = "0.9.0"
     STRAY_CANCELLATION_OF_A_SAVE_IS_IGNORED = "0.10.0"
     SIGNAL_REPLIES_WITH_ITS_RESULT = "0.10.0"
+    DEADLINE_OF_A_PERMIT_RELEASES_THOSE_INSIDE = "0.10.0"
 
 
 REPLAYED_STEPS: Final = ContextVar[tuple[OldStep, ...]]("replayed steps", default=())
