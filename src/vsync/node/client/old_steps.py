@@ -48,6 +48,7 @@ class OldStep(Enum):
     STRAY_CANCELLATION_OF_A_SAVE_IS_IGNORED = "0.10.0"
     SIGNAL_REPLIES_WITH_ITS_RESULT = "0.10.0"
     DEADLINE_OF_A_PERMIT_RELEASES_THOSE_INSIDE = "0.10.0"
+    EACH_MEMBER_KEEPS_ITS_FIRST_CONFIGURATION = "0.10.0"
 
 
 REPLAYED_STEPS: Final = ContextVar[tuple[OldStep, ...]]("replayed steps", default=())
