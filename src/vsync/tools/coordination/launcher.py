@@ -31,6 +31,7 @@ from vsync.tools.rpc.destinations import Destinations
 from vsync.tools.rpc.enclosing import inside, until_next_loss
 from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.lost_errors import REPORTING_ASSERTIONS
 from vsync.tools.rpc.replies import EntryFailed
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -51,6 +52,7 @@ STOPPING: Final = "the launcher is stopping"
 class _Run:
     """One run of a program. The expiry of ``scope`` stops it."""
 
+    is_detached: bool = False  # whether ``launch`` has started it, so that nobody learns how it ends
     scope: asyncio.Timeout | None = None
     child: asyncio.subprocess.Process | None = None
     status: int = 1
@@ -153,7 +155,7 @@ class Launcher(Service):
         if self._launched >= self._limit:
             raise Refused(f"{FULL} of {self._limit} programs")
         self._launched += 1
-        self._runs[request.id] = run = _Run()
+        self._runs[request.id] = run = _Run(is_detached=request.entry == "start")
         try:
             async with asyncio.timeout(None) as run.scope:
                 await self._run(self._known(name), arguments, run, on_start)
@@ -211,7 +213,7 @@ class Launcher(Service):
                 running.push_async_callback(commands.stop, child)
                 work = partial(commands.wait_for, child)
             on_start()
-            with stray_cancellation_as_error():
+            with stray_cancellation_as_error(), REPORTING_ASSERTIONS if run.is_detached else contextlib.nullcontext():
                 await work()
 
 

@@ -28,6 +28,7 @@ The serving side, which ``members.member`` feeds with the events of the group:
 
 - ``entries``: the table of handlers. It runs the filters of a service on a request, then the handler, with a task and a
   timeout if that is ``async``, and turns an exception into an error answer.
+- ``lost_errors``: tells a simulation of the errors that no caller gets.
 - ``access``: what counts as a yes of a filter or of an access check.
 - ``request``: the ``Request`` that a handler gets, and its ways to answer: reply, skip, refuse or defer.
 
