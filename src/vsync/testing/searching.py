@@ -28,7 +28,7 @@ from vsync.node.running import Main, report_briefly
 from vsync.testing.cluster import Cluster
 from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
-from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
+from vsync.testing.failures import OwnFrames, asserted, kinds, warn_of_ignored, without_warnings
 from vsync.testing.histories.history import SearchRun
 from vsync.testing.histories.verdict import HistoryViolation, evidence_optional
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
@@ -124,6 +124,7 @@ def search(
     if not application.has_compared and at_end is None:
         remedy = "give join a state= and read the group's events at two members, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
+    warn_of_ignored(application.ignored_assertions)
     if application.doubt:
         warnings.warn(application.doubt, stacklevel=2)
     if application.outcomes and "ok" not in application.outcomes:
@@ -235,6 +236,7 @@ class _Application:
         self.nodes = nodes
         self.has_compared = False
         self.doubt = ""  # about the first two members that may differ
+        self.ignored_assertions: list[BaseException] = []  # of the first run that has only taken some as values
         self.outcomes: set[str] = set()  # of the operations in the histories that have passed
         self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
@@ -308,6 +310,7 @@ class _Application:
                 if self._at_end:
                     asserted("at_end", self._at_end(result))
                 self.outcomes |= outcomes
+                self.ignored_assertions = self.ignored_assertions or simulation.ignored_assertions
                 return None
             except kinds() as error:
                 if isinstance(error, Exception):

@@ -3,7 +3,8 @@
 asyncio's own record, by which it logs "exception was never retrieved", is not enough. ``cancel`` clears it, and so does
 ``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when it ends a
 task. The program has retrieved it once it has been raised again, as by ``await``, or the program has asked for it: with
-``exception()``, or as a result of ``gather``.
+``exception()``, or as a result of ``gather``. Nobody may have looked at such a value, so it gets a warning unless it is
+raised again later.
 
 A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
 has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
@@ -100,6 +101,7 @@ class Assertions:
     def __init__(self) -> None:
         self.on_failure: Callable[[BaseException], object] = lambda error: None
         self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
+        self._values: dict[int, _Unretrieved] = {}  # those that the program has taken as values
         self._late: list[BaseException] = []  # those that have failed after their process was killed
         self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
         self._bound_for_tools = weakref.WeakKeyDictionary[asyncio.Task[Any], BaseException]()  # interrupted, by task
@@ -119,6 +121,15 @@ class Assertions:
     def retrieved(self, error: BaseException) -> None:
         """Note that the program has got this error."""
         self._unretrieved.pop(id(error), None)
+
+    def taken_as_value(self, error: BaseException) -> None:
+        """Note that the program has got this error without its being raised."""
+        if entry := self._unretrieved.pop(id(error), None):
+            self._values[id(error)] = entry
+
+    def only_taken_as_values(self) -> list[BaseException]:
+        """Return the assertions that the program has taken as values, and that were never raised again."""
+        return [each.error for each in self._values.values() if not each.was_raised_again]
 
     def taken_by(self, group: asyncio.TaskGroup, error: BaseException) -> None:
         """Note that this is the error of a child of a task group."""
