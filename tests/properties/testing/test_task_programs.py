@@ -53,7 +53,7 @@ def simulated(program, kind, fault, replaces_hooks: bool, folder: Path, **option
     return fails(lambda: simulate(main, nodes=1, faults=faults, seconds=SECONDS, on_trace=len, **options), kind), diary
 
 
-@pytest.mark.filterwarnings("ignore:stopping node 1 may hide")
+@pytest.mark.filterwarnings("ignore:stopping node 1 may hide", "ignore:an assertion failed")
 @settings(max_examples=effort.runs(60, 2000))
 @given(PROGRAMS, FAULTS, st.booleans())
 @example([("group", [[("sleep", 9)], [("finally", [("sleep", 9)], [("fail",)])]])], ("stop", 0.13), False)

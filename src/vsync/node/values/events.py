@@ -6,7 +6,8 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct
@@ -144,6 +145,14 @@ class Excluded(VsyncError):
     Its last multicasts may be lost, and every further call on those groups raises this error. The application can join
     again with a fresh state; ``vsync.run`` does that by calling ``main`` again.
     """
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*args)
+        ON_EXCLUDED.get()(self)
+
+
+ON_EXCLUDED = ContextVar[Callable[[Excluded], object]]("on excluded", default=lambda error: None)
+"""Gets each new ``Excluded`` of a simulated process. After a crash, one may replace a failed assertion."""
 
 
 class StateIncomplete(StateLost, Excluded):

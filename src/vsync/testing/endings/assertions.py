@@ -8,6 +8,10 @@ raised again later.
 
 A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
 has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
+
+The source cannot tell what a context manager catches. But a kill lets an exception finish leaving its ``async with``
+blocks, and that shows it: the task continues without the assertion. The kill itself can get rid of one in only two
+ways, by a cancellation or by the ``Excluded`` of a cleanup that calls the dead node. After either, it still counts.
 """
 
 from __future__ import annotations
@@ -19,7 +23,7 @@ from collections.abc import Callable
 from types import FrameType, TracebackType
 from typing import Any, Protocol
 
-from attrs import define
+from attrs import Factory, define
 
 from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, line_of_block, may_catch, parts_of
 
@@ -95,6 +99,21 @@ class _Unretrieved:
         return self.traceback is not None and self.error.__traceback__ is not self.traceback
 
 
+@define(eq=False)
+class _Unwinding:
+    """An assertion that is leaving a block of a killed task."""
+
+    error: BaseException
+    task: asyncio.Task[Any]
+    exclusions: list[tuple[BaseException, TracebackType | None]] = Factory(list)  # each with its traceback by then
+
+    @property
+    def was_replaced_by_exclusion(self) -> bool:
+        """A cleanup may swallow its ``Excluded``. The assertion then travels on, and gets another traceback."""
+        latest = [each for each, traceback in self.exclusions if traceback is self.error.__traceback__]
+        return any(_has_replaced(each, self.error) for each in latest)
+
+
 class Assertions:
     """The failed assertions of one event loop. Those of no process go to ``on_failure``."""
 
@@ -102,6 +121,7 @@ class Assertions:
         self.on_failure: Callable[[BaseException], object] = lambda error: None
         self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
         self._values: dict[int, _Unretrieved] = {}  # those that the program has taken as values
+        self._unwinding: list[_Unwinding] = []
         self._late: list[BaseException] = []  # those that have failed after their process was killed
         self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
         self._bound_for_tools = weakref.WeakKeyDictionary[asyncio.Task[Any], BaseException]()  # interrupted, by task
@@ -139,6 +159,7 @@ class Assertions:
     def interrupted(self, task: Any) -> None:
         """Record the assertions that a cancellation of this task may replace, unless they might have been caught."""
         process = record_of(task).process
+        self._unwinding = [each for each in self._unwinding if each.task is not task]
         awaited = record_of(task._fut_waiter) if task._fut_waiter else TaskRecord()
         awaited.is_given_up = True
         for each in awaited.results:  # it was about to get these
@@ -149,9 +170,31 @@ class Assertions:
             if error is not None and not self._may_be_caught(error, task):
                 self._unretrieved[id(error)] = _Unretrieved(error, process)
 
+    def killed(self, task: asyncio.Task[Any]) -> None:
+        """Like ``interrupted``, but an assertion that is leaving a block may yet be caught: see ``continues``."""
+        lost_before = {*self._unretrieved, *map(id, self._bound_for_tools.values())}
+        self.interrupted(task)
+        leaving = filter(is_failed_assertion, errors_leaving_blocks(task))
+        self._unwinding += [_Unwinding(each, task) for each in leaving if id(each) not in lost_before]
+
+    def excluded(self, error: BaseException) -> None:
+        """Note an ``Excluded`` that is about to be raised."""
+        for each in self._unwinding:
+            each.exclusions.append((error, each.error.__traceback__))
+
+    def continues(self, task: asyncio.Task[Any] | None, handled: BaseException | None) -> None:
+        """Note that a task waits or ends with this exception. An assertion that has gone by then was caught."""
+        for each in [each for each in self._unwinding if each.task is task]:
+            if handled is not None and _includes(handled, each.error):
+                continue
+            self._unwinding.remove(each)
+            if not _has_replaced(handled, each.error) and not each.was_replaced_by_exclusion:
+                self._caught(each.error, each.task)
+
     def lost_by_tool(self, error: BaseException, process: Process | None) -> None:
         """Fail the run for an assertion that a tool has caught and tells nobody, or that this error has replaced."""
         task = asyncio.current_task()
+        self.continues(task, error)
         replaced = self._bound_for_tools.pop(task, None) if task else None
         failure = self.counting(error, process)
         if failure is None:
@@ -182,12 +225,20 @@ class Assertions:
 
     def settle(self, process: Process | None = None) -> None:
         """Fail the run for what this process has not retrieved, because it is dead; by default, for all."""
+        self._unwinding = [each for each in self._unwinding if process and record_of(each.task).process is not process]
         for each in [*self._unretrieved.values()]:
             if process is None or each.process is process:
                 if each.was_raised_again or (each.group and self._may_be_caught_after(each.group, each.error)):
                     self.retrieved(each.error)
                 else:
                     self.fail(each.error, each.process)
+
+    def _caught(self, error: BaseException, task: asyncio.Task[Any]) -> None:
+        self.retrieved(error)
+        for bound in [bound for bound, each in self._bound_for_tools.items() if each is error]:
+            del self._bound_for_tools[bound]
+        if record_of(task).handled is error:
+            record_of(task).handled = None
 
     def _were_awaited(self, error: BaseException) -> bool:
         """The crash has cancelled the task that would have caught these."""
@@ -215,6 +266,22 @@ class Assertions:
             is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
             task = record_of(task).creator() if is_awaited else None
         return False
+
+
+def _includes(outer: BaseException, error: BaseException) -> bool:
+    """Return whether an exception has a part of this error. A handler may have split a group, or made one."""
+    return not {*map(id, parts_of(outer))}.isdisjoint(map(id, parts_of(error)))
+
+
+def _has_replaced(other: BaseException | None, error: BaseException) -> bool:
+    """Return whether an exception was raised while this error was being handled."""
+    seen = set()
+    while other is not None and id(other) not in seen:
+        if _includes(other, error):
+            return True
+        seen.add(id(other))
+        other = other.__context__
+    return False
 
 
 def _places_outside(group: object, frames: list[FrameType]) -> list[tuple[FrameType, int]]:

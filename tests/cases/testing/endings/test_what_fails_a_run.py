@@ -437,6 +437,7 @@ async def ask_for_the_result() -> None:
     [(each, False) for each in (wait_and_ignore, give_up_on_a_shield, cancel_when_done)]
     + [(each, True) for each in (ask_in_a_callback, gather_nested, ask_for_the_result)],
 )
+@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, place: str) -> None:
     """It does not count if asyncio looks at the error, and tells nobody."""
     main, faults = (lambda node: work(), None) if place == "main" else (idle, lambda cluster: work())
@@ -444,6 +445,7 @@ def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, pl
         simulate(main, nodes=1, faults=faults, on_trace=len)
 
 
+@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
     """The test is still alive."""
 
@@ -479,6 +481,7 @@ async def idle(node) -> None:
 
 
 @pytest.mark.parametrize("where", ["a task", "a timer", "a task whose error is caught"])
+@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_a_failed_assertion_that_nobody_sees_fails_the_run_and_its_replay(where) -> None:
     def check() -> None:
         raise AssertionError("overdrawn")

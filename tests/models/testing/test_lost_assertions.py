@@ -1,0 +1,269 @@
+"""What becomes of an assertion that a tool catches, that is only a value, or that a context manager catches."""
+
+import asyncio
+import contextlib
+import warnings
+
+import msgspec
+import pytest
+
+from vsync import Excluded, tools
+from vsync.testing import replay, search, simulate
+
+IGNORED = "an assertion failed, but the program only took it as a value"
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+# -- In a tool ----------------------------------------------------------------------------------
+
+checks = []
+
+
+def check(*_) -> None:
+    checks.append(True)
+    raise AssertionError("overdrawn")
+
+
+async def check_later(*_) -> None:
+    check()
+
+
+class Checked(msgspec.Struct):
+    __post_init__ = check
+
+
+def takes_checked(argument: Checked) -> None:
+    pass
+
+
+def serves_checked(request: tools.Request[Checked]) -> None:
+    pass
+
+
+def serving(declare, method="send"):
+    async def main(node) -> None:
+        declare(service := tools.Service(node, "s"))
+        async with service:
+            with contextlib.suppress(tools.EntryFailed):
+                await getattr(service, method)("e", {})
+            await asyncio.sleep(0.2)
+
+    return main
+
+
+def scheduling(action):
+    async def main(node) -> None:
+        service = tools.Service(node, "s")
+        tools.Scheduler(tools.Clock(service), "audits", action)
+        client = tools.Scheduler(tools.Clock(tools.Client(node, "s")), "audits")  # it does not check the argument
+        async with service:
+            await client.set("nightly", 0, {})
+            await asyncio.sleep(0.2)
+
+    return main
+
+
+def launching(start=None):
+    async def main(node) -> None:
+        async with tools.Launcher(node, {"audit": check_later}, always=[] if start else ["audit"]):
+            if start:
+                await start(node, "audit")
+            await asyncio.sleep(0.2)
+
+    return main
+
+
+FAILING = {
+    "plain entry": serving(lambda service: service.entry(check, name="e")),
+    "async entry": serving(lambda service: service.entry(check_later, name="e")),
+    "plain action": scheduling(check),
+    "async action": scheduling(check_later),
+    "launch": launching(tools.launch),
+}
+PASSING = {
+    "entry with a caller": serving(lambda service: service.entry(check, name="e"), "call"),
+    "update": serving(lambda service: service.entry(check, name="e", requires="abcast", updates=True)),
+    "filter": serving(lambda service: (service.entry(id, name="e"), service.filter(check))),
+    "participants": serving(lambda service: tools.coordinated(service, name="e", participants=check)(id)),
+    "decoder of an entry": serving(lambda service: service.entry(serves_checked, name="e")),
+    "decoder of an action": scheduling(takes_checked),
+    "always": launching(),
+    "start_program": launching(tools.start_program),
+}
+
+
+@pytest.mark.parametrize("place", FAILING | PASSING)
+def test_an_assertion_in_a_tool_fails_the_run_and_its_replay_unless_it_may_be_meant(place) -> None:
+    """It is meant if it rejects a request, or ends a program whose end somebody hears of."""
+    main = (FAILING | PASSING)[place]
+    for run in (lambda: simulate(main, nodes=1, journal="journal"), lambda: replay(main, "journal")):
+        checks.clear()
+        with pytest.raises(AssertionError, match="overdrawn") if place in FAILING else contextlib.nullcontext():
+            run()
+        assert checks
+
+
+# -- As a value ---------------------------------------------------------------------------------
+
+
+async def asks_in_a_callback(node) -> None:
+    asyncio.create_task(check_later()).add_done_callback(lambda task: task.exception())
+    await asyncio.sleep(0.1)
+
+
+async def cancels_and_gathers(node) -> None:
+    task = asyncio.create_task(check_later())
+    await asyncio.sleep(0.1)
+    task.cancel()
+    await asyncio.gather(task, return_exceptions=True)
+
+
+async def raises_the_value(node) -> None:
+    (error,) = await asyncio.gather(check_later(), return_exceptions=True)
+    with contextlib.suppress(AssertionError):
+        raise error
+
+
+async def asks_after_catching(node) -> None:
+    with contextlib.suppress(AssertionError):
+        await (task := asyncio.create_task(check_later()))
+    assert task.exception()
+
+
+async def asks_in_a_task_group(node) -> None:
+    with contextlib.suppress(ExceptionGroup):
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(check_later()).add_done_callback(lambda task: task.exception())
+
+
+@pytest.mark.parametrize(
+    "run", [lambda main: simulate(main, nodes=2), lambda main: search(main, nodes=2, runs=2, seconds=0.2, at_end=id)]
+)
+@pytest.mark.parametrize(
+    ("main", "count"),
+    [(each, 1) for each in (asks_in_a_callback, cancels_and_gathers)]
+    + [(each, 0) for each in (raises_the_value, asks_after_catching, asks_in_a_task_group)],
+)
+def test_an_assertion_that_is_never_raised_again_gets_one_warning(main, count: int, run) -> None:
+    """However many nodes and runs have it. The warning has its traceback, and points at the test."""
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        run(main)
+    told = [each for each in caught if IGNORED in str(each.message)]
+    assert len(told) == count
+    assert all('raise AssertionError("overdrawn")' in str(each.message) for each in told)
+    assert all(each.filename == __file__ for each in told)
+
+
+@pytest.mark.parametrize(("action", "is_logged"), [("error", True), ("ignore", False)])
+def test_no_filter_makes_that_warning_fail_the_run(action, is_logged: bool, caplog) -> None:
+    """It is logged instead, unless the filter silences it."""
+    with warnings.catch_warnings():
+        warnings.filterwarnings(action, IGNORED)
+        simulate(cancels_and_gathers, nodes=1)
+    assert (IGNORED in caplog.text) == is_logged
+    assert ("overdrawn" in caplog.text) == is_logged
+
+
+# -- In a context manager, during a crash -------------------------------------------------------
+
+
+@contextlib.contextmanager
+def catching():
+    with contextlib.suppress(AssertionError):
+        yield
+
+
+class Catching:
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind, error, traceback) -> bool:
+        return kind is AssertionError
+
+
+@contextlib.contextmanager
+def retrying():
+    with contextlib.suppress(Excluded):
+        yield
+
+
+async def leaves_a_group(node) -> None:
+    async with node.join("g"):
+        await asyncio.sleep(0.7 - asyncio.get_running_loop().time())
+        check()
+
+
+async def calls_the_dead_node(node) -> None:
+    try:
+        await leaves_a_group(node)
+    finally:
+        await node.lookup("g")
+
+
+async def cleans_up_slowly(node) -> None:
+    try:
+        await leaves_a_group(node)
+    finally:
+        await asyncio.sleep(100)
+
+
+async def in_main(node, work) -> None:
+    await work()
+
+
+async def in_a_task(node, work) -> None:
+    await asyncio.wait([asyncio.create_task(work())])
+
+
+async def in_an_entry(node, work) -> None:
+    async with node.spawn() as other:
+        (service := tools.Service(other, "s")).entry(lambda request: work(), name="e")
+        async with service:
+            await service.send("e")
+            await asyncio.sleep(100)
+
+
+async def crash_while_it_leaves(cluster) -> None:
+    await asyncio.sleep(0.5)
+    cluster.cut(1)
+    await asyncio.sleep(0.4)
+    cluster.crash(1)
+
+
+@pytest.mark.parametrize("place", [in_main, in_a_task, in_an_entry])
+@pytest.mark.parametrize(
+    ("manager", "body", "seconds", "fails"),
+    [
+        (catching, leaves_a_group, 100, False),
+        (catching, leaves_a_group, None, False),
+        (Catching, leaves_a_group, 100, False),
+        (retrying, leaves_a_group, 100, True),
+        (retrying, calls_the_dead_node, 100, True),
+        (retrying, cleans_up_slowly, 100, True),
+    ],
+)
+def test_a_crash_excuses_an_assertion_only_if_a_manager_catches_it(manager, body, seconds, fails: bool, place) -> None:
+    """It does not if the manager catches the error of a call that has replaced the assertion."""
+
+    async def main(node) -> None:
+        async def work() -> None:
+            with manager():
+                await body(node)
+            if seconds:
+                await asyncio.sleep(seconds)
+
+        async with node.join("g") if node.number != 1 else contextlib.nullcontext():
+            await (place(node, work) if node.number == 1 else asyncio.sleep(100))
+
+    def simulated() -> None:
+        simulate(main, faults=crash_while_it_leaves, seconds=1, journal="n.journal", on_trace=len)
+
+    for run in (simulated, lambda: replay(main, "n.journal")):
+        checks.clear()
+        with pytest.raises(AssertionError, match="overdrawn") if fails else contextlib.nullcontext():
+            run()
+        assert checks
