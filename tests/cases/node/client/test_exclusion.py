@@ -198,3 +198,28 @@ def test_has_majority_returns_without_a_call_unless_that_would_hide_a_lost_group
             return has_majority
 
     assert simulate(main, nodes=1, daemons=daemons, seconds=9).results == {1: program != "member"}
+
+
+def test_the_log_names_an_exclusion_that_comes_out_of_nested_task_groups(caplog) -> None:
+    """The text of a group would read like a bug of the application."""
+
+    async def nested(group, depth: int) -> None:
+        if not depth:
+            async for _ in group:
+                pass
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(nested(group, depth - 1))
+
+    async def main(node) -> None:
+        async with node.join("g") as group:
+            await nested(group, 3)
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.cut(3)
+        await asyncio.sleep(3)
+        cluster.heal()
+
+    simulate(main, faults=faults, seconds=7)
+    (restart,) = [each for each in caplog.records if getattr(each, "event", "") == "restarting the application"]
+    assert "excluded" in restart.fields["reason"]
