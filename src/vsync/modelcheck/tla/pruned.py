@@ -3,68 +3,172 @@
 Apalache type-checks every definition that it sees, and replaces `X` by `OVERRIDE_X` only after that. So a definition
 that only TLC needs, or one like `NoMessage == <<>>`, would make it reject the whole model.
 
+Pruning must not change a verdict. So a definition is removed only if its extent is certain, and nothing that remains
+mentions its name. Apalache uses two kinds without any mention, which therefore remain: an override, and a definition
+whose comment has a `@typeAlias`. The main module keeps all its definitions.
+
 Spec: `spec/checks/apalache/`.
 """
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
-from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, up_to_end, without_comments
+from vsync.modelcheck.tla.tla_source import (
+    UNNAMED_THEOREM,
+    Module,
+    hides_a_unit,
+    outline,
+    read_module,
+    up_to_end,
+    without_comments,
+)
 
 OVERRIDE: Final = "OVERRIDE_"
 _DEFINITION: Final = re.compile(
     r"^(?P<name>\w+)(?:\((?:[^()]|\([^()]*\))*\))?\s*==.*\n(?:(?:[ \t]*\n)*[ \t]+\S.*\n)*", re.MULTILINE
 )
 _INDENTED_LINES: Final = re.compile(r"(?:\n*[ \t]+.*\n)*")
+_OPENS_A_UNIT: Final = re.compile(r"\b(?:ASSUME|ASSUMPTION|AXIOM|COROLLARY|LEMMA|LOCAL|PROPOSITION|THEOREM)$")
+_FURTHER_UNIT: Final = re.compile(r"\bRECURSIVE\b|\N{DELTA EQUAL TO}|<[\d*+]+>")
+"""What `hides_a_unit` does not look for: a declaration of recursion, a definition in Unicode, and a step of a proof."""
+_DECLARATION: Final = re.compile(r"\b(?:CONSTANTS?|VARIABLES?)\s+(\w+(?:\s*,\s*\w+)*)")
 
 
-def definitions_in(text: str) -> dict[str, str]:
-    """The text of each definition of a module, with the line that gives its type."""
-    return {name: text[start:end] for name, start, end in _spans(text)}
+class _Span(NamedTuple):
+    """The offsets of a definition: of its type annotation if it has one, of its first word, and of its end."""
+
+    start: int
+    first_word: int
+    end: int
 
 
 def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[str, str]:
-    """The texts of a module and of those that it extends, by name. ``asked`` are used from outside."""
-    texts: dict[str, str] = {}
-    for name in (waiting := [main]):
-        if name in files and name not in texts:
-            texts[name] = UNNAMED_THEOREM.sub("", files[name].read_text(encoding="utf-8-sig"))
-            extended = re.findall(r"^EXTENDS((?:.*,\s*\n)*.*)", without_comments(texts[name]), re.MULTILINE)
-            waiting += re.findall(r"\w+", " ".join(extended))
-    own = definitions_in(texts[main])
-    below = {name: text for module in texts if module != main for name, text in definitions_in(texts[module]).items()}
-    for name in [name for name in below if OVERRIDE + name in own]:
-        below[name] = own.pop(OVERRIDE + name).replace(OVERRIDE + name, name)
-    used = {name for name in below if name.endswith("Aliases")}
-    for text in (waiting := [*asked, *own.values(), *(_with_definitions(text, {}) for text in texts.values())]):
-        new = (_words(text) & below.keys()) - used
-        used |= new
-        waiting += [below[name] for name in new]
-    if any("INSTANCE" in _words(text) for text in waiting):
-        return {}  # an instance uses definitions without naming them
-    kept = own | {name: below[name] for name in used}
-    return {name: _with_definitions(text, kept) for name, text in texts.items()}
+    """Returns the texts of a module and of those that it extends, by name. `asked` are used from outside.
+
+    Returns none if the model uses an INSTANCE, since that uses definitions without naming them.
+    """
+    modules = _extended(main, {name: _without_theorems(read_module(path)) for name, path in files.items()})
+    spans = {name: dict(_removable(module)) for name, module in modules.items()}
+    removable = {
+        (module, name): modules[module].text[span.start : span.end]
+        for module in modules
+        if module != main
+        for name, span in spans[module].items()
+    }
+    moved = {}
+    for module, name in removable:
+        span = spans[main].get(OVERRIDE + name)
+        if span and _fits(modules[main].plain[span.start : span.end], module, spans[module][name], modules):
+            removable[module, name] = _renamed(modules[main], span, name)
+            moved[OVERRIDE + name] = span
+    spans[main] = moved
+
+    remaining = [_with_definitions(module, spans[name], {}) for name, module in modules.items()]
+    mentioned = {*asked}
+    kept: dict[str, dict[str, str]] = {name: {} for name in modules}
+    for text in (waiting := [*remaining]):
+        mentioned |= _words(text)
+        for module, name in [(module, name) for module, name in removable if _is_needed(name, mentioned)]:
+            kept[module][name] = removable.pop((module, name))
+            waiting.append(kept[module][name])
+    if "INSTANCE" in mentioned:
+        return {}
+    return {name: _with_definitions(module, spans[name], kept[name]) for name, module in modules.items()}
 
 
-def _spans(text: str) -> Iterator[tuple[str, int, int]]:
-    """Yields the name, start and end of each definition. A comment neither contains a definition nor ends one."""
+def definitions_in(text: str) -> dict[str, str]:
+    """Returns the text of each definition of a module, with the line that gives its type, to be quoted."""
+    texts = {}
     for found in _DEFINITION.finditer(up_to_end(without_comments(text))):
         start, end = found.span()
         line_above = text.rfind("\n", 0, max(start - 1, 0)) + 1
         if text.startswith("\\* @type:", line_above):
             start = line_above
         closing_comments = _INDENTED_LINES.match(text, end)
-        yield found["name"], start, closing_comments.end() if closing_comments else end
+        texts[found["name"]] = text[start : closing_comments.end() if closing_comments else end]
+    return texts
 
 
-def _with_definitions(text: str, kept: Mapping[str, str]) -> str:
-    """Returns a module in which each definition has its text from `kept`, or is left out."""
-    for name, start, end in reversed(list(_spans(text))):
-        text = text[:start] + kept.get(name, "") + text[end:]
+def _extended(top: str, modules: Mapping[str, Module]) -> dict[str, Module]:
+    """Returns a module, and those of `modules` that it extends, directly or not."""
+    found: dict[str, Module] = {}
+    for name in (waiting := [top]):
+        if name in modules and name not in found:
+            found[name] = modules[name]
+            waiting += found[name].extends
+    return found
+
+
+def _without_theorems(module: Module) -> Module:
+    """Returns a module without its unnamed theorems, which would keep the definitions that they mention."""
+    text = module.text
+    for theorem in reversed(list(UNNAMED_THEOREM.finditer(module.plain))):
+        if not hides_a_unit(theorem[0]):
+            text = text[: theorem.start()] + text[theorem.start() + len(theorem[0].rstrip()) :]
+    return outline(module.path, text)
+
+
+def _removable(module: Module) -> Iterator[tuple[str, _Span]]:
+    """Yields the definitions that are units by themselves, and carry no type alias."""
+    for name, definition in module.definitions.items():
+        end = definition.start + len(definition.body)
+        first_word = end - len(module.plain[definition.line_start : end].lstrip())
+        before = module.plain[:first_word].rstrip()
+        if hides_a_unit(definition.body) or _FURTHER_UNIT.search(definition.body) or _OPENS_A_UNIT.search(before[-20:]):
+            continue
+        if "@typeAlias" in module.text[len(before) : end]:
+            continue
+        # All comments since the last word belong to this definition. Left behind, its type would go to the next one.
+        is_annotated = "@type" in module.text[len(before) : first_word]
+        yield name, _Span(start=len(before) if is_annotated else first_word, first_word=first_word, end=end)
+
+
+def _is_needed(name: str, mentioned: set[str]) -> bool:
+    """Whether a definition is mentioned, is an override, or is replaced by one."""
+    return name in mentioned or name.startswith(OVERRIDE) or OVERRIDE + name in mentioned
+
+
+def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module]) -> bool:
+    """Whether an override can stand at a place in a module: it mentions nothing that is introduced only later."""
+    introduced = {name for each in modules.values() for name in each.definitions}
+    introduced |= _words(" ".join(names for each in modules.values() for names in _DECLARATION.findall(each.plain)))
+    earlier = [each.plain for name, each in _extended(module, modules).items() if name != module]
+    known = _words(" ".join([*earlier, modules[module].plain[: place.start]]))
+    without_fields = re.sub(r"\w+\s*\|->", "", override.partition("==")[2])
+    return _words(without_fields) & introduced <= known
+
+
+def _renamed(module: Module, override: _Span, name: str) -> str:
+    """Returns the text of an override under the name that it replaces.
+
+    The meaning of a bulleted list depends on its columns, so a body of several lines keeps them.
+    """
+    line_start = module.text.rfind("\n", 0, override.first_word) + 1
+    definition = module.text[override.first_word : override.end]
+    if "\n" not in definition:
+        return module.text[override.start : override.first_word] + definition.replace(OVERRIDE + name, name)
+    # It begins a new line, since the definition that it replaces may be indented differently.
+    lead = module.text[override.start : override.first_word] or "\n" + " " * (override.first_word - line_start)
+    return lead + definition.replace(OVERRIDE + name, name + " " * len(OVERRIDE))
+
+
+def _with_definitions(module: Module, spans: Mapping[str, _Span], kept: Mapping[str, str]) -> str:
+    """Returns a module in which each definition of `spans` has its text from `kept`, or is left out."""
+    text = module.text
+    for name, span in sorted(spans.items(), key=lambda item: item[1], reverse=True):
+        before, after = text[: span.start], text[span.end :]
+        if name not in kept:
+            text = before + (after.removeprefix("\n") if before.endswith("\n") else after)
+        elif before[-1].isspace() or kept[name][0].isspace():
+            text = before + kept[name] + after
+        else:  # an override, in the place of a definition and of its annotation
+            text = f"{before}\n{kept[name]}{after}"
     return text
 
 
 def _words(text: str) -> set[str]:
-    return {*re.findall(r"(?<![.\w])\w+", without_comments(text).replace("..", " "))}
+    """Returns the names that a text may mention. `[Next]_vars` and `WF_vars(Next)` mention `vars`."""
+    words = set(re.findall(r"(?<![.\w])\w+", without_comments(text).replace("..", " ")))
+    return words | {re.sub(r"^(?:[SW]F)?_", "", word) for word in words}
