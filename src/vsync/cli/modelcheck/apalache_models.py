@@ -7,8 +7,9 @@ violated.
 
 JSON with `--engine apalache`: a model has `model`, `checks`, `kind`, `note`, `expected`, `expected_by`, `proof`,
 `planted`, `fails`, `tlc` and `recorded` (the version of Apalache that gave that result on the present modules, or
-null). A run adds `verdict`, `as_expected`, `reasons`, `not_run`, `files` and `answers`, which are objects with
-`question`, `verdict`, `seconds`, `counterexample_length`, `apalache` and `output`.
+null). A run adds `verdict` (`holds`, `violated`, `deadlock reached` or null), `as_expected`, `reasons`, `assumed` (what
+Apalache could not check), `not_run`, `files` and `answers`, which are objects with `question`, `verdict`, `seconds`,
+`counterexample_length`, `apalache` and `output`.
 
 Spec: `spec/checks/apalache/apalache.toml`.
 """
@@ -132,7 +133,7 @@ def _export(models: Sequence[SymbolicModel], arguments: argparse.Namespace, term
         for name, text in given.texts.items():
             if files.setdefault(f"{name}.tla", text) != text:
                 raise InputError(f"{model.name} needs its own version of {name}.tla. Export it by itself.")
-        asked = (question.arguments(constants=model.constants, step=model.next) for question in model.questions)
+        asked = (question.arguments(constants=model.constants, step=model.next) for question in model.all_questions)
         commands += [("apalache-mc", *words, f"{given.main}.tla") for words in asked]
     return exported_models.export(files, commands, arguments, terminal)
 

@@ -134,7 +134,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.results_to_messages()
     requested = [] if arguments.guarantee is None else [arguments.guarantee]
     is_itf = arguments.file.lower().endswith(".itf.json")
-    with _as_trace(arguments.file, is_itf=is_itf) as (path, status):
+    with _as_trace(arguments.file, is_itf=is_itf) as (path, status, loop):
         loaded = FileCheck(path, check_options(arguments, None, requested))
         record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
@@ -169,6 +169,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if is_itf and check_result.accepted:
         what = "A counterexample of a model" if is_counterexample else f"A run of a model, with the status {status}"
         verdict = f"{what}: the variables in its first state, and what each step changes."
+    if loop is not None:
+        verdict += f" The run is infinite: it repeats forever from state {loop} to its last state."
     name, first = Path(arguments.file).name, sheets[0]
     steps: Collection[int] = first.steps or ()
     if is_still:
@@ -206,20 +208,21 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 @contextlib.contextmanager
-def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, object]]:
-    """Yield a trace that can be read twice. A run of a model is converted, and comes with its status if it has one."""
+def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, object, int | None]]:
+    """Yield a trace that can be read twice. A run of a model is converted, and may come with a status and a loop."""
     if not is_itf:
         with rereadable(file) as path:
-            yield path, None
+            yield path, None, None
         return
     from vsync.modelcheck.apalache.itf import read_itf
     from vsync.modelcheck.tla.behaviours import write_drawing
 
     text = whole_text(file, ITF_BYTES_MAX, "counterexample")
     with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
-        write_drawing(read_itf(text.encode(), name=str(file)), path := Path(folder) / "run.jsonl", source=str(file))
+        behaviour = read_itf(text.encode(), name=str(file))
+        write_drawing(behaviour, path := Path(folder) / "run.jsonl", source=str(file))
         meta = json.loads(text).get("#meta")
-        yield path, meta.get("status") if isinstance(meta, dict) else None
+        yield path, meta.get("status") if isinstance(meta, dict) else None, behaviour.loop
 
 
 def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:

@@ -10,12 +10,16 @@ Apalache is not a dependency. `VSYNC_APALACHE` may name its executable or jar; o
 PATH. If it is missing, EngineMissing says what to do.
 
 A verdict counts only if the exit code, the line `EXITCODE` and the line with the outcome agree. A violation also needs
-a counterexample in the Informal Trace Format. Apalache runs in a fresh scratch directory, which is removed afterwards.
+a counterexample in the Informal Trace Format, and so does a deadlock. Apalache reports one if no run can take another
+step. A model without a first state would satisfy any invariant, so it gets no verdict.
+
+Apalache runs in a fresh scratch directory, which is removed afterwards.
 
 Spec: `spec/checks/apalache/`. The command line, the exit codes and the files are
 those of Apalache's manual ("Running the Tool") and of its source (`ExitCodes`).
 """
 
+import contextlib
 import enum
 import itertools
 import os
@@ -24,6 +28,7 @@ import shutil
 import threading
 import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -32,16 +37,24 @@ import attrs
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
-from vsync.modelcheck.apalache.itf import ItfTrace, read_itf
+from vsync.modelcheck.apalache.itf import ItfTrace, NoFirstState, read_itf
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.tlc import find_java
 
 COUNTEREXAMPLE = "violation1.itf.json"
 """The file with the first counterexample, in the run directory."""
+RUN_TO_DEADLOCK = "violation0.itf.json"
+"""Apalache numbers a file by the violations that it has found, and a deadlock is none."""
+NO_DEADLOCK = "--no-deadlock=true"
+"""The option that turns the check for deadlocks off."""
 
 
 class EngineMissing(EngineError):
     """Apalache is not installed."""
+
+
+class _Rejected(EngineError):
+    """Apalache has failed before it began to check: the modules do not parse, for instance, or have wrong types."""
 
 
 class ApalacheVerdict(enum.StrEnum):
@@ -126,10 +139,33 @@ def ask(
     `constants` names the operator that gives the constants their values, `step` the next-state relation.
 
     Raises InputError if the module is missing; EngineTimeout and EngineStopped for `timeout_seconds` and
-    `stop`; and EngineError if Apalache came to no verdict, or contradicts itself.
+    `stop`; and EngineError if Apalache came to no verdict or contradicts itself, or if the model has no first state.
     """
     asked = (constants, step, question.init, question.invariant)
     given = input_for(module, asked, {}) if isinstance(module, Path) else module
+    run = partial(_run, command, constants=constants, step=step, timeout_seconds=timeout_seconds, stop=stop)
+    try:
+        return run(given, question)
+    except _Rejected as rejected:
+        if given.unpruned is None:
+            raise
+        # Pruning does not parse TLA+, so it can break a module. The mistake is the author's only if both fail.
+        with contextlib.suppress(_Rejected):
+            return run(given.unpruned, question)
+        raise rejected from None
+
+
+def _run(
+    command: tuple[str, ...],
+    given: ApalacheInput,
+    question: Question,
+    *,
+    constants: str,
+    step: str,
+    timeout_seconds: float | None,
+    stop: threading.Event | None,
+) -> ApalacheResult:
+    """Runs Apalache on exactly these modules."""
     started = time.monotonic()
     run = EngineRun(
         engine="Apalache",
@@ -154,13 +190,24 @@ def ask(
                 f"{find_java()} is too old for this Apalache: set VSYNC_JAVA to a later Java, or unset it"
             )
         verdict = _verdict(run.subject, exit_code, stdout, given.cited(_complaint(stdout, stderr)))
-        itf = None if verdict is ApalacheVerdict.HOLDS else _counterexample(run.subject, output)
+        try:
+            itf, counterexample = _counterexample(run.subject, verdict, output)
+        except NoFirstState:
+            raise EngineError(
+                f"{run.subject}: the model has no first state. Either no state satisfies {question.init}, or no "
+                f"constants satisfy both {constants} and each ASSUME: correct the module"
+            ) from None
         numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))
         further = tuple(path.read_bytes() for path in itertools.takewhile(Path.is_file, numbered))
+    if _outcome(stdout) == _RUNS_END and NO_DEADLOCK in question.options:
+        # Apalache says the same if no run begins. Only its check for deadlocks tells the two apart.
+        options = tuple(each for each in question.options if each != NO_DEADLOCK)
+        first = question._replace(length=0, options=options)
+        _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds, stop=stop)
     return ApalacheResult(
         question=question,
         verdict=verdict,
-        counterexample=None if itf is None else read_itf(itf, name=f"{run.subject}: {COUNTEREXAMPLE}"),
+        counterexample=counterexample,
         itf=itf,
         version=_first(r"version: *(\S+)", stdout),
         seconds=time.monotonic() - started,
@@ -188,8 +235,12 @@ _FAILURES = {
     150: "the module does not parse",
     255: "Apalache failed",
 }
+_RUNS_END = "ExecutionsTooShort"
+_CHECKING = "BoundedChecker"
+"""The pass of Apalache that asks the solver. Its log names each pass as it begins."""
 _OUTCOMES = {
     (_HOLDS, "NoError"): ApalacheVerdict.HOLDS,
+    (_HOLDS, _RUNS_END): ApalacheVerdict.HOLDS,
     (_VIOLATED, "Error"): ApalacheVerdict.VIOLATED,
     (_VIOLATED, "Deadlock"): ApalacheVerdict.DEADLOCK,
 }
@@ -199,12 +250,13 @@ def _verdict(subject: str, exit_code: int, stdout: str, complaint: str) -> Apala
     """Returns the verdict if exit code and output agree; otherwise raises EngineError."""
     if exit_code not in (_HOLDS, _VIOLATED):
         meaning = _FAILURES.get(exit_code, "that is no exit code that Apalache documents")
-        raise EngineError(
+        error = _Rejected if exit_code in _FAILURES and _CHECKING not in stdout else EngineError
+        raise error(
             f"{subject}: Apalache ended without a verdict, with exit code {exit_code} ({meaning}): "
             f"{complaint}; correct the module or the installation"
         )
     output = "OK" if exit_code == _HOLDS else f"ERROR ({exit_code})"
-    outcome = _first(r"The outcome is: *(\w+)", stdout)
+    outcome = _outcome(stdout)
     verdict = _OUTCOMES.get((exit_code, outcome or ""))
     if _first(r"^EXITCODE: *(.*?) *$", stdout) != output or verdict is None:
         raise EngineError(
@@ -214,15 +266,28 @@ def _verdict(subject: str, exit_code: int, stdout: str, complaint: str) -> Apala
     return verdict
 
 
-def _counterexample(subject: str, output: Path) -> bytes:
-    """Returns the counterexample that Apalache wrote into its run directory."""
+def _outcome(stdout: str) -> str | None:
+    return _first(r"The outcome is: *(\w+)", stdout)
+
+
+def _counterexample(subject: str, verdict: ApalacheVerdict, output: Path) -> tuple[bytes | None, ItfTrace | None]:
+    """Returns the counterexample in Apalache's run directory, as text and as a run; None twice if the answer has none.
+
+    Raises NoFirstState if Apalache calls that a deadlock. It then writes no file, or one with only the constants.
+    """
+    if verdict is ApalacheVerdict.HOLDS:
+        return None, None
+    name = RUN_TO_DEADLOCK if verdict is ApalacheVerdict.DEADLOCK else COUNTEREXAMPLE
+    if name == RUN_TO_DEADLOCK and not (output / name).exists():
+        raise NoFirstState(f"{subject}: no run leads to the deadlock")
     try:
-        return (output / COUNTEREXAMPLE).read_bytes()
+        itf = (output / name).read_bytes()
     except OSError as error:
         raise EngineError(
-            f"{subject}: cannot read Apalache's counterexample {COUNTEREXAMPLE} ({error.strerror}): "
+            f"{subject}: cannot read Apalache's counterexample {name} ({error.strerror}): "
             "use a version that writes the Informal Trace Format (0.18 or later)"
         ) from error
+    return itf, read_itf(itf, name=f"{subject}: {name}")
 
 
 def _first(pattern: str, text: str) -> str | None:

@@ -3,8 +3,9 @@
 ITF is JSON. A trace has the names of its variables, `vars`, and a list of `states`, each with a value for every
 variable. States may also have values for the constants, which `params` names; these are ignored. Values are JSON
 strings, booleans and integers, `{"#bigint": "7"}`, lists for sequences, `{"#tup": [...]}`, `{"#set": [...]}`, `{"#map":
-[[key, value], ...]}` for functions, and objects for records. Anything else is refused, as a guessed value could hide a
-violation.
+[[key, value], ...]}` for functions, and objects for records. A value that Apalache does not list, such as `Nat` or
+`SUBSET S`, is `{"#unserializable": "Nat"}`, and is read as that text. Anything else is refused, as a guessed value
+could hide a violation. If the run is infinite, `loop` is the number of the first state of the part that repeats.
 
 `vsync.modelcheck.tla.values` describes the Python values, and `vsync.modelcheck.tla.behaviours` converts a run to a
 trace.
@@ -14,17 +15,24 @@ The format: Apalache's ADR 015.
 
 import json
 import re
-from typing import Any, NoReturn
+from typing import Any, Final, NoReturn
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import Behaviour, service_events, trace_header
 from vsync.modelcheck.tla.values import Function
 
-__all__ = ["ItfMap", "ItfTrace", "read_itf", "service_events", "trace_header"]
+__all__ = ["ItfMap", "ItfTrace", "NoFirstState", "read_itf", "service_events", "trace_header"]
 
 ItfMap = Function
 ItfTrace = Behaviour
 """Both under their names in version 0.1.0."""
+
+_DIGITS_MAX: Final = 1000
+"""A longer integer is kept as text, since Python limits the digits that it converts."""
+
+
+class NoFirstState(InputError):
+    """The trace has only the constants. Apalache writes such a one if no state satisfies the initial predicate."""
 
 
 def read_itf(content: bytes, *, name: str) -> Behaviour:
@@ -42,8 +50,14 @@ def read_itf(content: bytes, *, name: str) -> Behaviour:
     states = trace.get("states")
     if not isinstance(states, list) or not states:
         _refuse(f"{name}: states", "a list of states, at least one", states)
+    if variables and len(states) == 1 and isinstance(states[0], dict) and states[0].keys() <= {"#meta", *constants}:
+        raise NoFirstState(f"{name}: no variable has a value, so the model has no first state: correct the model")
+    loop = None if trace.get("loop") is None else _value(f"{name}: loop", trace["loop"])
+    if loop is not None and (type(loop) is not int or loop not in range(len(states))):
+        _refuse(f"{name}: loop", "the number of a state", loop)
     return Behaviour(
         variables=tuple(variables),
+        loop=loop,
         states=tuple(
             _state(f"{name}: state {number}", variables, {"#meta", *constants}, state)
             for number, state in enumerate(states)
@@ -90,11 +104,15 @@ def _value(where: str, value: Any) -> Any:
 def _special(where: str, key: str, content: Any) -> Any:
     """Returns the Python value of an object with one key that begins with #."""
     if key == "#bigint":
-        if not isinstance(content, str) or not re.fullmatch(r"-?[0-9]{1,1000}", content):
+        if not isinstance(content, str) or not re.fullmatch(r"-?[0-9]+", content):
             _refuse(where, "the digits of an integer in #bigint", content)
-        return int(content)
+        return int(content) if len(content) <= _DIGITS_MAX else content
+    if key == "#unserializable":
+        if not isinstance(content, str):
+            _refuse(where, "a string in #unserializable", content)
+        return content
     if key not in ("#tup", "#set", "#map"):
-        _refuse(where, "#bigint, #tup, #set or #map", key)
+        _refuse(where, "#bigint, #tup, #set, #map or #unserializable", key)
     if not isinstance(content, list):
         _refuse(where, f"a list in {key}", content)
     if key == "#map":
@@ -109,9 +127,8 @@ def _function(where: str, pairs: list[Any]) -> Function:
         if not isinstance(pair, list) or len(pair) != 2:
             _refuse(where, "pairs of argument and value in #map", pair)
         argument, value = (_value(where, part) for part in pair)
-        if argument in result:
-            _refuse(where, "each argument once in #map", pair[0])
-        result[argument] = value
+        if result.setdefault(argument, value) != value:
+            _refuse(where, "one value for each argument in #map", pair[0])
     return result
 
 

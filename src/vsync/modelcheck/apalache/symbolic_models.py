@@ -4,13 +4,14 @@
 
     [APAgreement]                    # APAgreement.tla beside this file, unless `module` names another
     checks = "SiteViews"             # the module under test
-    kind = "inductive"               # inductive or bounded: see vsync.modelcheck.apalache.apalache
+    kind = "inductive"               # inductive or bounded: see vsync.modelcheck.apalache.questions
     constants = "CInit"              # gives the constants their values
     init = "Init"
     next = "Next"
     invariant = "TypedAgreedInv"
     start = "AgreedInit"             # the invariant in a form that first assigns every variable
     implies = "AgreementInv"         # the property that follows from the invariant; optional
+    deadlock = false                 # whether it is an error if no run can continue; true if left out
     verdict = "holds"                # holds, violated
     tlc = "MCAPAgreementStep"        # the model in models.toml that has TLC check the same; optional
     note = "3 sites, 2 ballots"
@@ -30,6 +31,7 @@ import re
 import threading
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -37,7 +39,7 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
-from vsync.errors import EngineError, InputError
+from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.modelcheck.apalache.apalache import (
     ApalacheResult,
     ApalacheVerdict,
@@ -48,15 +50,12 @@ from vsync.modelcheck.apalache.apalache import (
 )
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
 from vsync.modelcheck.apalache.itf import read_itf
+from vsync.modelcheck.apalache.questions import START_AT_FIRST, STEP, check_keys, questions_of, start_questions_of
 from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
-from vsync.modelcheck.catalog.table_keys import TableKeys
 from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 from vsync.modelcheck.tla.sources import Sources
 
-KINDS = ("bounded", "inductive")
-VERDICTS = ("holds", "violated")
-AT_FIRST, STEP, IMPLIES = "at first", "step", "implies"
 PLANTED = "planted"
 """The variable that says which planted mistake a run has."""
 
@@ -77,6 +76,7 @@ class SymbolicModel:
     a part of that module, `projection` writes the module of this part, which takes its place. A model with `planted`
     mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict, version and
     digest of the last run that was pinned. A model that is only listed has its `known_digest` in place of any input.
+    `start_questions` are asked last, if the answers to `questions` are as expected.
     """
 
     name: str
@@ -96,6 +96,12 @@ class SymbolicModel:
     recorded: Recorded | None = None
     sources: Sources | None = None
     known_digest: str | None = None
+    start_questions: tuple[Question, ...] = ()
+
+    @property
+    def all_questions(self) -> tuple[Question, ...]:
+        """The questions in the order in which they are asked."""
+        return (*self.questions, *self.start_questions)
 
     @property
     def verdict(self) -> str:
@@ -113,7 +119,7 @@ class SymbolicModel:
         """Returns a digest of the modules, the questions, and which of them finds a violation."""
         if self.known_digest:
             return self.known_digest
-        return self.input().digest(self.constants, self.next, [tuple(each) for each in self.questions], self.fails)
+        return self.input().digest(self.constants, self.next, [tuple(each) for each in self.all_questions], self.fails)
 
     def confirmed_by(self) -> str | None:
         """Returns the version of Apalache that gave the expected verdict on the present input; None if none did."""
@@ -128,7 +134,8 @@ class SymbolicResult:
 
     `answers` has the answers to its questions; after a violation, no further question is asked. `reasons` lists the
     differences from what is expected. `not_run` is the reason if Apalache was not started. `digest` is that of
-    the model when it was checked, and `files` are the originals of the modules that Apalache was given.
+    the model when it was checked, and `files` are the originals of the modules that Apalache was given. `assumed`
+    has a sentence for what the verdict rests on, but Apalache could not check.
     """
 
     model: SymbolicModel
@@ -137,6 +144,7 @@ class SymbolicResult:
     not_run: str | None = None
     digest: str | None = None
     files: tuple[Path, ...] = ()
+    assumed: tuple[str, ...] = ()
 
     @property
     def as_expected(self) -> bool:
@@ -145,8 +153,8 @@ class SymbolicResult:
 
     @property
     def has_verdict(self) -> bool:
-        """Whether Apalache reached a verdict: a violation, or no violation for every question."""
-        return self.refuted is not None or len(self.answers) == len(self.model.questions)
+        """Whether Apalache reached a verdict: a violation, a deadlock, or neither for any question on the invariant."""
+        return self.refuted is not None or len(self.answers) >= len(self.model.questions)
 
     @property
     def refuted(self) -> ApalacheResult | None:
@@ -155,16 +163,6 @@ class SymbolicResult:
 
 
 # ----------------------------------------------------------------------------------------- reading the models
-
-_REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "note")
-_OPTIONAL = ("module", "tlc", "apalache", "digest", "start", "implies", "fails")
-_KEYS = TableKeys(
-    types={**dict.fromkeys((*_REQUIRED, *_OPTIONAL), (str,)), "length": (int,)},
-    required=_REQUIRED,
-    choices={"kind": KINDS, "verdict": VERDICTS},
-)
-_NEEDED_BY_KIND = {"bounded": "length", "inductive": "start"}
-_REFUSED_BY_KIND = {"bounded": ("start", "implies", "fails"), "inductive": ("length",)}
 
 
 def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
@@ -210,11 +208,11 @@ def record_verdict(result: SymbolicResult, path: Path) -> bool:
 
 def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
     """Returns the model of one table, or raises InputError."""
-    _check_keys(name, table)
+    check_keys(name, table)
     module = directory / f"{table.get('module', name)}.tla"
     if not module.is_file():
         raise InputError(f"{name}: there is no {module.name} beside apalache.toml: set `module`")
-    questions = _questions(table)
+    questions = questions_of(table)
     fails = table.get("fails", questions[-1].name if len(questions) == 1 else STEP)
     if fails not in {question.name for question in questions}:
         raise InputError(f"{name}: `fails` is {fails!r}, which is not one of its questions: correct it")
@@ -226,36 +224,12 @@ def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
         constants=table["constants"],
         next=table["next"],
         questions=questions,
+        start_questions=start_questions_of(table),
         fails=fails if table["verdict"] == "violated" else None,
         tlc=table.get("tlc", ""),
         note=table["note"],
         recorded=recorded_in(table),
     )
-
-
-def _questions(table: dict[str, Any]) -> tuple[Question, ...]:
-    """Returns the questions of a model."""
-    init, invariant = table["init"], table["invariant"]
-    if table["kind"] == "bounded":
-        return (Question("bounded", init, invariant, table["length"]),)
-    start, implies = table["start"], table.get("implies")
-    induction = (Question(AT_FIRST, init, invariant, 0), Question(STEP, start, invariant, 1))
-    return induction if implies is None else (*induction, Question(IMPLIES, start, implies, 0))
-
-
-def _check_keys(name: str, table: dict[str, Any]) -> None:
-    """Raises InputError for a key that is unknown or missing, or has an invalid value."""
-    _KEYS.check(name, table)
-    kind = table["kind"]
-    if _NEEDED_BY_KIND[kind] not in table:
-        raise InputError(f"{name}: the key {_NEEDED_BY_KIND[kind]} is missing: add it")
-    for key, value in table.items():
-        if key in _REFUSED_BY_KIND[kind]:
-            raise InputError(f"{name}: a model of the kind {kind} has no key {key!r}: remove it")
-        if value == "":
-            raise InputError(f"{name}: {key} is empty: give it a value")
-    if table["verdict"] == "holds" and "fails" in table:
-        raise InputError(f"{name}: `fails` is not allowed where the verdict is 'holds': remove it")
 
 
 # ------------------------------------------------------------------------------------------------ running them
@@ -296,18 +270,12 @@ def _run(
     answers: list[ApalacheResult] = []
     try:
         given, digest = model.input(), model.digest()
+        answer = partial(
+            ask, command, given, constants=model.constants, step=model.next, timeout_seconds=timeout_seconds, stop=stop
+        )
         for question in model.questions:
-            answer = ask(
-                command,
-                given,
-                question,
-                constants=model.constants,
-                step=model.next,
-                timeout_seconds=timeout_seconds,
-                stop=stop,
-            )
-            answers.append(answer)
-            if answer.verdict is not ApalacheVerdict.HOLDS:
+            answers.append(answer(question))
+            if answers[-1].verdict is not ApalacheVerdict.HOLDS:
                 break
     except (EngineError, InputError) as error:
         if stop is not None and stop.is_set():
@@ -315,7 +283,51 @@ def _run(
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
     reasons = _reasons(model, answers[-1]) or tuple(filter(None, map(_vacuity, answers)))
     files = tuple(path.absolute() for name, path in given.files.items() if name in given.texts)
-    return SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest, files=files)
+    result = SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest, files=files)
+    return result if reasons else _with_start_checked(result, answer)
+
+
+def _with_start_checked(result: SymbolicResult, answer: Callable[[Question], ApalacheResult]) -> SymbolicResult:
+    """Returns the result after the questions about `start`. From the first that has no answer, they are assumed."""
+    questions = result.model.start_questions
+    for number, question in enumerate(questions):
+        try:
+            last = _answer_about_start(question, answer)
+        except EngineStopped:
+            raise
+        except (EngineError, InputError) as error:
+            claims = " and ".join(map(_claim, questions[number:]))
+            return attrs.evolve(result, assumed=(f"Assumed, but not checked: {claims}. {error}",))
+        result = attrs.evolve(result, answers=(*result.answers, last))
+        if last.verdict is not ApalacheVerdict.HOLDS:
+            reason = (
+                f"it is false that {_claim(question)}, so the induction leaves out states: "
+                "widen `start` to all states of the invariant, or strengthen both"
+            )
+            return attrs.evolve(result, reasons=(reason,))
+    return result
+
+
+def _answer_about_start(question: Question, answer: Callable[[Question], ApalacheResult]) -> ApalacheResult:
+    """Returns the answer to a question with `start` as its invariant. Raises EngineError if it cannot be trusted.
+
+    As an invariant, `x = Gen(3)` says that x equals every generated value, so Apalache refutes it in any state. A
+    violation therefore counts only if Apalache agrees that the states of `start` satisfy `start`.
+    """
+    result = answer(question)
+    start = question.invariant
+    if result.verdict is ApalacheVerdict.HOLDS:
+        return result
+    if answer(Question("start itself", start, start, 0)).verdict is not ApalacheVerdict.HOLDS:
+        raise EngineError(f"Apalache can generate the states of {start}, but cannot test for them, as with Gen")
+    return result
+
+
+def _claim(question: Question) -> str:
+    """Returns what a question about `start` is to show."""
+    if question.name == START_AT_FIRST:
+        return f"{question.init} implies {question.invariant}"
+    return f"each step preserves {question.invariant}"
 
 
 def _vacuity(answer: ApalacheResult) -> str:
@@ -341,7 +353,10 @@ def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
         return (f"Apalache does not find {', '.join(missed)} within these bounds: raise them in apalache.toml",)
     if actual == expected:
         return ()
-    return (f"Apalache reports {actual}, but {'z3' if model.proof else 'apalache.toml'} says {expected}",)
+    reason = f"Apalache reports {actual}, but {'z3' if model.proof else 'apalache.toml'} says {expected}"
+    if last.verdict is ApalacheVerdict.DEADLOCK and not model.proof:
+        reason += ": if its runs may end, set `deadlock = false`"
+    return (reason,)
 
 
 # ---------------------------------------------------------------------------------------reporting the results
@@ -374,7 +389,7 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
 
 
 def symbolic_table(results: Sequence[SymbolicResult]) -> Table:
-    """Returns the results as a table, with the reasons below each unexpected one."""
+    """Returns the results as a table, with the reasons and assumptions below each."""
     table = Table("", "Model", "Checks", "Kind", "Apalache says", "Bounds")
     table.add_column("Seconds", justify="right")
     for result in results:
@@ -390,6 +405,8 @@ def symbolic_table(results: Sequence[SymbolicResult]) -> Table:
         )
         for reason in result.reasons:
             table.add_row("", "", "", "", f"[red]{escape(reason)}[/]")
+        for assumption in result.assumed:
+            table.add_row("", "", "", "", f"[yellow]{escape(assumption)}[/]")
     return table
 
 
@@ -411,6 +428,8 @@ def summary(result: SymbolicResult) -> str:
         return f"finds {len(planted_found(result.refuted))} of {len(result.model.planted)} planted mistakes"
     if result.refuted is not None:
         return f"violates {result.refuted.question.invariant} ({result.refuted.question.name})"
+    if result.assumed:
+        return f"holds, assuming {result.model.start_questions[0].invariant}"
     if result.model.kind == "inductive":
         return "holds, inductively"
     return f"holds up to {result.model.questions[0].length} steps"
@@ -423,9 +442,10 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
             **expected_json(result.model),
             "as_expected": result.as_expected,
             "reasons": list(result.reasons),
+            "assumed": list(result.assumed),
             "not_run": result.not_run,
             "files": list(map(str, result.files)),
-            "verdict": None if not result.has_verdict else "holds" if result.refuted is None else "violated",
+            "verdict": (result.refuted or result.answers[-1]).verdict.value if result.has_verdict else None,
             "answers": [
                 {
                     "question": answer.question.name,

@@ -32,10 +32,14 @@ from vsync.traces.writer import TraceWriter
 
 @attrs.frozen(kw_only=True)
 class Behaviour:
-    """A run of a TLA+ module: the names of its variables, and their values in each state."""
+    """A run of a TLA+ module: the names of its variables, and their values in each state.
+
+    If there is a `loop`, the states from the one with that index to the last one repeat forever.
+    """
 
     variables: tuple[str, ...]
     states: tuple[Mapping[str, Any], ...]
+    loop: int | None = None
 
     @property
     def has_histories(self) -> bool:
@@ -67,9 +71,10 @@ def write_drawing(behaviour: Behaviour, path: Path, *, source: str) -> None:
                 is_own = isinstance(value, Function) and value and all("_OF_" in str(who) for who in value)
                 for who, own in value.items() if is_own else [("all", value)]:
                     now.setdefault(named(who), []).append(f"{variable} = {_written(own)}")
+            title = f"state {number}, where the loop begins" if number == behaviour.loop else f"state {number}"
             for who, lines in now.items():
                 new = [line for line in lines if line not in before.get(who, ())] or ["unchanged"]
-                writer.write({"event": "mark", "process": who, "label": [f"state {number}", *new]})
+                writer.write({"event": "mark", "process": who, "label": [title, *new]})
             before = now
 
 

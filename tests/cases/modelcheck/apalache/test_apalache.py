@@ -1,7 +1,7 @@
 """Apalache gets the questions in apalache.toml, its answers must be consistent, and counterexamples become traces.
 
 Apalache itself is not needed: programs that print and exit as it does stand in for it. The files `*.out` have its
-output for two mistakes in the definition `Adopted`.
+output for two mistakes in the definition `Adopted`. `test_verdicts.py` has the deadlocks, and the checks of `start`.
 """
 
 import json
@@ -142,8 +142,8 @@ def test_a_bounded_model_is_one_question(fake) -> None:  # type: ignore[no-untyp
 
 
 @pytest.mark.java
-def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no-untyped-def]
-    """The invariant holds at first, each step keeps it, and it implies the property."""
+def test_an_inductive_model_is_five_questions(fake) -> None:  # type: ignore[no-untyped-def]
+    """The invariant holds at first, each step keeps it, and it implies the property. Runs stay within `start`."""
     notes = fake(HOLDS)
     [result] = run_symbolic_models(models("APAgreement"))
     assert result.as_expected
@@ -152,6 +152,8 @@ def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no
         ["Init", "TypedAgreedInv", "0"],
         ["AgreedInit", "TypedAgreedInv", "1"],
         ["AgreedInit", "AgreementInv", "0"],
+        ["Init", "AgreedInit", "0"],
+        ["AgreedInit", "AgreedInit", "1"],
     ]
 
 
@@ -344,6 +346,8 @@ def test_each_value_of_the_format_is_read() -> None:
         "d": {"#tup": ["p", {"#bigint": "1"}]},
         "e": {"#set": [{"#set": []}, {"field": 1}]},
         "f": {"#map": [[{"#tup": [1, 2]}, "y"]]},
+        "g": {"#unserializable": "SUBSET {1, 2}"},
+        "h": {"#bigint": "9" * 5000},
     }
     trace = read_itf(json.dumps({"vars": sorted(values), "states": [{"#meta": {}, **values}]}).encode(), name="it")
     assert trace.states[0] == {
@@ -353,6 +357,8 @@ def test_each_value_of_the_format_is_read() -> None:
         "d": ("p", 1),
         "e": frozenset({frozenset(), ItfMap(field=1)}),
         "f": {(1, 2): "y"},
+        "g": "SUBSET {1, 2}",
+        "h": "9" * 5000,
     }
 
 
@@ -375,7 +381,8 @@ def test_each_value_of_the_format_is_read() -> None:
         '{"vars": ["x"], "states": [{"x": {"#set": [], "#tup": []}}]}',
         '{"vars": ["x"], "states": [{"x": {"#map": [[1]]}}]}',
         '{"vars": ["x"], "states": [{"x": {"#map": [[1, 2], [1, 3]]}}]}',
-        '{"vars": ["x"], "states": [{"x": {"#unserializable": "Int"}}]}',
+        '{"vars": ["x"], "states": [{"x": {"#unserializable": 7}}]}',
+        '{"vars": ["x"], "states": [{"x": 1}], "loop": 1}',
         '{"vars": ["x"], "states": [' + "[" * 100_000,
     ],
 )
@@ -423,6 +430,16 @@ def test_an_error_has_its_cause_and_the_line_of_the_original(fake, output: str, 
     assert said in failure()
 
 
+@pytest.mark.java
+@pytest.mark.parametrize(("before", "runs"), [("", 2), ("echo BoundedChecker;", 1)])
+def test_apalache_gets_the_modules_as_written_if_it_rejects_the_pruned_ones(fake, before: str, runs: int) -> None:
+    """A failure after it has begun to check is no rejection."""
+    notes = fake(f'for main; do :; done; grep -q Unused "${{main%/*}}/Lib.tla" || {{ {before} exit 255; }}; {HOLDS}')
+    [result] = run_symbolic_models(models("Bounded"))
+    assert len(notes.read_text().splitlines()) == runs
+    assert result.as_expected == (runs == 2)
+
+
 def test_a_line_of_an_override_is_cited_where_it_was_written() -> None:
     """In the copy, it stands in place of the definition that it replaces."""
     assert models("Bounded")[0].input().cited("/copy/Lib.tla:4:10-4:11: wrong") == "Bounded.tla:6:10: wrong"
@@ -464,6 +481,16 @@ def test_its_launcher_gets_our_java_and_its_marked_error_is_shown(fake) -> None:
     """A later line speaks of an error, too."""
     fake('echo "wrong $(command -v java)   E@10:00:00.000"; echo "It took an error 0 s   I@10:00:00.000"; exit 120')
     assert f"wrong {find_java()};" in failure()
+
+
+@pytest.mark.parametrize("loop", [0, 1])
+def test_the_loop_of_an_infinite_run_is_shown(vsync, tmp_path: Path, loop: int) -> None:
+    """Without it, the counterexample to a temporal property would seem to end."""
+    path = tmp_path / "run.itf.json"
+    path.write_text(json.dumps({"vars": ["x"], "states": [{"x": 0}, {"x": 1}, {"x": 2}], "loop": loop}))
+    assert vsync("show", path, "-o", tmp_path / "run.svg") == 0
+    assert f"repeats forever from state {loop}" in " ".join(vsync.out.split())
+    assert f"state {loop}, where the loop begins" in (tmp_path / "run.svg").read_text(encoding="utf-8")
 
 
 def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
@@ -523,7 +550,7 @@ def test_a_wrong_key_of_a_model_is_named(tmp_path: Path, old: str, new: str, wor
 @pytest.mark.java
 def test_a_deadlock_is_not_called_a_violation_of_the_invariant(fake) -> None:
     """Apalache has not found that false."""
-    fake(VIOLATED.replace("is: Error", "is: Deadlock"))
+    fake(VIOLATED.replace("is: Error", "is: Deadlock").replace("violation1", "violation0"))
     assert summary(run_symbolic_models(models("Bounded"))[0]) == "reaches a deadlock (bounded)"
 
 

@@ -1,0 +1,120 @@
+"""A user's model gets the verdict of plain Apalache, and "inductive" only if every run stays within `start`.
+
+Each test runs with a stand-in, and with the real Apalache if that is installed.
+"""
+
+import json
+import sys
+
+import pytest
+
+from support import apalache_stand_in
+from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
+
+pytestmark = pytest.mark.java
+
+BOUNDED = {"kind": "bounded", "length": 4, "next": "UpToLimit", "invariant": "NotEight"}
+INDUCTIVE = {"kind": "inductive", "next": "Up", "invariant": "Even", "start": "AnyEven"}
+
+
+@pytest.fixture(params=["stand-in", "real"])
+def check(request, vsync, tmp_path, monkeypatch):
+    """Returns a function that checks a model of `Counter` with these keys, and returns the exit code."""
+    if request.param == "real":
+        try:
+            find_apalache()
+        except EngineMissing as missing:
+            pytest.skip(str(missing))
+    else:
+        program = tmp_path / "apalache-mc"
+        program.write_text(f'#!/bin/sh\nexec "{sys.executable}" -I "{apalache_stand_in.__file__}" "$@"\n')
+        program.chmod(0o755)
+        monkeypatch.setenv("VSYNC_APALACHE", str(program))
+    (tmp_path / "Counter.tla").write_text(apalache_stand_in.COUNTER)
+
+    def check(keys, *options):
+        table = {"checks": "Counter", "constants": "Two", "init": "Init", "verdict": "holds", "note": "-"} | keys
+        lines = [f"{key} = {json.dumps(value)}" for key, value in table.items()]
+        (tmp_path / "apalache.toml").write_text("\n".join(["[Counter]", *lines, ""]))
+        return vsync("models", "--engine", "apalache", "--spec-directory", tmp_path, *options)
+
+    return check
+
+
+def questions(vsync):
+    return [answer["question"] for answer in vsync.json["models"][0]["answers"]]
+
+
+def test_a_deadlock_is_a_verdict_with_its_run(check, vsync, tmp_path):
+    """It is no violation of the invariant, so it does not satisfy a table that expects one."""
+    assert check(BOUNDED | {"verdict": "violated"}, "--json", "--counterexamples", tmp_path / "found") == 1
+    [model] = vsync.json["models"]
+    assert model["verdict"] == "deadlock reached"
+    assert model["answers"][0]["counterexample_length"] == 3
+    assert "deadlock = false" in model["reasons"][0]
+    assert vsync("show", tmp_path / "found" / "Counter.itf.json", "-o", tmp_path / "run.svg") == 0
+
+
+def test_runs_may_end_if_the_check_for_deadlocks_is_off(check, vsync):
+    """The invariant is still checked."""
+    assert check(BOUNDED | {"deadlock": False}) == 0
+    assert check(BOUNDED | {"deadlock": False, "invariant": "Even"}, "--json") == 1
+    assert vsync.json["models"][0]["verdict"] == "violated"
+
+
+@pytest.mark.parametrize("deadlock", [True, False])
+@pytest.mark.parametrize("mistake", [{"init": "Nowhere"}, {"constants": "Zero"}], ids=["no state", "false ASSUME"])
+def test_a_model_without_a_first_state_has_no_verdict(check, vsync, mistake, deadlock):
+    """Apalache calls it a deadlock, or finds no error in it."""
+    assert check(BOUNDED | mistake | {"deadlock": deadlock}, "--json") == 2
+    [model] = vsync.json["models"]
+    assert model["verdict"] is None
+    assert "no first state" in model["reasons"][0]
+
+
+def test_the_questions_about_start_come_last(check, vsync):
+    """If they hold, nothing is assumed."""
+    assert check(INDUCTIVE | {"implies": "Even"}, "--json") == 0
+    assert questions(vsync) == ["at first", "step", "implies", "start at first", "start step"]
+    assert vsync.json["models"][0]["assumed"] == []
+
+
+@pytest.mark.parametrize(
+    ("keys", "code"),
+    [({"invariant": "AnyEven"}, 0), ({"verdict": "violated"}, 1), ({"next": "UpToLimit"}, 1)],
+    ids=["start is the invariant", "a violation is expected", "the step is violated"],
+)
+def test_start_is_not_asked_about_without_need(check, vsync, keys, code):
+    """The questions could not change the result."""
+    assert check(INDUCTIVE | keys, "--json") == code
+    assert questions(vsync) == ["at first", "step"]
+
+
+@pytest.mark.parametrize(
+    ("keys", "claim"),
+    [
+        ({"invariant": "NotEight", "start": "SmallNotEight"}, "each step preserves SmallNotEight"),
+        ({"start": "PositiveEven"}, "Init implies PositiveEven"),
+    ],
+)
+def test_a_start_that_leaves_out_reachable_states_fails(check, vsync, keys, claim):
+    """The counter reaches 8, although no step from 0..4 does. Such a verdict is not recorded."""
+    assert check(INDUCTIVE | keys, "--json", "--pin") == 1
+    assert f"it is false that {claim}" in vsync.json["models"][0]["reasons"][0]
+    assert vsync.json["pinned"] == []
+
+
+@pytest.mark.parametrize("start", ["GeneratedEven", "QuantifiedEven"])
+def test_a_start_that_apalache_cannot_test_for_is_assumed(check, vsync, monkeypatch, start):
+    """As an invariant, it refutes the first in every state, and fails on the second."""
+    monkeypatch.setenv("COLUMNS", "400")
+    assert check(INDUCTIVE | {"start": start}) == 0
+    assert f"holds, assuming {start}" in vsync.out
+    assert f"Assumed, but not checked: Init implies {start} and each step preserves {start}." in vsync.out
+    assert "inductively" not in vsync.out
+
+
+def test_an_export_has_every_question_with_its_options(check, vsync, tmp_path):
+    """Plain Apalache then gives the same verdict."""
+    assert check(INDUCTIVE | {"deadlock": False}, "--export", tmp_path / "out") == 0
+    assert "--init=AnyEven --next=Up --inv=AnyEven --length=1 --no-deadlock=true" in " ".join(vsync.out.split())

@@ -1,0 +1,87 @@
+"""A program that answers questions about the module `Counter` as Apalache 0.62.1 does: by outcome, exit code and file.
+
+It lists the states of the counter, for which it has the module's definitions in Python. The tests that use it also run
+with the real program if that is installed, which keeps the two alike.
+"""
+
+import json
+import sys
+from pathlib import Path
+
+COUNTER = r"""---- MODULE Counter ----
+EXTENDS Integers, Apalache
+CONSTANT
+    \* @type: Int;
+    Limit
+VARIABLE
+    \* @type: Int;
+    x
+ASSUME Limit > 0
+Two == Limit = 2
+Zero == Limit = 0
+
+Init == x = 0
+Nowhere == x = 0 /\ x > 1
+Up == x' = x + 2
+UpToLimit == x < Limit /\ x' = x + 1
+
+NotEight == x # 8
+Even == x % 2 = 0
+AnyEven == x \in Int /\ Even
+SmallNotEight == x \in 0..4 /\ NotEight
+PositiveEven == x \in Int /\ x > 0 /\ Even
+GeneratedEven == x = Gen(1) /\ Even
+QuantifiedEven == \E n \in Int : x = 2 * n
+====
+"""
+_NUMBERS = range(-20, 20)
+_LIMITS = {"Two": 2, "Zero": 0}
+_STEPS = {"Up": lambda x, limit: {x + 2}, "UpToLimit": lambda x, limit: {x + 1} if x < limit else set()}
+_PREDICATES = {
+    "Init": lambda x: x == 0,
+    "Nowhere": lambda x: False,
+    "NotEight": lambda x: x != 8,
+    "SmallNotEight": lambda x: 0 <= x <= 4,
+    "PositiveEven": lambda x: x > 0 and x % 2 == 0,
+    **dict.fromkeys(("Even", "AnyEven", "GeneratedEven", "QuantifiedEven"), lambda x: x % 2 == 0),
+}
+
+
+def check(asked):
+    """Returns the outcome, and the name and the run of the file that is written, if any."""
+    limit = _LIMITS[asked["cinit"]]
+    runs = [[x] for x in _NUMBERS if limit > 0 and _PREDICATES[asked["init"]](x)]
+    shorter = [[]] if limit > 0 else []
+    for _ in range(int(asked["length"]) + 1):
+        if not runs:
+            if "no-deadlock" in asked:
+                return "ExecutionsTooShort", None, None
+            return ("Deadlock", "violation0", shorter[0]) if shorter else ("Deadlock", None, None)
+        for run in runs:
+            if asked["inv"] == "GeneratedEven" or not _PREDICATES[asked["inv"]](run[-1]):
+                return "Error", "violation1", run
+        shorter, runs = runs, [[*run, x] for run in runs for x in _STEPS[asked["next"]](run[-1], limit)]
+    return "NoError", None, None
+
+
+def main():
+    asked = dict(word[2:].split("=", 1) for word in sys.argv if word.startswith("--"))
+    print("# APALACHE version: 0.62.1 | build: v0.62.1   I@10:00:00.000")
+    print("PASS #13: BoundedChecker   I@10:00:00.000")
+    if asked["inv"] == "QuantifiedEven":
+        print("Unhandled exception   E@10:00:00.000\nEXITCODE: ERROR (255)")
+        return 255
+    outcome, name, run = check(asked)
+    if name:
+        states = [{"Limit": _LIMITS[asked["cinit"]]} | state for state in [{"x": x} for x in run] or [{}]]
+        Path(asked["run-dir"]).mkdir()
+        trace = {"params": ["Limit"], "vars": ["x"], "states": states}
+        Path(asked["run-dir"], f"{name}.itf.json").write_text(json.dumps(trace))
+    code = 12 if outcome in ("Error", "Deadlock") else 0
+    print(f"The outcome is: {outcome}   I@10:00:00.000")
+    print("EXITCODE: ERROR (12)" if code else "EXITCODE: OK")
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
