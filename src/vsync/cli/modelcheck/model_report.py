@@ -10,9 +10,10 @@ from rich.text import Text
 from vsync.cli.layout import Hanging, command, counted, visible
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.catalog.unread import edited
+from vsync.modelcheck.catalog.running import ModelResult, own_among
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, remark_on, verdict_of
+from vsync.modelcheck.tla.older_copies import edited
+from vsync.modelcheck.tlc.newer_features import CONFIRM, is_bundled, name_of_tlc
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 MODEL_LINES_MAX = 18
@@ -107,7 +108,7 @@ def unclaimed(model: Model) -> Iterator[Text]:
 
 
 def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
-    """Yield what the models have printed, and each warning once, with the models that it is about."""
+    """Yield what the models have printed, each warning with its models, and which TLC has checked the user's own."""
     warned: dict[str, list[str]] = defaultdict(list)
     for result in results:
         name, printed = result.model.name, result.printed
@@ -120,14 +121,23 @@ def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
     for warning, names in warned.items():
         which = ", ".join(names) if len(names) <= MODEL_LINES_MAX else counted(len(names), "model")
         yield Text(f"Warning for {which}: {visible(warning)}", style="yellow")
+    yield from _checked_by(results)
+
+
+def _checked_by(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield a line that names the TLC, if it has given a verdict on one of the user's own models."""
+    decided = [result for result in results if result.has_verdict]
+    if own_among([result.model for result in decided]):
+        checker = next(name_of_tlc(result.tlc.version) for result in decided if result.tlc)
+        doubt = f", which has known wrong results. {CONFIRM}" if is_bundled() else "."
+        yield Text(f"Checked by {checker}{doubt}", style="dim")
 
 
 def unchecked_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
     """Yield which of the author's own models hold without the check for deadlocks, which plain TLC makes by default."""
     models = [result.model for result in results if _holds(result) and not result.model.deadlock]
     models = [model for model in models if model.configuration.checks_deadlock is None]  # else the author has chosen
-    written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
-    own = [model.name for model in models if not model.listed_in or written & {model.module, model.configured_in}]
+    own = [model.name for model in own_among(models)]
     if own:
         which = ", ".join(own) if len(own) <= MODEL_LINES_MAX else counted(len(own), "model")
         advice = "To check them, set CHECK_DEADLOCK TRUE in the configuration."

@@ -33,6 +33,7 @@ from vsync.modelcheck.catalog.running import (
     modules_of,
     refuse_empty,
     refuse_other_text,
+    refuse_unshown_violation,
     with_warnings_on,
 )
 from vsync.modelcheck.catalog.verdicts import verdict_of
@@ -159,7 +160,7 @@ def _alternatives(config: Path) -> str:
 
 
 def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> ModelResult:
-    """Run TLC on a model. Raises InputError, with the cause, if TLC cannot check it."""
+    """Run TLC on a model. Raises InputError or EngineError, with the cause, if it gets no verdict."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
     events = basic_events(model, library)
@@ -182,6 +183,7 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
+    refuse_unshown_violation(model, tlc, library)
     tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
         model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)

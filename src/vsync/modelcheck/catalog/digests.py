@@ -57,6 +57,12 @@ def edited_since(record: Mapping[str, object], models: Sequence[Model], library:
     return [model for model in models if model.name not in same]
 
 
+def text_used_by(model: Model, library: Sequence[Path]) -> str:
+    """Returns the text of the definitions that a model uses, without comments. Errors: as for `model_digests`."""
+    ((_, source),) = _with_sources([model], library)
+    return source.used_by(without_comments(model.config_text))
+
+
 def differing_parts(one: Module, other: Module) -> set[str]:
     """Returns the definitions in which two versions of a module differ. The empty name stands for all the rest."""
     first, second = ({(name, part.text) for name, part in _parts_of(each).items()} for each in (one, other))

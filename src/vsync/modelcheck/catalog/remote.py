@@ -15,7 +15,14 @@ from vsync.jobs.runner import run_seeds
 from vsync.modelcheck.catalog.bases import GeneratedConfig
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelEvent, ModelFinished, ModelResult, modules_of, run_model
+from vsync.modelcheck.catalog.running import (
+    ModelEvent,
+    ModelFinished,
+    ModelResult,
+    modules_of,
+    refuse_unshown_violation,
+    run_model,
+)
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.engine_process import disk_needed, scratch_directory
@@ -46,9 +53,14 @@ def run_on_cluster(
     results: dict[str, ModelResult] = {}
 
     def receive(result: ModelResult) -> None:
-        name = result.model.name
-        results[name] = attrs.evolve(result, model=by_name[name])
-        on_event(ModelFinished(result=results[name]))
+        model = by_name[result.model.name]
+        try:
+            if result.tlc:
+                refuse_unshown_violation(model, result.tlc, library)
+            results[model.name] = attrs.evolve(result, model=model)
+        except (EngineError, InputError) as error:
+            results[model.name] = ModelResult(model=model, tlc=None, reasons=(str(error),))
+        on_event(ModelFinished(result=results[model.name]))
 
     report = run_seeds(_check, tasks, failed=lambda _: False, on_result=receive, scheduler=scheduler)
     if report.error:

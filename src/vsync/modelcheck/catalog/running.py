@@ -19,15 +19,18 @@ from vsync.errors import EngineError, InputError
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
-from vsync.modelcheck.catalog.digests import model_digests, premise_digests
+from vsync.modelcheck.catalog.digests import model_digests, premise_digests, text_used_by
 from vsync.modelcheck.catalog.models import HEAP_MB, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_theorem
+from vsync.modelcheck.tla.older_copies import edited
 from vsync.modelcheck.tla.tla_source import Module, read_module
+from vsync.modelcheck.tlc.caveats import is_repeatable
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.newer_features import advice_on
+from vsync.modelcheck.tlc.newer_features import CONFIRM, advice_on, is_bundled, name_of_tlc
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
+from vsync.modelcheck.tlc.steps import flaw_of
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
 
 SHARING_MIN = 4
@@ -183,8 +186,11 @@ def run_models(
 
 
 def run_model(model: Model, *, on_event: Callable[[ModelEvent], None], watches: bool = False) -> ModelResult:
-    """Checks one model in this thread, with one worker. The arguments are those of `run_models`."""
-    return _Runner(on_event=on_event, library=(), shares=False, watches=watches).run(model, 1)
+    """Checks one model in this thread, with one worker. The arguments are those of `run_models`.
+
+    This is for another host, which cannot tell whose model it is. So the caller has to `refuse_unshown_violation`.
+    """
+    return _Runner(on_event=on_event, library=(), shares=False, watches=watches, is_remote=True).run(model, 1)
 
 
 def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
@@ -212,6 +218,31 @@ def refuse_empty(model: Model, tlc: TlcResult) -> None:
     if tlc.verdict is TlcVerdict.HOLDS and tlc.distinct == 0 and needs_states:
         raise InputError(
             f"{model.name} has no initial state, so nothing was checked: correct its constants or its initial predicate"
+        )
+
+
+def own_among(models: Sequence[Model]) -> list[Model]:
+    """Returns the user's own models: those named by their files, or whose module or configuration the user wrote."""
+    written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
+    return [model for model in models if not model.listed_in or written & {model.module, model.configured_in}]
+
+
+def refuse_unshown_violation(
+    model: Model, tlc: TlcResult, library: Sequence[Path], stop: threading.Event | None = None
+) -> None:
+    """Raises EngineError if the bundled TLC calls a user's temporal property violated, but its run does not show that.
+
+    That TLC has faults that do so. Its verdict stands if something else can explain the run, or if the formula cannot
+    be evaluated.
+    """
+    if tlc.verdict is not TlcVerdict.TEMPORAL or not is_bundled() or not own_among([model]):
+        return
+    if not is_repeatable(model.configuration, text_used_by(model, library)):
+        return
+    if flaw := flaw_of(model.module, model.checked_config, tlc, library=model.sources.search_path(library), stop=stop):
+        raise EngineError(
+            f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its "
+            f"run does not show that. {flaw} This TLC has known wrong results. {CONFIRM}"
         )
 
 
@@ -299,6 +330,7 @@ class _Runner:
     library: tuple[Path, ...]
     shares: bool
     watches: bool = False
+    is_remote: bool = False
     jvms: dict[int, SharedJvm] = attrs.field(factory=dict)
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
@@ -363,6 +395,8 @@ class _Runner:
         )
         refuse_other_text(tlc, modules)
         refuse_empty(model, tlc)
+        if not self.is_remote:
+            refuse_unshown_violation(model, tlc, library, self.stop)
         tlc = with_warnings_on(modules, model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)

@@ -7,7 +7,7 @@ has no table would never be checked.
 import os
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -19,24 +19,13 @@ from vsync.modelcheck.catalog.export import exported_config
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
 from vsync.modelcheck.tla.configurations import Configuration, text_of
-from vsync.modelcheck.tla.older_copies import digest_of, is_released
+from vsync.modelcheck.tla.older_copies import edited as edited
+from vsync.modelcheck.tla.older_copies import is_released
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module, reading_once
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import watched_modules
 from vsync.modelcheck.tlc.tlc import sany
-
-
-def edited(files: Iterable[Path]) -> list[Path]:
-    """Returns those of the files that neither the bundled specification nor an earlier one has with the same text."""
-    files = list(files)
-    names = {path.name for path in files}
-    originals = {digest_of(path.read_bytes()) for path in spec_directory().rglob("*") if path.name in names}
-
-    def is_original(path: Path) -> bool:
-        return path.is_file() and (digest_of(path.read_bytes()) in originals or is_released(path))
-
-    return [path for path in files if not is_original(path)]
 
 
 def edited_checkout(start: Path) -> Path | None:

@@ -20,6 +20,7 @@ from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_he
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
+from vsync.modelcheck.tlc.newer_features import CONFIRM, is_bundled
 from vsync.modelcheck.tlc.steps import Evaluation, Taken
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
@@ -29,7 +30,10 @@ FIRST = "at first"
 FOREVER = "for ever"
 """Stands in place of an action for the way in which an infinite run continues."""
 FORBIDDEN = "THE BUG: the correct module forbids this step."
-_DOUBT = "If the model has a VIEW, or a formula uses TLCGet or random choices, check it again without these."
+_DOUBT = (
+    "If the model has a VIEW, or uses TLCGet or random choices, check it again without these. "
+    "Otherwise TLC may be wrong."
+)
 FIRST_VARIABLES_MAX = 80
 """If a run begins without events, its first variables are told, unless they are nested or take more characters."""
 
@@ -161,7 +165,7 @@ class Counterexample:
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
         if evaluation.flaw:
             finding = f"TLC reports that {violated} is violated, but its run does not show that."
-            return without_formula(finding, evaluation.flaw, _DOUBT)
+            return without_formula(finding, evaluation.flaw, f"{_DOUBT} {CONFIRM}" if is_bundled() else _DOUBT)
         argument = FormulaArgument(
             evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
         )

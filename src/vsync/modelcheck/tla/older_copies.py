@@ -9,7 +9,7 @@ A copy does not name its release, so `released.toml` has a digest of each module
 
 import hashlib
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -25,6 +25,18 @@ def is_released(path: Path) -> bool:
     """Whether some release had this file, with this name and text."""
     digest = digest_of(path.read_bytes())
     return any(files.get(path.name) == digest for files in releases().values())
+
+
+def edited(files: Iterable[Path]) -> list[Path]:
+    """Returns those of the files that neither the bundled specification nor an earlier one has with the same text."""
+    files = list(files)
+    names = {path.name for path in files}
+    originals = {digest_of(path.read_bytes()) for path in spec_directory().rglob("*") if path.name in names}
+
+    def is_original(path: Path) -> bool:
+        return path.is_file() and (digest_of(path.read_bytes()) in originals or is_released(path))
+
+    return [path for path in files if not is_original(path)]
 
 
 def library_for_traces(directory: Path) -> tuple[tuple[Path, ...], str]:

@@ -15,6 +15,9 @@ from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict, checks_tempor
 _TEMPORAL: Final = re.compile(r"\[\]|(?<!<)<>(?!>)|~>|-\+->|\b[WS]F_|[□◇↝⇝⇸]")
 _ARM_OF_CASE: Final = re.compile(r"\[\](?=(?:(?!\[\]|\bCASE\b).)*?(?<![|+])->)", re.DOTALL)
 """The `[]` between two arms of a CASE, which does not mean "always"."""
+_STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*"')
+_NOT_REPEATABLE: Final = re.compile(r"\b(?:TLCGet|JavaTime|Random(?:Element|Subset|SubsetSet|SetOfSubsets))\b")
+"""The standard operators that may have another value when they are evaluated again."""
 
 
 def with_caveats(
@@ -68,6 +71,14 @@ def without_constraint_warning(result: TlcResult, configuration: Configuration) 
         return result
     warnings = (each for each in result.warnings if not each.startswith("Declaring state or action constraints"))
     return attrs.evolve(result, warnings=tuple(warnings))
+
+
+def is_repeatable(configuration: Configuration, definitions: str) -> bool:
+    """Whether a run of a model with these definitions must look the same when it is evaluated again.
+
+    Under a VIEW, TLC may join the pieces of several runs. TLCGet or a random choice may give another value.
+    """
+    return "VIEW" not in configuration.sections and not _NOT_REPEATABLE.search(_STRING.sub("", definitions))
 
 
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:

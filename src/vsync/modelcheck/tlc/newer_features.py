@@ -1,4 +1,4 @@
-"""Lets the bundled TLC check files that were written for a newer one, or says why it cannot.
+"""Tells the bundled TLC from a newer one. Lets it check files that were written for that, or says why it cannot.
 
 It would take a keyword that it does not know, such as CHECK_DEADLOCK, for the name of one more invariant.
 """
@@ -15,6 +15,10 @@ from vsync.modelcheck.tla.tla_source import Module
 _NEWER_TLC: Final = (
     "The bundled TLC is version 2.15, of January 2020. For a newer one, download tla2tools.jar from "
     "https://github.com/tlaplus/tlaplus/releases, and set VSYNC_TLA2TOOLS to its path."
+)
+CONFIRM: Final = (
+    'To confirm a verdict, set VSYNC_TLA2TOOLS to a current tla2tools.jar: see "Known wrong results of TLC" in '
+    "docs/reference/models.md."
 )
 AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
 """The sections with formulas that TLC evaluates once, about its whole search."""
@@ -53,6 +57,15 @@ def advice_on(failure: str, modules: Iterable[Module]) -> str:
     if newer and re.search(r"TLC[GS]et|TLC cannot handle|Temporal formulas containing", failure):
         return f" A newer TLC may accept this.{newer}"
     return ""
+
+
+def name_of_tlc(version: str) -> str:
+    """Returns the words for the TLC in use, which has introduced itself with this line."""
+    name = " ".join(["TLC", *re.findall(r"Version (\S+)", version)])
+    if is_bundled():
+        return f"the bundled {name}"
+    revision = "".join(re.findall(r" \(rev: \w+\)", version))
+    return f"{name}{revision}, from {os.environ['VSYNC_TLA2TOOLS']}"
 
 
 def is_bundled() -> bool:

@@ -1,0 +1,187 @@
+"""The verdict on a user's own model names its TLC, and a violation that its run does not show is no verdict."""
+
+import json
+import shutil
+from pathlib import Path
+
+import attrs
+import pytest
+
+from support.command_line import CommandLine
+from vsync.locate import docs_directory, spec_directory
+from vsync.modelcheck.catalog import remote, running
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.tlc.installation import find_jar
+from vsync.modelcheck.tlc.tlc import run_tlc
+
+pytestmark = pytest.mark.java
+
+# AllFinish holds, but the bundled TLC mishandles its condition on constants. Broken never finishes.
+WORK = r"""---- MODULE Work ----
+EXTENDS TLC
+CONSTANTS Workers, Broken
+VARIABLE finished
+Finish(p) == p \notin Broken /\ finished' = finished \cup {p}
+Next == \E p \in Workers : Finish(p)
+Spec == finished = {} /\ [][Next]_finished /\ \A p \in Workers : WF_finished(Finish(p))
+AllFinish == \A p \in Workers : (p \notin Broken) ~> (p \in finished)  \* needs no TLCGet
+BrokenFinish == <>(Broken \subseteq finished)
+FairToAll == WF_finished(finished' = Workers)
+Same == finished
+Early == TLCGet("level") \in {0, 1, 2, 3, 4}
+Drawn == {RandomElement({2})}
+Named == "TLCGet" # ""
+====
+"""
+TABLE = '[Work]\nchecks = "Work"\nkind = "liveness"\ntier = "quick"\nnote = "-"\nlength = "brief"\n'
+EXPECTS_VIOLATION = 'verdict = "violated"\nby = "AllFinish"\n'
+
+
+@pytest.fixture(autouse=True)
+def bundled_tlc(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / ".state"))
+
+
+def work(folder, checks="PROPERTY AllFinish", broken="= {2}", expects=EXPECTS_VIOLATION):
+    (folder / "Work.tla").write_text(WORK)
+    (folder / "Work.cfg").write_text(f"SPECIFICATION Spec\nCONSTANTS Workers = {{1, 2}} Broken {broken}\n{checks}\n")
+    (folder / "models.toml").write_text(TABLE + expects)
+    return folder / "Work.cfg"
+
+
+def said(vsync):
+    return " ".join((vsync.out + vsync.err).split())
+
+
+def test_the_report_names_the_bundled_tlc_and_a_passage_that_exists(vsync: CommandLine, tmp_path: Path) -> None:
+    """It does so for a model that is named by its file, and for one in a table."""
+    config = work(tmp_path, "INVARIANT Named", expects='verdict = "holds"\n')
+    for arguments in ([config], ["--spec-directory", tmp_path]):
+        assert vsync("models", *arguments, "--cores", "1") == 0
+        assert "Checked by the bundled TLC 2.15, which has known wrong results" in said(vsync)
+        assert "set VSYNC_TLA2TOOLS" in said(vsync)
+        assert '"Known wrong results of TLC" in docs/reference/models.md' in said(vsync)
+    assert "\n## Known wrong results of TLC\n" in (docs_directory() / "reference/models.md").read_text()
+
+
+def test_a_bundled_model_is_nobodys_own_even_in_a_copy(tmp_path: Path) -> None:
+    """It becomes the user's with an edit of its configuration."""
+    copy = Path(shutil.copytree(spec_directory(), tmp_path / "spec"))
+    models = load_models(copy)
+    assert running.own_among(models) == []
+    (flush,) = (model for model in models if model.name == "MCFlush")
+    flush.config.write_text(flush.config_text + "CHECK_DEADLOCK FALSE\n")
+    assert running.own_among(models) == [flush]
+
+
+def test_a_violation_that_its_run_does_not_show_is_no_verdict(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLCGet in a comment, in a string or in an unused definition explains nothing."""
+    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANT Named"), "--cores", "1") == 2
+    assert "Work has no verdict" in said(vsync)
+    assert "AllFinish is true of this run" in said(vsync)
+    assert "set VSYNC_TLA2TOOLS" in said(vsync)
+
+
+def test_a_table_does_not_pass_on_it_even_with_a_saved_result(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Earlier releases saved such a violation as the expected result."""
+    work(tmp_path)
+    with monkeypatch.context() as earlier:
+        earlier.setattr(running, "flaw_of", lambda *_, **__: "")
+        assert vsync("models", "--full", "--spec-directory", tmp_path) == 0
+    assert vsync("models", "--resume", "--spec-directory", tmp_path, "--json") == 2
+    (model,) = json.loads(vsync.out)["models"]
+    assert model["verdict"] is None
+    assert "set VSYNC_TLA2TOOLS" in model["reasons"][0]
+
+
+def test_a_table_does_not_pass_on_it_on_a_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The task runs in this process, as it would on a worker."""
+    work(tmp_path)
+    run_seeds = remote.run_seeds
+    monkeypatch.setattr(remote, "run_seeds", lambda *given, scheduler, **more: run_seeds(*given, cores=1, **more))
+    (result,) = remote.run_on_cluster(load_models(tmp_path), "", on_event=lambda _: None)
+    assert not result.has_verdict
+    assert "AllFinish is true of this run" in result.reasons[0]
+
+
+@pytest.mark.parametrize(
+    ("checks", "broken"),
+    [
+        ("PROPERTY BrokenFinish", "= {2}"),
+        ("PROPERTY FairToAll", "= {2}"),
+        ("PROPERTY AllFinish VIEW Same", "= {2}"),
+        ("PROPERTY AllFinish CONSTRAINT Early", "= {2}"),
+        ("PROPERTY AllFinish", "<- Drawn"),
+    ],
+    ids=["shown", "not evaluated", "view", "TLCGet", "random"],
+)
+def test_a_violation_stands_if_it_is_shown_or_explained_or_not_evaluated(tmp_path: Path, checks, broken) -> None:
+    """Only a fault of TLC can explain the run that is refused."""
+    work(tmp_path, checks, broken, expects='verdict = "holds"\n')
+    (result,) = running.run_models(load_models(tmp_path), cores=1)
+    assert result.refutes
+
+
+def test_the_verdict_of_another_tlc_stands_under_its_name(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Any jar that the user has chosen counts as another one."""
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", jar := str(find_jar()))
+    assert vsync("models", work(tmp_path), "--cores", "1") == 1
+    assert "Checked by TLC 2.15 (rev: " in said(vsync)
+    assert jar in "".join(vsync.out.split())
+    assert "its run does not show that" in said(vsync)
+    assert "VSYNC_TLA2TOOLS" not in said(vsync)
+
+
+def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
+    """Here the last state of TLC's run is told twice."""
+    config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
+    module = config.with_suffix(".tla")
+    module.write_text(WORK.replace("p \\notin Broken /\\", "p \\notin Broken \\cup finished /\\"))
+    tlc = run_tlc(module, config, brief=True)
+    twice = (*tlc.counterexample, tlc.counterexample[-1])
+    assert running.flaw_of(module, config, attrs.evolve(tlc, counterexample=twice)) == ""
+
+
+def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLC then reports success, although states are left."""
+    (tmp_path / "Count.tla").write_text(
+        "---- MODULE Count ----\nEXTENDS Naturals, TLC\nVARIABLE x\nInit == x = 0\n"
+        'Next == x\' = x + 1 /\\ TLCSet("exit", x > 3)\n====\n'
+    )
+    (tmp_path / "Count.cfg").write_text("INIT Init\nNEXT Next\n")
+    assert vsync("models", tmp_path / "Count.cfg", "--cores", "1") == 2
+    assert 'TLCSet("exit", TRUE)' in said(vsync)
+    assert "memory" not in said(vsync)
+
+
+@pytest.mark.parametrize("name", [".venv", "venv", ".tox/py"])
+def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: CommandLine, tmp_path: Path, name) -> None:
+    """Nor are its modules and configurations. A list in any other hidden folder counts."""
+    work(tmp_path, "INVARIANT Named", expects='verdict = "holds"\n')
+    installed = tmp_path / name / "lib"
+    installed.mkdir(parents=True)
+    work(installed)
+    (installed / "Work.tla").write_text(WORK.replace("Same ==", "Other =="))
+    assert vsync("models", "--spec-directory", tmp_path, "--list") == 2
+    assert "Work appears twice" in said(vsync)
+    (tmp_path / name / "pyvenv.cfg").touch()
+    assert vsync("models", "--spec-directory", tmp_path) == 0
+
+
+def test_a_counterexample_shows_a_string_with_its_escapes(vsync: CommandLine, tmp_path: Path) -> None:
+    """So it does in a comment's sentence, in the variables and in the argument."""
+    string = r"a\tb\n\\n"
+    (tmp_path / "Line.tla").write_text(
+        '---- MODULE Line ----\nVARIABLE line\nInit == line = "a"\n\\* The line becomes s.\nSet(s) == line\' = s\n'
+        f'Next == Set("{string}")\nShort == line = "a"\n====\n'
+    )
+    (tmp_path / "Line.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Short\n")
+    assert vsync("models", tmp_path / "Line.cfg", "--cores", "1", "--variables") == 1
+    assert f"The line becomes {string}." in said(vsync)
+    assert f"line = {string}" in said(vsync)
+    assert f"`line` is {string}" in said(vsync)
