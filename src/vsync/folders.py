@@ -4,7 +4,8 @@
   brings in everything beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
 - A folder that cannot be read is an error, since nobody can tell what would go unchecked. That does not apply to
   those that a file system keeps for itself, such as `lost+found`.
-- Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them.
+- Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them. So are virtual
+  environments of Python, whose files are those of installed packages, such as vsync's own models.
 """
 
 import glob
@@ -41,10 +42,17 @@ def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwar
                 folders.clear()
                 continue
             seen.add(real)
-            folders[:] = sorted(name for name in folders if hidden or name[0] != ".")
+            folders[:] = sorted(
+                name for name in folders if hidden or not (name[0] == "." or is_environment(Path(parent, name)))
+            )
             tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
             files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
     return sorted(files)
+
+
+def is_environment(folder: Path) -> bool:
+    """Whether a folder is a virtual environment of Python."""
+    return os.path.isfile(folder / "pyvenv.cfg")
 
 
 def matching(pattern: str) -> list[Path]:

@@ -57,7 +57,7 @@ from typing import Any
 import attrs
 
 from vsync.errors import InputError
-from vsync.folders import files_below
+from vsync.folders import files_below, is_environment
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
@@ -413,7 +413,12 @@ def _lists_below(directory: Path) -> list[Path]:
     """Returns the lists of models in a directory. Those in a folder `checks` come after the models that they add to."""
     # A list counts even in a hidden folder. Most of those belong to other programs, so there `rglob` does the search:
     # it follows no link, and passes over what it cannot read.
-    lists = {file.parent.resolve(): file for file in (*files_below(directory, LIST), *directory.rglob(LIST))}.values()
+    hidden = [
+        file
+        for file in directory.rglob(LIST)
+        if not any(is_environment(directory / folder) for folder in file.relative_to(directory).parents[:-1])
+    ]
+    lists = {file.parent.resolve(): file for file in (*files_below(directory, LIST), *hidden)}.values()
     return sorted(lists, key=lambda file: ("checks" in file.relative_to(directory).parts, file))
 
 
