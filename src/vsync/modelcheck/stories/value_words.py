@@ -12,7 +12,7 @@ from vsync.check.narration import Names, listed, view_text
 from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import named
 from vsync.modelcheck.tla.changes import is_empty, is_view
-from vsync.modelcheck.tla.values import Function, read_value
+from vsync.modelcheck.tla.values import Function, escaped, read_value
 
 _CARRIERS: Final = ("flush", "close", "handover")
 """The packets whose purpose is to carry messages. Of these it is worth saying that they have none."""
@@ -84,7 +84,7 @@ class ValueWords:
             return f"<<{', '.join(map(self.of, value))}>>"
         if isinstance(value, Function):
             return self._record(value)
-        return '""' if value == "" else named(value)
+        return '""' if value == "" else escaped(named(value))
 
     def of_packet(self, packet: Function) -> str:
         """Returns the words for a record that is in flight."""

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import named
-from vsync.modelcheck.tla.values import Function, read_value
+from vsync.modelcheck.tla.values import Function, escaped, read_value
 
 EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
 """The values that count as empty."""
@@ -159,7 +159,7 @@ def describe(value: Any) -> str:
         return f"<<{_listed(value)}>>"
     if isinstance(value, frozenset):
         return f"{{{_listed(_sorted(value))}}}"
-    return named(value)
+    return escaped(named(value))
 
 
 def describe_text(text: str) -> str:

@@ -29,6 +29,9 @@ class Function(dict[Hashable, Any]):
 
 _VARIABLE: Final = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
 _WORD: Final = re.compile(r'\s*(?:"((?:[^"\\]|\\.)*)"|(-?\d+)|(<<|>>|\|->|:>|@@|\.\.|[][{}(),])|(\w+))')
+_ESCAPED: Final = {"t": "\t", "n": "\n", "f": "\f", "r": "\r", "\\": "\\"}
+"""What these characters stand for after a backslash in a string."""
+_ESCAPES: Final = {ord(character): f"\\{letter}" for letter, character in _ESCAPED.items()}
 _GLANCE_MAX: Final = 100
 _CLOSES: Final = {"<<": ">>", "{": "}", "[": "]", "(": ")"}
 
@@ -57,7 +60,12 @@ def as_text(value: Value) -> str:
         case frozenset():
             return f"{{{', '.join(sorted(map(as_text, value)))}}}"
         case _:
-            return str(value)
+            return escaped(str(value))
+
+
+def escaped(string: str) -> str:
+    """Returns a string as TLA+ writes it, for a sentence: without quotes, and with `\\n` for a newline."""
+    return string.translate(_ESCAPES)
 
 
 def differences(one: Value, other: Value, path: tuple[Value, ...] = ()) -> Iterator[tuple[Value, Value, Value]]:
@@ -115,7 +123,7 @@ class _Reader:
             elif number is not None:
                 yield "value", int(number)
             elif string is not None:
-                yield "value", re.sub(r"\\(.)", r"\1", string)
+                yield "value", re.sub(r"\\(.)", lambda escape: _ESCAPED.get(escape[1], escape[1]), string)
             else:
                 yield "value", {"TRUE": True, "FALSE": False}.get(name, name)
 
