@@ -56,6 +56,7 @@ class SearchProgress:
     Attributes:
         began: The value of `time.monotonic` from which the time limit counts.
         runs: How many runs were made, without those of shrinking.
+        aimed_runs: How many of them were aimed. `vsync conform` makes `aimed_runs_planned` beside the planned runs.
         stopped_by: What has ended the search or the shrinking early: `TIME_LIMIT`, "Ctrl-C", "SIGTERM" or "SIGHUP".
             It is empty if nothing has.
 
@@ -68,11 +69,13 @@ class SearchProgress:
             raise InputError(f"the time limit must be a positive number of seconds, but is {time_limit!r}")
         self.runs = 0
         self.runs_planned = runs
+        self.aimed_runs = 0
+        self.aimed_runs_planned = 0
         self.time_limit = time_limit
         self.stopped_by = ""
         self._name = name
         self.began = time.monotonic()
-        self._status = _StatusLine(is_shown=is_shown)
+        self._status = StatusLine(is_shown=is_shown)
         self._shrink_runs = 0
         self._best = ""  # the size of the smallest failing run, in words
         self._signal: int | None = None
@@ -90,9 +93,19 @@ class SearchProgress:
         """Whether a signal has arrived."""
         return self._signal is not None
 
-    def count_runs(self, runs: int = 1) -> None:
+    @property
+    def tried(self) -> str:
+        """How many of the planned runs were made, in words."""
+        runs = f"{self.runs - self.aimed_runs:,} of {self.runs_planned:,} runs"
+        if not self.aimed_runs_planned:
+            return runs
+        return f"{runs} and {self.aimed_runs:,} of {self.aimed_runs_planned:,} aimed runs"
+
+    def count_runs(self, runs: int = 1, *, are_aimed: bool = False) -> None:
         """Count runs of the search."""
         self.runs += runs
+        if are_aimed:
+            self.aimed_runs += runs
         self.show_status()
 
     def count_shrink_run(self) -> None:
@@ -102,10 +115,7 @@ class SearchProgress:
 
     def show_status(self, detail: str = "") -> None:
         """Show the status if it is due. A `detail` says why the count stands still."""
-        if self._best:
-            doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}"
-        else:
-            doing = f"{self.runs:,} of {self.runs_planned:,} runs"
+        doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}" if self._best else self.tried
         limit = "" if self.time_limit is None else f" of {self.time_limit:g}"
         self._status.update(f"{self._name}: {doing}, {self.seconds:.0f}{limit} s{detail and f'; {detail}'}")
 
@@ -149,7 +159,7 @@ class SearchProgress:
         cause = f"The time limit of {self.time_limit:g} s" if self.stopped_by == TIME_LIMIT else self.stopped_by
         if self._best:
             return f"{cause} ended the shrinking, so a smaller run may fail too."
-        return f"{cause} ended the search after {self.runs:,} of {self.runs_planned:,} runs. None of them has failed."
+        return f"{cause} ended the search after {self.tried}. None of them has failed."
 
     def finish(self, failure: str = "") -> None:
         """Show what an early end would hide. Then let a signal have its usual effect, which may end this process.
@@ -206,7 +216,7 @@ class SearchProgress:
         self._reminder.start()
 
 
-class _StatusLine:
+class StatusLine:
     """A line of standard error that is redrawn in place on a terminal, and written from time to time in a log."""
 
     def __init__(self, *, is_shown: bool) -> None:
@@ -223,6 +233,7 @@ class _StatusLine:
         self._has_own_line = self._pytest is None  # pytest leaves the cursor behind the name of the test
 
     def update(self, text: str) -> None:
+        """Show this status, if one is due."""
         if time.monotonic() < self._due:
             return
         self._due = time.monotonic() + self._period
@@ -234,10 +245,12 @@ class _StatusLine:
             self._write(f"{text}\n")
 
     def say(self, text: str) -> None:
+        """Show a message that stays."""
         self.erase()
         self._write(f"{text}\n")
 
     def erase(self) -> None:
+        """Take the status off a terminal."""
         if self._is_drawn:
             self._is_drawn = False
             self._write(_ERASE_LINE)

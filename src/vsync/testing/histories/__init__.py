@@ -18,6 +18,7 @@ operations that it names, or is undecided.
 - ``jepsen`` reads what Jepsen and Maelstrom write, and checks their workloads.
 - ``files`` checks a file or folder of either kind, for ``vsync check`` and ``vsync.check.check_file``.
 - ``report`` adds to a verdict what ``vsync check`` shows: the lines of the operations, and a minimal contradiction.
+- ``progress`` tells ``vsync check`` how far the check of a long history has come.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 
 An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect

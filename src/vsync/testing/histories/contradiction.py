@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.progress import PERIOD, note
 from vsync.testing.histories.projections import projected
 from vsync.testing.histories.values import hashable, same
 from vsync.testing.histories.verdict import Verdict, by_key
@@ -96,7 +97,9 @@ class _Test:
         running: dict[Operation, int] = {}  # the bit of each
         possible = [_Configuration(model.initial, 0, 0)]
         fresh: list[Operation] = []  # those that have started since `possible` was last extended
-        for position, operation in sorted(events, key=itemgetter(0)):
+        for number, (position, operation) in enumerate(sorted(events, key=itemgetter(0))):
+            if number % PERIOD == 0:
+                note("violated; looking for a minimal contradiction")
             if position == operation.invoked:
                 taken = sum(running.values())
                 running[operation] = ~taken & (taken + 1)  # the lowest free bit

@@ -29,6 +29,7 @@ from msgspec.structs import replace
 
 import vsync
 from vsync.errors import InputError
+from vsync.testing.histories.progress import PERIOD, note
 from vsync.testing.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
@@ -315,6 +316,8 @@ class History:
         """
         history, pending, has_header = cls(), {}, False
         for number, line in enumerate(_lines_of(path), 1):
+            if number % PERIOD == 0:
+                note(f"reading line {number:,}")
             try:
                 record = _decoded(line)
             except (msgspec.DecodeError, ValueError, TypeError, RecursionError) as error:

@@ -22,6 +22,7 @@ import attrs
 
 from vsync.testing.histories.history import Operation, Substep
 from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.progress import PERIOD, note
 from vsync.testing.histories.projections import projected
 from vsync.testing.histories.values import describes, hashable, hashable_in_order, recorded, same, shorten
 from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
@@ -156,7 +157,11 @@ class _Search:
         #   prefix      the prefix itself
         queue = [(0, 0, next(order), False, self._longest)]
         self._is_new(self._longest)
+        next_note = self._steps
         while queue:
+            if self._steps >= next_note:
+                next_note = self._steps + PERIOD
+                self._note_progress()
             run, depth, _, by_unknown, prefix = heapq.heappop(queue)
             if prefix.first >= self._goal:
                 self._longest = prefix
@@ -174,6 +179,11 @@ class _Search:
             if self._unknown:
                 heapq.heappush(queue, (run + 1, depth, next(order), True, prefix))
         return False
+
+    def _note_progress(self) -> None:
+        key = self._known[0].key if self._known else None
+        of_key = "" if key is None else f" of key {shorten(key)}"
+        note(f"ordered {self._longest.first:,} of {len(self._known):,} operations{of_key}")
 
     def explain(self) -> Verdict:
         """Name the operation with the wrong result, and the operations that set the state which it met."""

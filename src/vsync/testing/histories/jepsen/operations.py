@@ -12,6 +12,7 @@ from vsync.errors import InputError
 from vsync.testing.histories.history import History, Operation
 from vsync.testing.histories.jepsen.edn import CutOff
 from vsync.testing.histories.jepsen.entries import MISSING, Entry, Unfinished, count_entries, entries_in
+from vsync.testing.histories.progress import PERIOD, note
 from vsync.testing.histories.values import hashable, shorten
 from vsync.traces.jepsen_store import Run
 
@@ -89,6 +90,8 @@ def _paired(path: Path) -> JepsenHistory:
     running: dict[str, Operation] = {}
     try:
         for position, entry in enumerate(entries_in(path)):
+            if position % PERIOD == 0:
+                note(f"reading line {entry.line:,}")
             if entry.type not in ("invoke", "ok", "fail", "info"):
                 raise ValueError(f"line {entry.line}: the type {shorten(entry.type)} is none of invoke, ok, fail, info")
             history.entries, history.shows_final = position + 1, entry.is_final is not None

@@ -14,6 +14,7 @@ from vsync.testing.histories.jepsen.entries import NO_TRANSACTIONS
 from vsync.testing.histories.jepsen.operations import JepsenHistory
 from vsync.testing.histories.jepsen.setting import Setting, succeeded
 from vsync.testing.histories.linearizability import NAME as LINEARIZABILITY
+from vsync.testing.histories.progress import note
 from vsync.testing.histories.values import shorten
 from vsync.testing.histories.verdict import Verdict, by_key
 from vsync.traces.jepsen_store import Run
@@ -46,6 +47,7 @@ class Workload:
         assert self.check
         undecided = []
         for key, part in by_key(operations).items():
+            note(f"checking {len(part):,} operations" + ("" if key is None else f" of key {shorten(key)}"))
             verdict = self.check(part, setting)
             if not verdict and key is not None:
                 verdict = attrs.evolve(verdict, reason=f"for key {shorten(key)}, {verdict.reason}")
