@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -69,7 +70,8 @@ def test_each_smaller_run_replaces_the_saved_one(program):
 def test_the_time_limit_ends_the_search_and_the_report_says_how_much_was_tried(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "1000000", "--time-limit", "1", "--", *program()) == 0
     runs = vsync.out.split("passed ")[1].split()[0]
-    assert f"The search was ended by the time limit, after {runs} of 1,000,000 runs." in unwrapped(vsync.out)
+    tried = rf"{runs} of 1,000,000 runs and \d+ of [1-9]\d* aimed runs"
+    assert re.search(rf"The search was ended by the time limit, after {tried}\.", unwrapped(vsync.out))
     assert not Path("conform-failure").exists()
 
 

@@ -129,7 +129,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
     try:
-        report = _search(arguments, settings, folder, terminal.began)
+        report, tried = _search(arguments, settings, folder, terminal.began)
     except (VsyncError, KeyboardInterrupt, SystemExit) as error:
         if arguments.junit:  # or else CI would show an older report
             why = str(error) if isinstance(error, VsyncError) else "the test was interrupted before any run had failed"
@@ -140,7 +140,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
         files = save(report.failed, folder) if report.failed else {}
     finally:
-        show_report(report, terminal)
+        show_report(report, tried, terminal)
     if report.failed and report.failed.failure:
         terminal.show(Text(), Text(f"Line numbers are those of {files['trace']}. The picture is {files['picture']}."))
         is_broken = report.failed.failure.kind == "protocol"
@@ -156,8 +156,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.HOLDS if report.passed else Exit.VIOLATED, fields=fields)
 
 
-def _search(arguments: argparse.Namespace, settings: Settings, folder: Path, began: float) -> Report:
-    """Test the program. After a signal, a failing run is still a verdict; without one, the signal ends the command."""
+def _search(arguments: argparse.Namespace, settings: Settings, folder: Path, began: float) -> tuple[Report, str]:
+    """Test the program, and return the report with the words for how many of the planned runs were made.
+
+    After a signal, a failing run is still a verdict; without one, the signal ends the command.
+    """
     test = ProgramTest(
         arguments.program, settings, arguments.runs, arguments.time_limit, is_shown=True, folder=lambda: folder
     )
@@ -165,7 +168,7 @@ def _search(arguments: argparse.Namespace, settings: Settings, folder: Path, beg
     report = test.run(arguments.seed, arguments.cores or 1, arguments.dask)
     if report.passed and test.progress.is_interrupted:
         test.progress.finish()
-    return report
+    return report, test.progress.tried
 
 
 def _settings(arguments: argparse.Namespace) -> Settings:

@@ -33,8 +33,8 @@ _LABEL = re.compile(r"( +(\w+  +)?)?")
 """What a line of details begins with, and its continuation lines are indented by."""
 
 
-def show_report(report: Report, terminal: Terminal) -> None:
-    """Print the verdict; then the failing run, or what was exercised and what it cost."""
+def show_report(report: Report, tried: str, terminal: Terminal) -> None:
+    """Print the verdict; then the failing run, or what was exercised and what it cost. An early end adds `tried`."""
     level = f"Level {report.settings.level} ({ALL_LEVELS[report.settings.level]})"
     if report.failed:
         failure = report.failed.failure
@@ -64,7 +64,6 @@ def show_report(report: Report, terminal: Terminal) -> None:
             but += f" Seldom exercised: {', '.join(report.seldom_exercised)}."
         terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")))
         if report.stopped_by:
-            tried = f"{report.runs:,} of {report.runs_planned:,} runs{aimed}"
             terminal.show(Text(f"The search was ended by {report.stopped_by}, after {tried}.", style="yellow"))
         terminal.show(*(Text(sentence, style="yellow") for sentence in _never_successful(report)), Text())
         terminal.show(*_coverage(report, terminal.columns))

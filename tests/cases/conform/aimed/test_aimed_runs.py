@@ -1,5 +1,6 @@
 """A search also plays the aimed runs of the course, as far as its level, its options and its length allow."""
 
+import re
 import sys
 
 import pytest
@@ -91,6 +92,19 @@ def test_a_search_that_only_its_time_limit_ends_reaches_the_aimed_runs(tmp_path,
     monkeypatch.setattr(ProgramTest, "_reserve", lambda test: 3_600 if test.progress.runs >= 5 else 0)
     report = check_program(solution(tmp_path, "causal"), Settings(level="fifo"), runs=10**6, time_limit=3_600)
     assert (report.runs, report.aimed_runs, report.stopped_by) == (RUNS + 2, 3, "the time limit")
+
+
+@pytest.mark.usefixtures("drawn_runs_pass")
+def test_the_progress_counts_the_aimed_runs_apart_and_keeps_its_totals(tmp_path, monkeypatch, capsys):
+    """The search ends as soon as three aimed runs have followed the two fixed ones."""
+    monkeypatch.setattr("vsync.jobs.progress.LOG_SECONDS", (0, 0))
+    monkeypatch.setattr(ProgramTest, "_reserve", lambda test: 3_600 if test.progress.runs >= 5 else 0)
+    settings = Settings(level="fifo")
+    check_program(solution(tmp_path, "causal"), settings, time_limit=3_600, progress=True)
+    planned, said = len(aimed_runs(settings, (), RUNS, 0)), capsys.readouterr().err
+    assert f" 2 of {RUNS} runs and 0 of {planned} aimed runs, " in said
+    assert f"ended the search after 2 of {RUNS} runs and 3 of {planned} aimed runs." in said
+    assert set(re.findall(r"of (\d+) runs", said)) == {str(RUNS)}
 
 
 @pytest.mark.long
