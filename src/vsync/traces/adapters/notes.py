@@ -30,7 +30,10 @@ _SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s|gap\b))")
 _LOGFMT: Final = re.compile(r'\b(?:msg|message)=("(?:[^"\\]|\\.)*+")')
 _BEFORE_JSON: Final = re.compile(r"(?:\d[\d:.TZ+-]{18,40} )?(?=\{)")
 """Nothing, or the time that `docker logs --timestamps` adds."""
-_JGROUPS_VIEW: Final = re.compile(r"\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*\])")
+_JGROUPS_VIEW: Final = re.compile(
+    r"(?:MergeView::)?\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*?\])(?:, \d+ subgroups: .*)?"
+)
+"""A view as JGroups prints it. That after a merge also lists the views that it replaces."""
 _NUMBER: Final = re.compile(r"[0-9]{1,30}")
 
 

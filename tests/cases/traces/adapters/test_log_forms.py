@@ -25,6 +25,9 @@ APPLICATION_FORMS = {
     "a Java list": each(lambda line: line.replace("0 a b", "0 [a, b]")),
     "a Python list": each(lambda line: line.replace("0 a b", "0 ['a', 'b']")),
     "a view of JGroups": each(lambda line: line.replace("0 a b", "[a|0] (2) [a, b]")),
+    "a view of JGroups after a merge": each(
+        lambda line: line.replace("0 a b", "MergeView::[a|0] (2) [a, b], 2 subgroups: [a|2] (1) [a], [b|2] (1) [b]")
+    ),
     "JSON": each(lambda line: json.dumps({"level": "info", "message": line, "thread": "main"})),
     "logfmt": each(lambda line: f"level=info msg={json.dumps(line)} thread=main"),
     "a level and a bar": each(lambda line: f"{'INFO ' if 'send' in line else 'DEBUG'} | {line}"),
