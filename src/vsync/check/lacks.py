@@ -7,7 +7,7 @@ kinds are detected without that:
 - A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
   has no view at all, they show the process in two views.
 - All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast. That
-  does not follow if both may be in lines that are known to be missing.
+  does not follow if both may be in lines that are known to be missing, or in the missing log of a member.
 
 A minimised trace lacks most events on purpose, so only what its header declares counts.
 """
@@ -215,12 +215,19 @@ def _note_late_starts(
         unsent = (m for span in first for m in span.delivered[:1] if compact.sender[m] == NOBODY)
         senders = {compact.reported_sender[m] for m in unsent}
         are_removed = may_lack_logs(header) and senders.isdisjoint((None, *compact.logs))
-        if senders and not (LATE_STARTS in header.configuration or are_removed or (lacks_member and ends)):
+        is_explained = LATE_STARTS in header.configuration or are_removed or (lacks_member and ends)
+        if senders and not is_explained and not _lack_only_missing_logs(compact, first):
             late += first
     for span in late:
         if 0 not in span.log.gaps:
             span.log.gaps.insert(0, 0)
     return [span.log.name for span in late]
+
+
+def _lack_only_missing_logs(compact: CompactTrace, spans: list[Span]) -> bool:
+    """Says whether each message that these spans deliver has its multicast, or is of a member without a log."""
+    unsent = (m for span in spans for m in span.delivered if compact.sender[m] == NOBODY)
+    return {compact.reported_sender[m] for m in unsent} <= members_without_log(compact)
 
 
 def _from_view_on(views: dict[int, list[Span]], first: int) -> set[int]:

@@ -247,6 +247,20 @@ def test_logs_seem_to_begin_late_whether_or_not_they_are_rotated(is_rotated) -> 
     assert check_file(".", allow=["missing-logs", "gaps"]).holds
 
 
+@pytest.mark.parametrize("is_rotated", [False, True])
+@pytest.mark.parametrize(("sender", "begins_late"), [("p", False), ("q", True)])
+def test_a_message_of_a_member_without_a_log_shows_no_late_start(is_rotated, sender, begins_late) -> None:
+    """The joiner q first delivers a message of p. Only a further one whose sender has a log shows that lines lack."""
+    rotated = {"log": "q", "part": 1, "keeps_all": True}
+    part = {"incomplete": True, "configuration": {"rotated": rotated}} if is_rotated else {}
+    path = Path(trace("q 2:pq a c !b b", "q.jsonl", run="r", marks_end=True, **part))
+    text = path.read_text().replace('"a"', '"a", "sender": "p"').replace('"c"', f'"c", "sender": "{sender}"')
+    path.write_text(text + json.dumps(end_mark()) + "\n")
+    assert not check_file(path).holds
+    assert check_file(path, allow=["missing-logs"]).holds is not begins_late
+    assert check_file(path, allow=["missing-logs", "gaps"]).holds
+
+
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
