@@ -22,6 +22,7 @@ from vsync.learn.course.copies import (
     ARCHIVE_SUFFIX,
     BadSubmission,
     Copier,
+    folders_in,
     is_archive,
     is_copied,
     listing,
@@ -113,8 +114,10 @@ def read_class(folder: Path, kind: Kind, *outputs: Path) -> Roster:
     is_from_canvas = _is_from_canvas(entries)  # the other platforms put a word of their own into each name
     for own in by_student.values():
         platforms = {entry.platform for entry in own}
-        if "" in platforms or (platforms == {CANVAS} and not is_from_canvas and _may_be_of_several(own, kind)):
+        if "" in platforms:
             _add_apart(roster, own)
+        elif platforms == {CANVAS} and not is_from_canvas and _may_be_of_several(own, kind):
+            _add_by_plain_names(roster, own)
         else:
             roster.platforms = sorted({*roster.platforms, *platforms})
             _add_together(roster, own, kind)
@@ -128,7 +131,12 @@ def _entry(path: Path) -> _Entry:
             parts = defaultdict(str, match.groupdict(""))
             student, file = parts["name"] + parts["id"], parts["file"] + parts["suffix"]
             return _Entry(path, student, platform, file, parts["attempt"], parts["upload"])
-    return _Entry(path, path.name if path.is_dir() else path.stem.removesuffix(".tar"))
+    return _Entry(path, _plain_name(path))
+
+
+def _plain_name(path: Path) -> str:
+    """Return the student of an entry that no platform has named."""
+    return path.name if path.is_dir() else path.stem.removesuffix(".tar")
 
 
 def _is_from_canvas(entries: list[_Entry]) -> bool:
@@ -216,6 +224,15 @@ def _add_apart(roster: Roster, entries: Sequence[_Entry]) -> None:
             roster.ignored[entry.path] = "it is no folder, archive or source file"
 
 
+def _add_by_plain_names(roster: Roster, entries: Sequence[_Entry]) -> None:
+    """Give a row to each student among entries whose names only look like those of Canvas."""
+    by_student = defaultdict[str, list[_Entry]](list)
+    for entry in entries:
+        by_student[_plain_name(entry.path)].append(attrs.evolve(entry, student=entry.path.name))
+    for own in by_student.values():
+        _add_apart(roster, own)
+
+
 def unpack_class(archive: Path, target: Path) -> Path:
     """Extract the archive of a whole class, and return its folder. Raises InputError if it cannot be read."""
     copiers = defaultdict[str, Copier](Copier)
@@ -234,6 +251,11 @@ def unpack_class(archive: Path, target: Path) -> Path:
             inner = parts[1:] if is_wrapped and top == {*parts[:1]} else parts
             if inner and not (target / inner[0]).exists():
                 (target / inner[0]).mkdir()
+        for parts in folders_in(archive):
+            inner = parts[1:] if is_wrapped and top == {*parts[:1]} else parts
+            with contextlib.suppress(BadSubmission):
+                if inner:
+                    copiers[inner[0]].make_folder(target.joinpath(*inner))
     except Exception as error:  # each format of compression has errors of its own
         raise InputError(f"{archive} cannot be read ({error}): download it again, or extract it yourself") from None
     return target

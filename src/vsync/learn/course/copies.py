@@ -9,6 +9,7 @@ import stat
 import tarfile
 import zipfile
 from collections.abc import Container, Iterator
+from itertools import takewhile
 from pathlib import Path
 from typing import IO, Final
 
@@ -25,7 +26,7 @@ class BadSubmission(Exception):
 
 
 class Copier:
-    """Copies regular files, within the limits. Links are not followed, since they may point at other students' work."""
+    """Copies files and folders within the limits. Links are not followed: they may point at other students' work."""
 
     def __init__(self) -> None:
         self._files = self._bytes = 0
@@ -37,6 +38,9 @@ class Copier:
             with path.open("rb") as file:
                 self.write(file, target / inner, path.stat().st_mode)
             self.origins[target / inner] = str(origin / inner)
+        for path in _entries(source) if source.is_dir() else ():
+            if path.is_dir():
+                self.make_folder(target / path.relative_to(source))
 
     def extract(self, source: Path, target: Path, origin: str, keep: Container[Path] = ()) -> None:
         for parts, file, mode in members(source):
@@ -44,6 +48,15 @@ class Copier:
             if path not in keep:
                 self.write(file, path, mode)
                 self.origins[path] = f"{'/'.join(parts)} in {origin}"
+        for parts in folders_in(source):
+            self.make_folder(target.joinpath(*parts))
+
+    def make_folder(self, path: Path) -> None:
+        """Make a folder that none of the files has needed. A build may write into it. It counts as a file."""
+        with contextlib.suppress(FileExistsError, NotADirectoryError):  # it is there, or a file has taken its place
+            self._refuse_excess()
+            path.mkdir(parents=True)
+            self._files += 1
 
     def write(self, file: IO[bytes], path: Path, mode: int) -> None:
         """Write a file. Of its original `mode`, only the permissions to execute it are kept."""
@@ -53,6 +66,9 @@ class Copier:
             while self._files <= FILES_MAX and self._bytes <= BYTES_MAX and (data := file.read(1 << 20)):
                 self._bytes += copy.write(data)
         path.chmod(path.stat().st_mode | mode & 0o111)
+        self._refuse_excess()
+
+    def _refuse_excess(self) -> None:
         if self._files > FILES_MAX or self._bytes > BYTES_MAX:
             limits = f"{FILES_MAX:,} files or {BYTES_MAX >> 20} MiB"
             raise BadSubmission(f"the submission has more than {limits}: leave out what a build can make")
@@ -75,9 +91,15 @@ def readable(text: str) -> str:
 
 def regular_files(folder: Path) -> Iterator[Path]:
     """Yield the files that a copy of this folder would have."""
+    return (path for path in _entries(folder) if not path.is_dir())
+
+
+def _entries(folder: Path) -> Iterator[Path]:
+    """Yield the files and folders that a copy of this folder would have."""
     for entry in sorted(os.scandir(folder), key=lambda entry: entry.name):
         if is_copied(entry.name) and entry.is_dir(follow_symlinks=False):
-            yield from regular_files(Path(entry.path))
+            yield Path(entry.path)
+            yield from _entries(Path(entry.path))
         elif is_copied(entry.name) and entry.is_file(follow_symlinks=False):
             yield Path(entry.path)
 
@@ -91,11 +113,24 @@ def members(archive: Path) -> Iterator[tuple[list[str], IO[bytes], int]]:
 
 def listing(archive: Path) -> list[list[str]]:
     """Return the parts of all paths in an archive, with its folders, its links and what a copy leaves out."""
+    return [*map(_parts, _names(archive))]
+
+
+def folders_in(archive: Path) -> Iterator[list[str]]:
+    """Yield the folders that a copy of this archive would have, also those whose whole content it leaves out."""
+    for name in _names(archive):
+        parts = _parts(name) if name.endswith(("/", "\\")) else _parts(name)[:-1]
+        if copied := [*takewhile(is_copied, parts)]:
+            yield copied
+
+
+def _names(archive: Path) -> list[str]:
+    """Return all paths in an archive. That of a folder ends with a slash."""
     if archive.suffix.lower() == ".zip":
         with zipfile.ZipFile(archive) as zipped:
-            return [_parts(_zip_name(member)) for member in zipped.infolist()]
+            return [*map(_zip_name, zipped.infolist())]
     with tarfile.open(archive) as tarred:
-        return [_parts(member.name) for member in tarred]
+        return [f"{member.name}/" if member.isdir() else member.name for member in tarred]
 
 
 def _parts(name: str) -> list[str]:

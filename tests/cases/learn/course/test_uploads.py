@@ -37,6 +37,31 @@ def test_an_installed_library_is_copied_but_not_graded(file):
     assert Path("copy", file).is_file()
 
 
+@pytest.mark.parametrize("form", ["folder", "zip", "tar", "class zip", "class tar"])
+def test_the_copy_has_the_folders_that_a_build_may_write_into(form):
+    """Those are the empty ones, and those with only what a copy leaves out. A link to a folder is still left out."""
+    write("class/bo.py", "class/ada/node.py", "class/ada/kept/.gitkeep", "class/ada/.git/x/y", "class/ada/src/target/x")
+    Path("class/ada/bin/deep").mkdir(parents=True)
+    submission = Path("class/ada")
+    if "zip" not in form:  # which would store the folder in place of the link
+        Path("class/ada/link").symlink_to("bin")
+    if form.startswith("class"):
+        submission = unpack_class(Path(shutil.make_archive("all", form[-3:], ".", "class")), Path("opened")) / "ada"
+    elif form != "folder":
+        submission = Path(shutil.make_archive("ada", form, submission))
+    unpack(submission, Path("copy"), NODE)
+    copied = {path.relative_to("copy").as_posix() for path in Path("copy").rglob("*")}
+    assert copied == {"node.py", "kept", "src", "bin", "bin/deep"}
+
+
+def test_a_student_without_a_program_has_a_row_if_the_names_only_look_like_those_of_canvas():
+    """As with plain names, a file beside a program of the same name is no further student."""
+    write("class/hw_1_01_ada.py", "class/hw_1_01_ada.pdf", "class/hw_1_02_bo.py", "class/hw_1_03_cy.7z")
+    roster = read_class(Path("class"), NODE)
+    assert [*roster.submissions] == ["hw_1_01_ada.py", "hw_1_02_bo.py", "hw_1_03_cy.7z"]
+    assert [path.name for path in roster.ignored] == ["hw_1_01_ada.pdf"]
+
+
 def test_of_several_archives_the_one_with_a_program_is_opened():
     write("code/node.py", "report/answers.pdf", "report/plot.txt")
     for name in ("code", "report"):
