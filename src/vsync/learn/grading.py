@@ -25,6 +25,7 @@ from vsync.learn.frames import frame_of
 from vsync.learn.lesson import Lab, lessons_in
 from vsync.learn.loop_limit import EndlessLoop, limited_function
 from vsync.learn.mistakes import planted, protocol, right
+from vsync.learn.pictures import explanations_of
 from vsync.learn.run import SENDS, LessonRun, Setting
 from vsync.learn.schedules import play, played, random_run, shrunk, violated_in
 from vsync.sim.mutants.planting import Patch
@@ -43,7 +44,10 @@ class _Printed(io.StringIO):
 
 
 def graded(name: str, code: str) -> dict[str, Any]:
-    """A ``verdict``, a ``sentence``, the ``frame`` of a failing run, and what the code has ``printed``."""
+    """A ``verdict``, a ``sentence``, the ``frame`` of a failing run, and what the code has ``printed``.
+
+    The ``argument`` says why that run is wrong. Unlike the one in the frame, it cites the events by their lines.
+    """
     if name not in EXERCISES:
         raise InputError(f"unknown exercise {name!r}: choose from {', '.join(EXERCISES)}")
     exercise = EXERCISES[name]
@@ -54,7 +58,7 @@ def graded(name: str, code: str) -> dict[str, Any]:
             lines = [each.lineno for each in traceback.extract_tb(error.__traceback__) if each.filename == FILE]
             where = f"Line {lines[-1]}: " if lines else ""
             result = {"verdict": "not judged", "sentence": f"{where}{type(error).__name__}: {error}"}
-    return {"frame": None, "printed": printed.getvalue()} | result
+    return {"frame": None, "argument": [], "printed": printed.getvalue()} | result
 
 
 def winning_run(lab: Lab) -> LessonRun | None:
@@ -79,7 +83,7 @@ def _grade(exercise: Exercise, function: Function) -> dict[str, Any]:
         free = attrs.evolve(setting, sends=Setting().sends)
         wrong, run = _try_schedule(exercise, function, free, mutant, small, recording=True)
         wrong += f" It misses {' and '.join(missed)}." if len(missed) > exercise.may_miss else ""
-        return {"verdict": "violated", "sentence": wrong, "frame": frame_of(run)}
+        return {"verdict": "violated", "sentence": wrong, "frame": frame_of(run), "argument": _argument(run)}
     if exercise.find_waste:
         written, find_waste = exercise.find_waste
         _, run = _try_schedule(exercise, function, exercise.setting, right, written.split(", "), recording=True)
@@ -87,6 +91,12 @@ def _grade(exercise: Exercise, function: Function) -> dict[str, Any]:
             return {"verdict": "violated", "sentence": f"It keeps all guarantees, but {waste}.", "frame": frame_of(run)}
     but = f", except that of the mutant {missed[0]}" if missed else ""
     return {"verdict": "holds", "sentence": f"It is right in all {runs:,} runs{but}."}
+
+
+def _argument(run: LessonRun) -> list[str]:
+    """Return the sentences on the first guarantee that a run violates, if any."""
+    found = explanations_of(run)
+    return [f"{step}." for step in (*found[0].because, f"However, {found[0].however}")] if found else []
 
 
 def _renamed(schedule: list[str]) -> list[str]:

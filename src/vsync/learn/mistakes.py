@@ -22,7 +22,7 @@ from vsync.protocols.site_views import agreement
 from vsync.sim.environment import moves
 from vsync.sim.environment.application import Blocks
 from vsync.sim.environment.processes import Processes
-from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
+from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
 from vsync.sim.mutants.planting import MUTANTS, Patch, Planting
 from vsync.types import Address, Group, MessageId, View
 
@@ -203,6 +203,14 @@ _OWN = (
     installs_at_once,
     takes_the_state_too_early,
 )
+
+
+def listed_mistakes() -> dict[str, list[str]]:
+    """Return the names of the broken protocols by their modules, beginning with those that are made for lessons."""
+    listed = {__name__: [patch.__name__ for patch in _OWN if patch is not right]}
+    for module in (cbcast_lists, abcast, gbcast, flush, site_views, groups, state_transfer):
+        listed[module.__name__] = [name for name, each in MUTANTS.items() if each.patch.__module__ == module.__name__]
+    return listed
 
 
 def protocol(name: str) -> Patch:

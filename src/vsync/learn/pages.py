@@ -111,6 +111,14 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
     return steps
 
 
+def answers_of(lesson: Lesson) -> Iterator[tuple[Section, list[str]]]:
+    """Yield each step that has a question, with the right choices. ``steps_of`` must have accepted the lesson."""
+    for section, setting, name, _, after in _walk(lesson):
+        if "ask" in section.keys:
+            answer = answer_to(section.text("fact"), written_run(setting, name, after)[0])
+            yield section, [choice for choice in section.items("choices") if choice in answer]
+
+
 def setting_of_any_moves(lesson: Lesson, step: Section) -> Setting:
     """The setting in which a run opens that was saved when this step had another task."""
     one_order = "lab" in step.keys and lesson.lab.setting.one_order

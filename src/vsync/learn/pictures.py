@@ -52,8 +52,7 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
     The writes among the `coming` moves are drawn on their way to the disk, since a question is about to ask of them.
     """
     record, mechanism = record_of(run), mechanism_of(run)
-    found = explanations(record_of(run, as_checked=True), run.checker.result()) if run.violations else ()
-    found = tuple(map(citing_events, plain_explanations(found)))
+    found = tuple(map(citing_events, explanations_of(run)))
     marked = [event.line for event in found[0].events] if found else []
     stops = {line for line, details in mechanism.details.items() if details == (EXCLUDED,)}
     events = [
@@ -64,6 +63,12 @@ def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[E
     if writes := [move.split() for move in coming if " writes " in move]:
         mechanism = run.disk.awaiting([(who, text, run.token_of(who)) for who, _, text in writes], mechanism)
     return Model(record, events, marked=marked, mechanism=mechanism), found
+
+
+def explanations_of(run: LessonRun) -> Sequence[Explanation]:
+    """Return why a run is wrong, if it is. The sentences cite its events by their lines."""
+    found = explanations(record_of(run, as_checked=True), run.checker.result()) if run.violations else ()
+    return tuple(plain_explanations(found))
 
 
 def citing_events(found: Explanation) -> Explanation:
@@ -205,7 +210,7 @@ def _links_together(entries: list[Entry]) -> list[Entry]:
 def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
     """Yield the lines of events with what lets them happen: an ABCAST's number, each `Ready`, or an exclusion."""
     assert run.narrator is not None
-    numbers, shows, arrived = run.narrator.numbers, run.setting.shows, set[tuple[str, str, str]]()
+    narrator, shows, arrived = run.narrator, run.setting.shows, set[tuple[str, str, str]]()
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}
     for step in run.narrator.mechanism.entries:
         if isinstance(step, Packet) and step.fate == "arrived":
@@ -213,7 +218,12 @@ def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
         if not isinstance(step, int):
             continue
         match run.events[step - FIRST_LINE]:
-            case {"event": "deliver", "message": message} if message in numbers and "packets" in shows:
+            case {"event": "deliver", "message": message, "process": who} if "packets" in shows:
+                # A number may have died with its sender, and then explains nothing at the survivors.
+                unknown = {name for site, name in narrator.without_number if site == who.rstrip(digits)}
+                numbers = {name: number for name, number in narrator.numbers.items() if name not in unknown}
+                if message not in numbers:
+                    continue
                 tied = sorted({senders[other] for other in senders if numbers.get(other) == numbers[message]})
                 tie = [f"tie: {' before '.join(tied)}"] if tied[1:] and senders[message] == tied[0] else []
                 yield step, (f"number {numbers[message]}", *tie)

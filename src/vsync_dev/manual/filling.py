@@ -25,6 +25,7 @@ PARTS: Final = {
     "guarantees": "vsync_dev.manual.reference:guarantees",
     "liveness": "vsync_dev.manual.reference:liveness",
     "metrics": "vsync_dev.manual.reference:metrics",
+    "mistakes": "vsync_dev.manual.reference:mistakes",
     "settings": "vsync_dev.manual.reference:settings",
     "table-1": "vsync_dev.manual.paper:table_1",
     "unspecified": "vsync_dev.manual.evidence:unspecified",

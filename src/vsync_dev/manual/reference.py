@@ -1,4 +1,4 @@
-"""The generated parts that list what a node has: settings, metrics and guarantees."""
+"""The generated parts that list what a node has: settings, metrics and guarantees; and the lessons' mistakes."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import msgspec
 
 from vsync import Settings
 from vsync.check.guarantees.properties import GUARANTEES
+from vsync.learn.mistakes import listed_mistakes, mistake_in
 from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS, LABELLED_GAUGES
 from vsync.testing.campaign.progress import PROGRESS
 from vsync_dev.manual.markdown import first_paragraph, table
@@ -46,6 +47,18 @@ def guarantees() -> str:
         (
             (name, first_paragraph(each.__doc__), ", ".join(each.needs), each.unexercised)
             for name, each in GUARANTEES.items()
+        ),
+    )
+
+
+def mistakes() -> str:
+    """The broken protocols that a lesson can name, from their docstrings."""
+    return table(
+        ["Name", "Module", "Mistake"],
+        (
+            (f"`{name}`", module.rpartition(".")[2], first_paragraph(mistake_in(name)))
+            for module, names in listed_mistakes().items()
+            for name in names
         ),
     )
 

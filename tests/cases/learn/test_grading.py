@@ -1,5 +1,6 @@
 """The grading of exercises accepts the solutions, and finds typical mistakes."""
 
+import re
 from pathlib import Path
 
 import attrs
@@ -65,6 +66,15 @@ def test_an_exercise_as_a_file(vsync, monkeypatch):
     Path("fifo.py").write_text("import time; time.sleep(60)")
     assert vsync("learn", "exercise", "fifo") == 2
     assert "endless loop" in vsync.out
+
+
+def test_the_argument_of_a_grade_cites_the_lines_that_are_printed(vsync):
+    """The page has a shorter list, with numbers of its own."""
+    assert [vsync("learn", "exercise", "causal") for _ in range(2)] == [0, 1]
+    listed = dict(re.findall(r"^  line +(\d+)  (.*)$", vsync.out, re.MULTILINE))
+    cited = re.findall(r"(\w+ delivers m\d) \(line (\d+)\)", " ".join(vsync.out.split()))
+    assert cited
+    assert [what for what, line in cited if not listed[line].startswith(what)] == []
 
 
 def test_a_missing_solution_is_an_error(vsync):

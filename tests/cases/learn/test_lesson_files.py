@@ -6,7 +6,9 @@ from xml.etree import ElementTree
 import pytest
 
 from vsync.learn.lesson import LESSONS, Lesson
-from vsync.learn.pages import steps_of
+from vsync.learn.pages import steps_of, written_run
+from vsync.learn.pictures import mechanism_of
+from vsync.learn.run import FIRST_LINE, Setting
 
 
 @pytest.fixture(autouse=True)
@@ -38,6 +40,23 @@ def test_a_teacher_copies_and_changes_the_lessons(vsync):
     assert len([*map(ElementTree.parse, Path("slides").iterdir())]) > 3
     assert vsync("learn", "--export", "other", "--pyodide", "course") == 2
     assert not Path("other").exists()
+
+
+def test_the_check_prints_the_answers(vsync):
+    """So an author sees that A, which has crashed, is right too."""
+    question = "> ask: Who delivers it?\n> choices: C, B, A\n> fact: who delivers x\n> why: So.\n"
+    Path("lesson.md").write_text(f"# Title\n## Step\n> do: A multicasts x, arrive A>B, crash A\n{question}")
+    assert vsync("learn", "--lessons", ".", "--check") == 0
+    assert "Who delivers it? Answer: B, A." in vsync.out
+
+
+@pytest.mark.parametrize(("lost", "explained"), [("lose B>A, lose B>C", "B"), ("lose B>C", "ABC")])
+def test_a_final_number_explains_a_delivery_only_where_it_is_known(lost, explained):
+    """If one survivor has the number, the flush brings it to the other."""
+    moves = f"B abcasts x, arrive B>A, arrive B>C, arrive A>B, arrive C>B, crash B, {lost}, settle"
+    run, _ = written_run(Setting(shows=("packets",)), "right", [("", move) for move in moves.split(", ")])
+    lines = [line for line, details in mechanism_of(run).details.items() if details == ("number 2",)]
+    assert "".join(sorted(run.events[line - FIRST_LINE]["process"] for line in lines)) == explained
 
 
 def test_stars_in_code_make_nothing_bold():

@@ -24,7 +24,7 @@ from vsync.learn.checking import faults_of
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.export import exported, is_export
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
-from vsync.learn.pages import slides_of, steps_of
+from vsync.learn.pages import answers_of, slides_of, steps_of
 from vsync.learn.rules import RECORDED
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.locate import docs_directory
@@ -144,6 +144,9 @@ def _check(lessons: Sequence[Lesson], terminal: Terminal) -> Outcome:
         if lesson.has_lab and not faults:
             summary = f"{lesson.lab.mutant} violates {lesson.lab.guarantee}; the correct protocol does not"
         terminal.show(Text(f"{lesson.folder.name}: {summary}", style="red" if faults else "green"))
+        for section, answer in answers_of(lesson):
+            choices = ", ".join(answer) or "none of them"
+            terminal.show(Hanging("  - ", Text(f"{section.text('ask')} Answer: {choices}.")))
     return Outcome(exit=Exit.VIOLATED if any(found.values()) else Exit.HOLDS, fields={"lessons": found})
 
 
@@ -161,14 +164,11 @@ def _exercise(name: str | None, given: Path | None, terminal: Terminal) -> Outco
         raise InputError(f"{file}: no such file. Leave the name out, and {name}.py is written for you to fill in")
     code = "".join(line for _, line in lines_of(str(file)))
     grade = json.loads(grade_in_subprocess(json.dumps({"do": "grade", "exercise": name, "code": code})))
-    frame = grade["frame"] or {"moves": [], "violations": []}
+    frame = grade["frame"] or {"moves": []}
     exit = next(each for each in Exit if each.verdict == grade["verdict"])
     terminal.show(Text(f"{grade['printed']}{file}: {exit.label}. {grade['sentence']}"))
     if frame["moves"]:
         terminal.show(Text(f"A short run that shows it: {'; '.join(frame['moves_in_words'])}."))
         terminal.show(*(Text(f"  line {line:2}  {event}") for line, event in enumerate(frame["events"], start=2)))
-    for found in frame["violations"][:1]:
-        terminal.show(
-            *(Hanging("  - ", Text(f"{step}.")) for step in (*found["because"], f"However, {found['however']}"))
-        )
+        terminal.show(*(Hanging("  - ", Text(sentence)) for sentence in grade["argument"]))
     return Outcome(exit=exit, fields={"sentence": grade["sentence"], "moves": frame["moves"]})

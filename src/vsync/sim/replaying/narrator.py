@@ -53,6 +53,8 @@ class Narrator:
         self._sent: list[Packet] = []
         self.numbers: dict[str, int] = {}
         """The final number of each ABCAST that has one, by its name."""
+        self.without_number: set[tuple[str, str]] = set()
+        """The names of each site and message such that the site has delivered the message without a final number."""
         self.move_began = 0
         """The index of the first entry of the current move."""
         world.network = _WatchedNetwork(self)
@@ -94,6 +96,10 @@ class Narrator:
                 how = f"max({','.join(map(str, numbers))})=" if final == max(numbers, default=0) else ""
                 self._note_number(self._name_of(line["site"]), message, f"{how}{final}")
                 self.numbers[message] = final
+            case "Abcast!DeliverInOrder" | "Gbcast!DeliverRest" if message := self._texts.get(arguments["m"]):
+                named = (each["number"] for each in variables["context"] if each["id"] == arguments["m"])
+                if variables["received"].get(arguments["m"]) == 0 and not any(named):
+                    self.without_number.add((self._name_of(line["site"]), message))
 
     def move_ended(self) -> list[Packet]:
         """End a step: note the state of each site, and which messages begin to wait. Return what it has sent."""
