@@ -22,24 +22,6 @@ from vsync.testing.journals import JournalReplay
 ARCHIVE = DATA / "0.9.0/switches/programs-0.9.0.tar.xz"
 
 
-async def saves_through_a_cancelled_task(node):
-    class State:
-        async def save(self):
-            (writer := asyncio.create_task(asyncio.sleep(60))).cancel()
-            await writer
-
-        def load(self, data):
-            pass
-
-    await asyncio.sleep(node.number - 1)
-    try:
-        async with asyncio.timeout(2), node.join("cars", state=State()) as group:
-            async for _ in group:
-                pass
-    except Exception as error:
-        return type(error).__name__
-
-
 async def starts_a_task_at_a_signal(node):
     service = tools.Service(node, "s")
     service.on_signal("reload", lambda: asyncio.create_task(asyncio.sleep(0)))
@@ -104,12 +86,6 @@ async def asserts_in_a_plain_entry(node):
 
 #: For each program: its old step, the options of its simulation, and the results at node 1 with 0.9.0 and today.
 CASES = {
-    saves_through_a_cancelled_task: (
-        "STRAY_CANCELLATION_OF_A_SAVE_IS_IGNORED",
-        {"nodes": 2},
-        "TimeoutError",
-        "StrayCancellation",
-    ),
     starts_a_task_at_a_signal: ("SIGNAL_REPLIES_WITH_ITS_RESULT", {"nodes": 1}, ["reload", "async"], []),
     backs_up_as_the_leader: (
         "DEADLINE_OF_A_PERMIT_RELEASES_THOSE_INSIDE",

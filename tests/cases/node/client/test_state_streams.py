@@ -124,8 +124,8 @@ async def test_save_and_load_may_be_async(live: Live):
 
 @pytest.mark.parametrize("error", [OSError, asyncio.CancelledError])
 @pytest.mark.parametrize("streams", [False, True])
-def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
-    """The donor catches the error, and reads on."""
+def test_a_joiner_asks_again_when_a_save_has_failed(error, streams, caplog):
+    """The donor catches the error, and reads on. A stray cancellation is not raised there, but logged."""
     errors = [error()]
 
     class Failing(Log):
@@ -150,6 +150,7 @@ def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
 
     assert simulate(main, nodes=2, seconds=5).results[2] == [bytes(2 * PIECE_BYTES) if streams else 1]
     assert not errors
+    assert caplog.text.count("save raised CancelledError") == (error is asyncio.CancelledError)
 
 
 @cluster_test(worlds=BOTH, unread_seconds_max=3)
