@@ -111,7 +111,8 @@ def test_the_cleanup_of_an_action_does_not_keep_its_member(cleanup: str, logged:
                 with contextlib.suppress(vsync.Refused, tools.CallFailed):
                     await (flags.delete("busy") if cleanup == "calls" else asyncio.sleep(3 * (cleanup == "is slow")))
                 cleaned.append(node.number)
-                assert cleanup != "raises"
+                if cleanup == "raises":
+                    raise OSError("the cleanup has failed")
 
         service = Service(node, "jobs")
         flags, scheduler = tools.Map(service, "flags"), tools.Scheduler(tools.Clock(service), "jobs", action)
