@@ -116,12 +116,20 @@ class State(Protocol):
         ...
 
 
+ON_CALL_ERROR = ContextVar[Callable[[VsyncError], object]]("on call error", default=lambda error: None)
+"""In a simulation, gets each new ``Refused`` and ``Excluded``. After a crash, one may replace a failed assertion."""
+
+
 class Refused(VsyncError):
     """A call was invalid or not allowed, and has not taken effect. The message says why.
 
     A refused join may have been a member briefly, so the others may have seen views with it. After ``StateLost``, its
     state object may be partly loaded.
     """
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*args)
+        ON_CALL_ERROR.get()(self)
 
 
 class StateLost(Refused):
@@ -148,11 +156,7 @@ class Excluded(VsyncError):
 
     def __init__(self, *args: object) -> None:
         super().__init__(*args)
-        ON_EXCLUDED.get()(self)
-
-
-ON_EXCLUDED = ContextVar[Callable[[Excluded], object]]("on excluded", default=lambda error: None)
-"""Gets each new ``Excluded`` of a simulated process. After a crash, one may replace a failed assertion."""
+        ON_CALL_ERROR.get()(self)
 
 
 class StateIncomplete(StateLost, Excluded):

@@ -11,7 +11,7 @@ has a handler for it, in its task; or, if that is awaited, where the task that h
 
 The source cannot tell what a context manager catches. But a kill lets an exception finish leaving its ``async with``
 blocks, and that shows it: the task continues without the assertion. The kill itself can get rid of one in only two
-ways, by a cancellation or by the ``Excluded`` of a cleanup that calls the dead node. After either, it still counts.
+ways, by a cancellation or by the error of a cleanup that calls the dead node. After either, it still counts.
 """
 
 from __future__ import annotations
@@ -105,12 +105,12 @@ class _Unwinding:
 
     error: BaseException
     task: asyncio.Task[Any]
-    exclusions: list[tuple[BaseException, TracebackType | None]] = Factory(list)  # each with its traceback by then
+    call_errors: list[tuple[BaseException, TracebackType | None]] = Factory(list)  # each with its traceback then
 
     @property
-    def was_replaced_by_exclusion(self) -> bool:
-        """A cleanup may swallow its ``Excluded``. The assertion then travels on, and gets another traceback."""
-        latest = [each for each, traceback in self.exclusions if traceback is self.error.__traceback__]
+    def was_replaced_by_call(self) -> bool:
+        """A cleanup may swallow the error of its call. The assertion then travels on, and gets another traceback."""
+        latest = [each for each, traceback in self.call_errors if traceback is self.error.__traceback__]
         return any(_has_replaced(each, self.error) for each in latest)
 
 
@@ -177,10 +177,10 @@ class Assertions:
         leaving = filter(is_failed_assertion, errors_leaving_blocks(task))
         self._unwinding += [_Unwinding(each, task) for each in leaving if id(each) not in lost_before]
 
-    def excluded(self, error: BaseException) -> None:
-        """Note an ``Excluded`` that is about to be raised."""
+    def call_fails(self, error: BaseException) -> None:
+        """Note the error of a call, which is about to be raised."""
         for each in self._unwinding:
-            each.exclusions.append((error, each.error.__traceback__))
+            each.call_errors.append((error, each.error.__traceback__))
 
     def continues(self, task: asyncio.Task[Any] | None, handled: BaseException | None) -> None:
         """Note that a task waits or ends with this exception. An assertion that has gone by then was caught."""
@@ -188,7 +188,7 @@ class Assertions:
             if handled is not None and _includes(handled, each.error):
                 continue
             self._unwinding.remove(each)
-            if not _has_replaced(handled, each.error) and not each.was_replaced_by_exclusion:
+            if not _has_replaced(handled, each.error) and not each.was_replaced_by_call:
                 self._caught(each.error, each.task)
 
     def lost_by_tool(self, error: BaseException, process: Process | None) -> None:

@@ -7,7 +7,7 @@ import warnings
 import msgspec
 import pytest
 
-from vsync import Excluded, tools
+from vsync import Excluded, Refused, tools
 from vsync.testing import replay, search, simulate
 
 IGNORED = "an assertion failed, but the program only took it as a value"
@@ -187,7 +187,7 @@ class Catching:
 
 @contextlib.contextmanager
 def retrying():
-    with contextlib.suppress(Excluded):
+    with contextlib.suppress(Excluded, Refused):
         yield
 
 
@@ -202,6 +202,14 @@ async def calls_the_dead_node(node) -> None:
         await leaves_a_group(node)
     finally:
         await node.lookup("g")
+
+
+async def sends_to_a_lost_group(node) -> None:
+    async with node.join("h") as group:
+        try:
+            await leaves_a_group(node)
+        finally:
+            await group.abcast("over")
 
 
 async def cleans_up_slowly(node) -> None:
@@ -243,6 +251,7 @@ async def crash_while_it_leaves(cluster) -> None:
         (Catching, leaves_a_group, 100, False),
         (retrying, leaves_a_group, 100, True),
         (retrying, calls_the_dead_node, 100, True),
+        (retrying, sends_to_a_lost_group, 100, True),
         (retrying, cleans_up_slowly, 100, True),
     ],
 )
