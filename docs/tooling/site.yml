@@ -135,6 +135,8 @@ nav:
   - Start:
       - index.md
       - start/model-checking.md
+      - start/validate-a-run.md
+      - start/stateful-test.md
       - start/conform.md
       - start/check-a-log.md
       - start/replay.md

@@ -33,8 +33,6 @@ def with_markers(example: Example) -> object:
     markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
-    if "VSYNC_STEPS" in code:  # the gate has test_real_steps and test_check_spec for this
-        markers.append(pytest.mark.long)
     if "go build" in code:
         markers.append(pytest.mark.go)
     if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):
@@ -79,7 +77,7 @@ def test_no_tutorial_hides_who_does_what() -> None:
     for block in (block for page in TUTORIALS for block in page.blocks):
         assert "numbers vary" not in block.directives
         for masked in re.finditer(block.directives.get("varies", "$^"), block.text):
-            assert re.fullmatch(r"[\d,. ]+(s|steps|│)|(line|input) \d+", masked[0])
+            assert re.fullmatch(r"[\d,. ]+(s|steps|│)|(line |input |jsonl:)\d+", masked[0])
 
 
 def test_the_replay_tutorial_blames_the_node_and_the_lines_that_its_output_shows() -> None:

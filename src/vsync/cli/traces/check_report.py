@@ -48,8 +48,8 @@ STATUS_STYLES = {Status.HELD: "green", Status.VIOLATED: "bold red", Status.FOLLO
 
 def report_one(each: FileResult, columns: int, covered: Sequence[Text] = ()) -> Iterator[RenderableType]:
     """Yield the summary for a single file. `covered` says what TLC has checked."""
-    head: list[RenderableType] = [Text.assemble(f"{each.file}: ", (each.headline, STYLES[each.exit])), *_notes(each)]
-    head += [*_rejected_step(each), *covered]
+    head: list[RenderableType] = [Text.assemble(f"{each.file}: ", (each.headline, STYLES[each.exit]))]
+    head += [*_rejected_step(each), *_notes(each), *covered]
     yield from head
     if each.check_result is None:
         return
