@@ -21,7 +21,7 @@ from hypothesis.stateful import rule
 from vsync.messages import Data, Flush, Ready
 from vsync.types import Address
 from vsync_dev.machines.multicast_steps.flush_rules import Limits
-from vsync_dev.machines.multicast_steps.run import Run
+from vsync_dev.machines.multicast_steps.run import Run, calls
 from vsync_dev.machines.state_machine import Search
 
 T = TypeVar("T")
@@ -41,7 +41,7 @@ class Beat(NamedTuple):
 class Slow(NamedTuple):
     """The channels in which packets wait. That from a member to itself carries its news of views."""
 
-    which: str  # as before; none; those from a member; those to it; or some, by the masks
+    which: str  # as before; none; one; those from a member; those to it; or some, by the masks
     who: int
     mask: int
     other_mask: int
@@ -58,7 +58,7 @@ class Traffic(NamedTuple):
 CHOICE = st.integers(0, 59)  # each count up to 6 divides the number of choices
 MASK = st.integers(0, 2**MEMBERS_MAX - 1)
 _PAIRS = st.integers(0, 2 ** (MEMBERS_MAX**2) - 1)
-_WHICH = ("as before", "as before", "none", "some", "some", "some", "from", "from", "to")
+_WHICH = ("as before", "as before", "none", "one", "one", "one", "some", "some", "from", "to")
 _THEN = (
     "nothing", "pass on", "pass on", "one channel", "one round", "rounds", "rounds", "rounds and timers",
     "rounds and timers",
@@ -93,7 +93,7 @@ class AgreedViews(Search):
         self.slow: set[tuple[Address, Address]] = set()
         self.slow_packets: tuple[type, ...] = (object,)
         # The choices for `slow_packets`. If only one phase of a protocol is slow, members get far into the next one.
-        self.delayed: list[tuple[type, ...]] = [(object,), (Data,), (Ready,), (Flush,), (Ready,), (object,)]
+        self.delayed: list[tuple[type, ...]] = [(object,), (Data,), (Flush,), (Ready,), (Ready,), (Ready,)]
         self.next_sender: Address | None = None
 
     def begin(self, run: Run, kinds: Sequence[str] = ("cbcast",)) -> None:
@@ -106,7 +106,7 @@ class AgreedViews(Search):
 
     def explain(self, error: Exception) -> None:
         error.add_note(f"The last inputs of {self.run.protocol.__name__}, with {self.run.shared.limits}:")
-        error.add_note(self.run.last_inputs(8))
+        error.add_note(calls(self.run.inputs[-8:]))
 
     # -- Rules ----------------------------------------------------------------------------------
 
@@ -123,21 +123,26 @@ class AgreedViews(Search):
         self.work(traffic)
 
     @rule(
-        victims=st.lists(CHOICE, min_size=1, max_size=2),
+        victims=st.lists(st.none() | CHOICE, min_size=1, max_size=2),
         kept=st.integers(0, 2),
         lossy=MASK,
         is_noticed=st.booleans(),
         traffic=TRAFFIC,
     )
-    def crash(self, victims: list[int], kept: int, lossy: int, is_noticed: bool, traffic: Traffic) -> None:
-        """Members crash. Their slow channels, and some others, lose packets.  Spec: Flush!Crash, Flush!Lose."""
-        for who in victims:
+    def crash(self, victims: list[int | None], kept: int, lossy: int, is_noticed: bool, traffic: Traffic) -> None:
+        """Members crash; None stands for the latest sender.  Spec: Flush!Crash, Flush!Lose.
+
+        Their slow channels lose all packets, and some others keep only the first ones.
+        """
+        for turn, who in enumerate(victims):
             if len(stayers := self.run.stayers()) > 1:
-                p = pick(stayers, who)
+                senders = [id.sender for id in self.run.shared.multicasts if id.sender in stayers]
+                p = senders[-1] if who is None and senders else pick(stayers, who or 0)
                 self.run.crash(p)
-                for q in stayers:
-                    if (p, q) in self.slow or q in masked(stayers, lossy):
-                        self.run.lose(p, q, kept if q in masked(stayers, lossy) else 0)
+                for q in masked(stayers, lossy >> turn):
+                    self.run.lose(p, q, kept)
+                for q in [q for q in stayers if (p, q) in self.slow]:
+                    self.run.lose(p, q, 0)
         if is_noticed or len(self.run.stayers()) < 3:
             self.agree([])
         self.work(traffic)
@@ -180,9 +185,10 @@ class AgreedViews(Search):
         pairs = [(q, r) for q in members for r in members]
         self.slow = {
             "none": set(),
+            "one": {pick([(q, r) for q, r in pairs if q != r] or pairs, slow.mask)},
             "some": set(masked(pairs, slow.mask & slow.other_mask)),
             "from": {(p, q) for q in masked(members, slow.mask | slow.other_mask) if q != p},
-            "to": {(q, p) for q in masked(members, slow.mask | slow.other_mask)},
+            "to": {(q, p) for q in masked(members, slow.mask)},
         }[slow.which]
 
     def may_arrive(self, q: Address, p: Address) -> bool:

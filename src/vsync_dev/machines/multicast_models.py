@@ -27,7 +27,7 @@ class FlushSearch(AgreedViews):
     protocols = ("Flush",)
     steps = 8
     runs = 120
-    runs_in_verify = 60
+    runs_in_verify = 50
     long_runs = 480
     are_timers_quick = True  # its timers are the actions of the flush
 
@@ -53,7 +53,7 @@ class CbcastSearch(CallsFlush):
     protocols = ("Cbcast",)
     steps = 8
     runs = 80
-    runs_in_verify = 35
+    runs_in_verify = 30
     long_runs = 320
 
     @initialize(founders=FOUNDERS)
@@ -82,9 +82,9 @@ class OrderingSearch(CallsFlush):
 
     protocols: ClassVar[tuple[str, ...]] = ("CbcastLists", "Abcast", "Gbcast")
     steps = 8
-    runs = 350
-    runs_in_verify = 160
-    long_runs = 1400
+    runs = 250
+    runs_in_verify = 100
+    long_runs = 1000
 
     #: The class of the members, and the kinds of multicast in a run. Each class replaces some methods of the one below,
     #: so the lower ones run alone too. `IndexedMulticast` is what sites run.

@@ -10,6 +10,7 @@ from typing import Final
 from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
 from vsync_dev.machines.link_search import LinkSearch
 from vsync_dev.machines.multicast_models import CbcastSearch, FlushSearch, OrderingSearch
+from vsync_dev.machines.multicast_steps.one_member import OneMemberSearch
 from vsync_dev.machines.peers.detector_search import DetectorSearch
 from vsync_dev.machines.peers.heartbeats_search import HeartbeatsSearch
 from vsync_dev.machines.peers.lease_search import LeaseSearch
@@ -24,6 +25,7 @@ SEARCHES: Final[tuple[type[Search], ...]] = (
     FlushSearch,
     CbcastSearch,
     OrderingSearch,
+    OneMemberSearch,
     # Views and their state
     SiteViewsSearch,
     StateTransferSearch,

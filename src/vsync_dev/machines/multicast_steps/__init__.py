@@ -8,6 +8,7 @@ and that no step is left due. It reads the member's variables to compare them, a
 - `run`: the members, their channels and the moves. `multicast_models` lets Hypothesis choose among these moves.
 - `flush_rules`: the base class of the checkers. `cbcast_rules` extends it for one group. `list_rules`, `order_rules`
   and `epoch_rules` extend it, each on top of the one before, for CbcastLists, Abcast and Gbcast.
+- `one_member`: a state machine that draws the inputs of a single member, and so reaches its rare branches.
 - `any_order`: a trivial protocol over Flush, so that Flush can run alone.
-- `forgeries`: packets that no correct member sends.
+- `forgeries`: forged packets and stale ones.
 """

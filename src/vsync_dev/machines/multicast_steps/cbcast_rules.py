@@ -39,7 +39,7 @@ class CbcastRules(FlushRules):
         elif packet.view == self.current:
             self.heard[q] = self.peer(q).reports[packet]
         else:
-            self.reach("an acknowledgement of another view arrives")
+            self.reach("an acknowledgement of a later view arrives", packet.view > self.current)
 
     def may_deliver(self, m: Message) -> bool:
         if not super().may_deliver(m):
@@ -79,3 +79,4 @@ class CbcastRules(FlushRules):
     def check_variables(self) -> None:
         super().check_variables()
         self.require_equal("time", self.machine.time, self.vector(self.seen))
+        self.require_equal("heard", self.machine.heard, {q: self.vector(ids) for q, ids in self.heard.items()})

@@ -43,7 +43,10 @@ class EpochRules(OrderRules):
             super().receive(q, packet)
             return
         then = packet.view, packet.epoch
-        self.reach("a packet of another epoch arrives", then != self.now)
+        self.reach("a packet of a later epoch arrives", then > self.now)
+        self.reach(
+            "a packet of an earlier epoch of a later view arrives", then > self.now and packet.epoch < self.epoch
+        )
         if isinstance(packet, Close | Handover):
             self.hold(m for m in packet.messages if (m.view, m.stamp.epoch) >= self.now)
             self.closes[then].add(q)
@@ -140,6 +143,7 @@ class EpochRules(OrderRules):
         """Check the first effect of the end of an epoch, and say which others must follow."""
         self.require(self.must_end(), "an epoch ends when all have settled, or with a flush if it had a GBCAST")
         self.require(not super().has_more_to_deliver(), "the other messages of an epoch come before its GBCASTs")
+        self.note_lost_causes()
         self.reach("a flush ends an epoch", not self.have_all_settled())
         self.reach("an epoch has several GBCASTs", len(self.gbcasts()) > 1)
         if self.is_large and self.who == self.members[0] and self.have_all_settled():
@@ -165,12 +169,18 @@ class EpochRules(OrderRules):
     def begin_epoch(self, epoch: int) -> None:
         super().begin_epoch(epoch)
         self.reached, self.awaited = set(), set()
+        for marks in (self.closes, self.settles):
+            for then in [then for then in marks if then < self.now]:
+                del marks[then]
 
     # -- After each input -----------------------------------------------------------------------
 
     def check_variables(self) -> None:
         super().check_variables()
         self.require_equal("awaited", self.machine.awaited, self.awaited)
+        for name, marks in (("closes", self.closes), ("settles", self.settles)):
+            expected = {(q, *then) for then, each in marks.items() for q in each}
+            self.require_equal(name, getattr(self.machine, name), expected)
 
     def check_nothing_is_due(self) -> None:
         super().check_nothing_is_due()

@@ -1,4 +1,4 @@
-"""Packets that no correct member sends, which a member must refuse without changing its state.
+"""Packets that must not change a member: forged ones, which it must refuse, and stale ones, which it must ignore.
 
 Spec: Flush!Genuine, Abcast!GenuineNumber, Gbcast!GenuineForAll.
 """
@@ -8,9 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from vsync.messages import (
+    Acknowledgement,
     AllSettled,
     Close,
     Data,
+    Delivered,
     Flush,
     Handover,
     Message,
@@ -20,17 +22,21 @@ from vsync.messages import (
     Packet,
     Ready,
     Released,
+    Stability,
+    Taken,
 )
 from vsync.types import Address, MessageId
+from vsync_dev.machines.multicast_steps.cbcast_rules import CbcastRules
 from vsync_dev.machines.multicast_steps.epoch_rules import EpochRules
 from vsync_dev.machines.multicast_steps.flush_rules import FlushRules
+from vsync_dev.machines.multicast_steps.list_rules import ListRules
 from vsync_dev.machines.multicast_steps.order_rules import OrderRules
 
 STRANGER = Address.of_site(999)
 
 
 def forgeries(receiver: FlushRules, q: Address) -> Iterator[tuple[Address, Packet]]:
-    """Yield such packets with their senders. q is another member of the view that the receiver has installed."""
+    """Yield senders and packets that no correct member sends. q is another member of the receiver's view."""
     p, k = receiver.who, receiver.current
     genuine, of_receiver, of_stranger = (Message(id=MessageId(sender, 999), view=k) for sender in (q, p, STRANGER))
     of_next_view = Message(id=genuine.id, view=k + 1)
@@ -55,3 +61,28 @@ def forgeries(receiver: FlushRules, q: Address) -> Iterator[tuple[Address, Packe
         yield q, Handover(view=k, epoch=receiver.epoch, messages=(of_stranger,))
         if q != receiver.members[0]:
             yield q, AllSettled(view=k, epoch=receiver.epoch)
+
+
+def stale_packets(receiver: FlushRules, q: Address) -> Iterator[Packet]:
+    """Yield packets of q about a flush, a view or an epoch that is over. FIFO channels bring few of these so late."""
+    p, k = receiver.who, receiver.current
+    yield Flush(view=k, unstable=())
+    yield Ready(view=k)
+    if isinstance(receiver, EpochRules):
+        for view, epoch in ((k - 1, receiver.epoch), (k, receiver.epoch - 1)):
+            if view > 0 and epoch >= 0:
+                yield Taken(view=view, epoch=epoch)
+                if q == receiver.members[0]:
+                    yield AllSettled(view=view, epoch=epoch)
+    if k == 1:
+        return
+    yield Data(view=k - 1, message=Message(id=MessageId(q, 999), view=k - 1))
+    if isinstance(receiver, CbcastRules):
+        yield Acknowledgement(view=k - 1, time=(999,) * len(receiver.members))
+    if isinstance(receiver, ListRules):
+        yield Delivered(view=k - 1, time=((p, 999),))
+        yield Stability(view=k - 1, number=999, stable=())
+    if isinstance(receiver, OrderRules):
+        yield NumberProposed(view=k - 1, id=MessageId(p, 999), number=1)
+        yield NumberNoted(view=k - 1, id=MessageId(p, 999))
+        yield Released(view=k - 1, id=MessageId(q, 999))

@@ -24,6 +24,7 @@ class ListRules(FlushRules):
         self.is_closing = False
         # (q, sender): the last message of the sender that q is known to have delivered. q may be this member.
         self.heard: defaultdict[tuple[Address, Address], int] = defaultdict(int)
+        self.is_heard_to_compare = False  # whether the input may have changed it; the comparison takes long
         self.unreported: set[Address] = set()  # the senders of the deliveries that it has not acknowledged
         self.context: dict[MessageId, frozenset[Address]] = {}  # where its next multicast must wait for which message
         self.numbers: dict[MessageId, int] = {}  # the ABCAST numbers that it has learnt for those messages
@@ -127,9 +128,11 @@ class ListRules(FlushRules):
     def receive(self, q: Address, packet: Packet) -> None:
         if not isinstance(packet, Delivered | Stability):
             super().receive(q, packet)
-        elif packet.view < self.current:
             return
-        elif isinstance(packet, Delivered):
+        self.is_heard_to_compare = True
+        if packet.view < self.current:
+            return
+        if isinstance(packet, Delivered):
             self.reach("an acknowledgement of a later view arrives", packet.view > self.current)
             for sender, number in packet.time:
                 self.hear(q, sender, number)
@@ -201,10 +204,14 @@ class ListRules(FlushRules):
     # -- Views and epochs -----------------------------------------------------------------------
 
     def check_view(self, view: View) -> None:
-        is_lost = any(self.awaits(m) and self.is_present(m) for m in self.held.values())
-        self.reach("a message is dropped because a crash has lost its cause", is_lost)
+        self.note_lost_causes()
         super().check_view(view)
+        self.is_heard_to_compare = True
         self.begin_epoch(0)
+
+    def note_lost_causes(self) -> None:
+        is_lost = any(self.awaits(m) and self.is_present(m) and not self.has_causes(m) for m in self.held.values())
+        self.reach("a message is dropped because its cause is lost", is_lost)
 
     def begin_epoch(self, epoch: int) -> None:
         self.epoch, self.is_closing = epoch, False
@@ -215,6 +222,11 @@ class ListRules(FlushRules):
         machine = self.machine
         self.require_equal("time", machine.time, self.last_deliveries())
         self.require_equal("context", machine.context, self.predecessors())
+        if self.is_heard_to_compare:
+            self.is_heard_to_compare = False
+            pairs = [(q, sender) for q in self.members if q != self.who for sender in self.members]
+            heard = {(q, sender): machine.heard.get(q, {}).get(sender, 0) for q, sender in pairs}
+            self.require_equal("heard", heard, {pair: self.heard[pair] for pair in pairs})
         if machine.lent or self.lent:
             self.require_equal("lent", {(id, q) for q, ids in machine.lent.items() for id in ids}, self.lent)
 

@@ -188,6 +188,8 @@ class OrderRules(ListRules):
         super().check_variables()
         self.require(self.machine.clock >= self.floor, "its clock is no less than any number that it has seen")
         self.require_equal("proposals", self.machine.proposals, self.proposals)
+        if self.machine.noted or self.noted:
+            self.require_equal("noted", self.machine.noted, {(id, q) for id, each in self.noted.items() for q in each})
         self.require_equal("released", self.machine.released, self.released)
 
     def check_nothing_is_due(self) -> None:

@@ -31,7 +31,7 @@ from vsync_dev.machines.multicast_steps.any_order import AnyOrder, AnyOrderRules
 from vsync_dev.machines.multicast_steps.cbcast_rules import CbcastRules
 from vsync_dev.machines.multicast_steps.epoch_rules import EpochRules
 from vsync_dev.machines.multicast_steps.flush_rules import FlushRules, Limits, Shared
-from vsync_dev.machines.multicast_steps.forgeries import forgeries
+from vsync_dev.machines.multicast_steps.forgeries import forgeries, stale_packets
 from vsync_dev.machines.multicast_steps.list_rules import ListRules
 from vsync_dev.machines.multicast_steps.order_rules import OrderRules
 from vsync_dev.machines.oracle import Broken, Oracle
@@ -57,6 +57,22 @@ def observed(protocol: type[FlushMachine]) -> Any:
         return effects or [Send(to=(), packet=packet)]
 
     return type(protocol.__name__, (protocol,), {"send": send, "__slots__": ()})
+
+
+def within(limits: Limits, method: Callable[..., list[ProcessEffect]], arguments: Any) -> list[ProcessEffect]:
+    """Call a member's method while the protocols have these limits."""
+    usual = lists.ACKNOWLEDGE_SITES, stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX
+    lists.ACKNOWLEDGE_SITES = limits.few
+    stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX = limits.unstable_max, limits.unstable_bytes_max
+    try:
+        return method(*arguments)
+    finally:
+        lists.ACKNOWLEDGE_SITES, stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX = usual
+
+
+def calls(inputs: list[tuple[Address, str, tuple[Any, ...]]]) -> str:
+    """Return a line for each input: the member, the method and its arguments."""
+    return "\n".join(f"{p}: {name}({', '.join(map(repr, arguments))})" for p, name, arguments in inputs)
 
 
 class Run:
@@ -113,11 +129,6 @@ class Run:
 
     def holds(self, q: str, m: str) -> bool:
         return any(str(p) == q and m in map(str, machine.received) for p, machine in self.machines.items())
-
-    def last_inputs(self, most: int) -> str:
-        """The last inputs of the run, a line for each."""
-        calls = [f"{p}: {name}({', '.join(map(repr, arguments))})" for p, name, arguments in self.inputs[-most:]]
-        return "\n".join(calls)
 
     # -- Moves: the environment -----------------------------------------------------------------
 
@@ -194,12 +205,16 @@ class Run:
         self.give(p, "flush", ticket)
 
     def give_bad_input(self, p: Address, q: Address) -> None:
-        """Give p stale timers, wrong views and packets that q would never send. None may change anything."""
+        """Give p stale timers and packets, wrong views, and packets that q would never send. None may change p."""
         rules = self.shared.members[p]
         if self.only is not None or not rules.current:
             return
+        self.crash_after.pop(p, None)
         for timer in sorted({"acknowledge", "unknown"} - rules.timers):
             self.give(p, "timer_fired", timer)
+        for sender in [each for each in rules.members if each != p]:
+            for packet in stale_packets(rules, sender):
+                self.give(p, "packet_received", sender, packet)
         for wrong in (View(id=rules.known + 2, members=(p,)), View(id=rules.known + 1, members=())):
             self.offer(p, LocalProtocolError, "told", wrong, wrong.members)
         if self.has_lists:
@@ -221,7 +236,7 @@ class Run:
     def give(self, p: Address, name: str, *arguments: Any) -> None:
         """Give p an input, check its step, and carry out the effects up to a planned crash."""
         self.inputs.append((p, name, arguments))
-        effects = self.within_limits(getattr(self.machines[p], name), arguments) or []
+        effects = within(self.shared.limits, getattr(self.machines[p], name), arguments) or []
         rules = self.shared.members[p]
         if self.only is None:
             getattr(rules, name)(*arguments)
@@ -236,16 +251,6 @@ class Run:
             self.crash(p)
             return
         self.check_forgotten(p)
-
-    def within_limits(self, method: Callable[..., list[ProcessEffect]], arguments: Any) -> list[ProcessEffect]:
-        limits = self.shared.limits
-        usual = lists.ACKNOWLEDGE_SITES, stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX
-        lists.ACKNOWLEDGE_SITES = limits.few
-        stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX = limits.unstable_max, limits.unstable_bytes_max
-        try:
-            return method(*arguments)
-        finally:
-            lists.ACKNOWLEDGE_SITES, stability.UNSTABLE_MAX, stability.UNSTABLE_BYTES_MAX = usual
 
     def carry_out(self, p: Address, effect: ProcessEffect) -> None:
         match effect:
