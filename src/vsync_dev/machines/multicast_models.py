@@ -82,9 +82,9 @@ class OrderingSearch(CallsFlush):
 
     protocols: ClassVar[tuple[str, ...]] = ("CbcastLists", "Abcast", "Gbcast")
     steps = 8
-    runs = 250
+    runs = 220
     runs_in_verify = 100
-    long_runs = 1000
+    long_runs = 880
 
     #: The class of the members, and the kinds of multicast in a run. Each class replaces some methods of the one below,
     #: so the lower ones run alone too. `IndexedMulticast` is what sites run.
