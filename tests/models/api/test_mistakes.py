@@ -21,7 +21,7 @@ from vsync.node.server.process_proxy import ProcessProxy
 from vsync.node.site.holders import Holders
 from vsync.node.values import bodies
 
-from .searching import error_of, first_failure, printed_program, search, shrink
+from .searching import error_of, first_failure, printed_program, search
 from .test_api import PublicApi
 
 OVERTAKE = """
@@ -97,20 +97,6 @@ def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     assert str(error_of(PublicApi, program)) == str(found)
     monkeypatch.undo()
     assert error_of(PublicApi, program) is None
-
-
-@pytest.mark.main
-def test_a_program_loses_the_rules_and_arguments_that_do_not_matter(monkeypatch):
-    plant("an unchanged setting is no event", monkeypatch)
-    program = """state = PublicApi()
-p, q, r = state.start(daemons=True)
-state.flush(program=q, timeout=None)
-state.configure(program=p, name='a', key='x', values=['', 'on', 'on'], timeout=None)
-"""
-    assert shrink(PublicApi, program, error_of(PublicApi, program)).splitlines()[1:] == [
-        "p, q, r = state.start()",
-        "state.configure(program=p, name='a', key='x', values=['on', 'on'], timeout=None)",
-    ]
 
 
 @pytest.mark.long

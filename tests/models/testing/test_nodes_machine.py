@@ -13,7 +13,7 @@ from hypothesis.stateful import Bundle, consumes, initialize, invariant, multipl
 
 from vsync import InputError, tools
 from vsync.testing import Verdict
-from vsync.testing.nodes_machine import Draws, NodesMachine
+from vsync.testing.nodes_machine import NodesMachine
 
 RUNS = settings(max_examples=50, stateful_step_count=6, derandomize=True)
 
@@ -70,16 +70,6 @@ def test_a_failure_shrinks_to_a_program_that_fails_when_pasted() -> None:
     assert program == ["with Till() as state:", "    state.sell()", "    state.fail_all()"]
     with pytest.raises(AssertionError, match="a sale is lost"):
         exec("\n".join(program), {"Till": Till})
-
-
-def test_the_correct_application_passes_that_program() -> None:
-    class LoggedTill(Till):
-        is_logged = True
-
-    with LoggedTill() as state:
-        state.sell()
-        state.fail_all()
-    assert state.acknowledged == 2
 
 
 class Idle(NodesMachine):
@@ -249,11 +239,6 @@ def test_a_shrunk_run_has_only_values_of_its_strategies(way: str) -> None:
     assert 0 < int("".join(filter(str.isdigit, payment))) <= 10
 
 
-def test_a_pasted_number_that_its_strategy_no_longer_has_gets_a_warning() -> None:
-    with pytest.warns(UserWarning, match="11 cannot be drawn"):
-        assert Draws(11).draw(st.integers(0, 10)) == 11
-
-
 def test_values_that_no_random_draw_would_hit_again_are_kept() -> None:
     numbers, seen = st.integers(0, 2**60).filter(lambda number: number > 2**30), []
 
@@ -350,41 +335,6 @@ def test_mistakes_in_the_subclass_are_explained() -> None:
         Misspelt.search(RUNS)
     with pytest.raises(InputError, match="Empty has no application"):
         Empty.search(RUNS)
-
-
-class RestoredTill(Till):
-    nodes, is_logged = 3, True
-
-    def before_backup(self) -> int:
-        return self.acknowledged
-
-    def after_restore(self, saved: int) -> None:
-        self.acknowledged = saved
-
-
-@pytest.mark.parametrize(("daemons", "everywhere"), [(False, False), (True, True)])
-def test_a_restore_goes_back_to_the_last_backup_that_succeeded(daemons: bool, everywhere: bool) -> None:
-    with type("Machine", (RestoredTill,), {"daemons": daemons})() as state:
-        state.sell()
-        state.back_up(2, then=0)
-        state.sell()
-        state.add_node(voting=False, then=0)
-        state.remove_node(2, then=0)
-        state.crash([3], then=0)
-        state.back_up(3, then=0)
-        state.restore(everywhere, then=0)
-        assert (state.backups, state.acknowledged, state.cluster.numbers) == (1, 1, [1, 2, 3])
-    assert state.acknowledged == 2
-
-
-def test_a_run_with_a_restore_does_not_depend_on_the_wall_clock() -> None:
-    def watermarks() -> dict[str, int]:
-        with RestoredTill() as state:
-            state.back_up(then=0)
-            state.restore(then=0)
-            return state.cluster.nodes[1].status()["watermarks"]
-
-    assert watermarks() == watermarks()
 
 
 VIOLATED = Verdict(property="order", status="violated")

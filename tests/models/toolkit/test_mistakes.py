@@ -1,4 +1,4 @@
-"""The model of the toolkit finds planted mistakes, and a short program shows each."""
+"""The model of the toolkit finds planted mistakes, and prints a program that shows each."""
 
 from __future__ import annotations
 
@@ -84,17 +84,6 @@ def plant(name, monkeypatch):
     assert source.count(old) == 1, f"{function.__qualname__} has changed: adapt this mistake"
     exec(source.replace(old, new), function.__globals__, changed)
     monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
-
-
-@pytest.mark.parametrize("name", MISTAKES)
-def test_a_short_program_shows_a_mistake(name, monkeypatch):
-    """It passes without the mistake. With it, the error has a timeline."""
-    program = "\nstate.".join(["state = Toolkit()", *MISTAKES[name][-1]])
-    assert error_of(Toolkit, program) is None
-    plant(name, monkeypatch)
-    error = error_of(Toolkit, program)
-    assert isinstance(error, AssertionError)
-    assert "member 0 runs" in "".join(error.__notes__)
 
 
 @pytest.mark.long

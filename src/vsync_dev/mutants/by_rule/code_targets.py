@@ -67,6 +67,7 @@ TARGETS: Final = {
         files=("node/durability/*.py",),
         tests=(
             "models/node/test_durability_model.py",
+            "cases/node/durability/test_durability_model.py",
             "cases/node/durability/test_durability_rules.py",
             "cases/tools/durability/test_entering.py",
         ),
