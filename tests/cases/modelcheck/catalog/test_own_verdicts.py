@@ -138,13 +138,16 @@ def test_the_verdict_of_another_tlc_stands_under_its_name(
 
 
 def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
-    """Here the last state of TLC's run is told twice."""
-    config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
-    module = config.with_suffix(".tla")
-    module.write_text(WORK.replace("p \\notin Broken /\\", "p \\notin Broken \\cup finished /\\"))
+    """The run is extended by its first state, from which a step that changes nothing leads back to that."""
+    module, config = tmp_path / "Blink.tla", tmp_path / "Blink.cfg"
+    module.write_text(
+        "---- MODULE Blink ----\nVARIABLE on\nNext == on' = ~on\n"
+        "Spec == on = FALSE /\\ [][Next]_on /\\ WF_on(Next)\nStays == <>[]on\n====\n"
+    )
+    config.write_text("SPECIFICATION Spec\nPROPERTY Stays\n")
     tlc = run_tlc(module, config, brief=True)
-    twice = (*tlc.counterexample, tlc.counterexample[-1])
-    assert running.flaw_of(module, config, attrs.evolve(tlc, counterexample=twice)) == ""
+    off, on = sorted(tlc.counterexample[:2], key=lambda state: state.text)
+    assert running.flaw_of(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)) == ""
 
 
 def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_path: Path) -> None:
