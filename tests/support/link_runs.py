@@ -84,7 +84,6 @@ class LinkRun:
 
     def carry_out(self, p, effects, check, *arguments):
         check(*arguments, self.now_ms, effects)
-        assert not self.ends[p].link.may_transmit()
         for effect in effects:
             if isinstance(effect, SendDatagram):
                 self.transmit(1 - p, effect.data)

@@ -260,6 +260,9 @@ class CheckedDetector(FailureDetectorMachine):
             found = self.silence(site), self.waited(site), self.muted_ms(site)
             due = rules.now - peer.heard, rules.now - peer.since, peer.unanswered_ms
             expect(self.who, "how long a site is silent, waited for, and without an answer", found, due)
+            expect(self.who, "how long a site is back", now_ms - self.records[site].back_ms, rules.now - peer.back)
+            if peer.report:
+                expect(self.who, "the age of a report", now_ms - self.told_ms[site], rules.now - peer.reported)
         return effects
 
     def check(self, what: str, effects: Effects, due: Effects) -> Effects:

@@ -8,6 +8,7 @@ Spec: FailureDetector.
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import combinations, permutations
 
 from hypothesis import strategies as st
@@ -25,6 +26,7 @@ PACES = (
     Pace(period_ms=100, floor_ms=300, cap_ms=300, slack_ms=0),
     Pace(period_ms=40, floor_ms=120, cap_ms=200, slack_ms=20),
 )
+INVALID_PACES = ({"period_ms": 0}, {"period_ms": 1000}, {"cap_ms": 999}, {"slack_ms": -1})
 NODES = (1, 2, 3, 4, 5)  # the detector is at the first
 
 #: A place counts round the sites of the view.
@@ -171,4 +173,6 @@ class DetectorSearch(Search):
         detector.timer_fired(BEAT, self.now_ms)
         expect_refusal(who, "a view without it", LocalProtocolError, lambda: unchecked.watch(detector, (), self.now_ms))
         expect_refusal(who, "a time that is past", LocalProtocolError, lambda: unchecked.heard(detector, who, 0))
+        for pace in INVALID_PACES:
+            expect_refusal(who, f"the pace {pace}", LocalProtocolError, partial(Pace, **pace))
         self.wait(ticks)

@@ -23,6 +23,7 @@ PACE = Pace()
 
 #: A place counts round the running sites, oldest first. Faults of the oldest matter most.
 PLACES = st.sampled_from((1, 0, 0, 2, 3, -1))
+MESSAGES = st.sampled_from((1, 12, 30))
 WAITS_MS = st.sampled_from((30, 100, 250, 450))
 
 
@@ -30,7 +31,7 @@ class HeartbeatsSearch(Search):
     """Sites whose heartbeats check their decisions, and how long each site has not heard of the others."""
 
     protocols = ("Heartbeats",)
-    steps = 6
+    steps = 8
     runs = 70
     runs_in_verify = 36
     long_runs = 280
@@ -73,9 +74,11 @@ class HeartbeatsSearch(Search):
 
     # -- Rules ----------------------------------------------------------------------------------
 
-    @initialize(sites=st.sampled_from((3, 9, 9, 9, 10, 2, 8, 3)), latency_ms=st.sampled_from((5, 5, 45, 85)))
-    def bootstrap(self, sites: int, latency_ms: int) -> None:
-        """The sites start, each with one process."""
+    @initialize(
+        sites=st.sampled_from((3, 9, 9, 9, 10, 2, 8, 3)), latency_ms=st.sampled_from((5, 5, 45, 100)), messages=MESSAGES
+    )
+    def bootstrap(self, sites: int, latency_ms: int, messages: int) -> None:
+        """The sites start, each with one process. The first one sends messages to the second at once."""
         self.sites = DrivenSites(sites, pace=PACE)
         self.sites.latency_ms, self.founders = latency_ms, tuple(self.sites.linked)
         for who, linked in self.sites.linked.items():
@@ -83,9 +86,9 @@ class HeartbeatsSearch(Search):
                 assert linked.site.detector is not None
                 linked.heartbeats = CheckedHeartbeats(linked.site.detector, linked.links, self.situations)
             self.sites.ask(who, lambda site: site.start(site.who.process(1)))
-        self.run(150)
+        self.send(0, 1, messages, apart_ms=8)
 
-    @rule(source=PLACES, to=PLACES, messages=st.sampled_from((1, 12, 30)), apart_ms=st.sampled_from((0, 8, 15)))
+    @rule(source=PLACES, to=PLACES, messages=MESSAGES, apart_ms=st.sampled_from((0, 8, 15)))
     def send(self, source: int, to: int, messages: int, apart_ms: int) -> None:
         """A process sends messages to one at another site."""
         p, q = self.at(source), self.at(to)

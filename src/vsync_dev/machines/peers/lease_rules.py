@@ -109,6 +109,7 @@ class LeaseRules:
         """Check the effects of an input, and the state after it."""
         expect(self.who, "the effects", effects, due)
         expect(self.who, "the ends of the promises", machine.promises, self.kept_until_ms)
+        expect(self.who, "the requests that wait", machine.waiting, self.requests)
         expect(self.who, "the excludable sites", machine.excludable, self.excludable)
         if self.view is not None:
             is_own_quorum = self.view.sites == (self.who,) and self.voters_min < 2

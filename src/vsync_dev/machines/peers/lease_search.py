@@ -24,6 +24,7 @@ from vsync_dev.machines.peers.lease_rules import DRIFT_PERCENT, LeaseRules, vote
 from vsync_dev.machines.state_machine import Search
 
 NODES = (1, 2, 3, 4, 5)
+STRANGER = Address.of_site(9)
 LEASE_MS = 800  # the usual length
 ROUND_MS = 300  # each site renews its lease and reviews its votes this often
 NEVER = 10**9
@@ -277,11 +278,12 @@ class LeaseSearch(Search):
 
     @rule(back=st.integers(1, 60), place=PLACES, ms=WAITS_MS)
     def repeat(self, back: int, place: int, ms: int) -> None:
-        """An earlier request and its grant arrive again, at their destinations and at another site."""
+        """An earlier request and its grant arrive again, also at another site and from a stranger."""
         if self.grants:
             by, request = self.grants[-back % len(self.grants)]
             for site in (by, self.at(place)):
                 self.receive_request(site, request)
             for site in (request.site, self.at(place)):
                 self.receive_grant(site, by, request)
+            self.receive_grant(request.site, STRANGER, request)
         self.wait(ms)

@@ -80,6 +80,8 @@ class EndRules:
         self.check(effects, now_ms, self.repair())
 
     def after_greet(self, now_ms: int, effects: list[LinkEffect]) -> None:
+        if "acknowledge" in self.due_ms:
+            self.situations.add("a heartbeat acknowledges new data")
         self.check(effects, now_ms, [BARE])
 
     def after_reconnection(self, now_ms: int, effects: list[LinkEffect]) -> None:
@@ -230,6 +232,7 @@ class EndRules:
             expect(name, "the ends of a datagram", ends, (link.who, link.peer, link.peer))
             self.check_packet(packet, now_ms)
         require(name, "only a datagram counts as a sign of life", link.spoke_ms <= self.spoke_ms)
+        require(name, "no fragment is left that may be sent", not link.may_transmit())
         expect(name, "whether the link accepts a message", link.may_send(), not self.is_full)
         expect(name, "the fragments kept behind a gap", link.early.keys(), self.arrived.keys())
         expect(name, "the length of the queue", len(link.queue), len(self.fragments) - self.acknowledged)

@@ -226,12 +226,16 @@ class LinkedSites(Search):
             self.send(p, q, work.size)
         self.advance(work.wait_ms)
 
-    @rule(channel=CHANNELS, reminds=st.booleans(), times=st.sampled_from((1, 2, 4)), work=WORK)
-    def beat(self, channel: Channel, reminds: bool, times: int, work: Work) -> None:
-        """A site sends heartbeats: it repeats its oldest fragment or its acknowledgement.  Spec: Link!Greet."""
-        to = self.site_of(channel[1])
-        for _ in range(times):
-            self.step(channel[0], lambda links: links.remind(to, self.now_ms) if reminds else links.greet(to))
+    @rule(reminds=st.booleans(), times=st.sampled_from((1, 3, 6)), apart_ms=st.sampled_from((2, 8, 100)), work=WORK)
+    def beat(self, reminds: bool, times: int, apart_ms: int, work: Work) -> None:
+        """During the work, both ends repeat their oldest fragment or their acknowledgement.  Spec: Link!Greet."""
+
+        def send_heartbeat(node: int, to: int) -> None:
+            peer = self.site_of(to)
+            self.step(node, lambda links: links.remind(peer, self.now_ms) if reminds else links.greet(peer))
+
+        for number, channel in product(range(times), permutations(work.channel)):
+            self.plan(self.latency_ms + 1 + number * apart_ms, partial(send_heartbeat, *channel))
         self.work(work)
 
     @rule(

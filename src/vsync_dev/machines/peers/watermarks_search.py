@@ -137,6 +137,7 @@ class WatermarksSearch(Search):
         if node.installed is None:
             return
         place, system, view = node.installed
+        expect(node.site, "the effects of the same view", node.machine.view_shown(system, node.site, view), [])
         announced = {
             site: (heard.installed.view.id, heard.values)
             for site, heard in node.heard.items()
