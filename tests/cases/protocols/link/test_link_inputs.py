@@ -102,6 +102,7 @@ def test_an_incarnation_that_has_ended_gets_nothing():
     links.forget(OLD_Q)
     assert (links.latest(OLD_Q), links.latest(Q), links.latest(Address(2, 3))) == (Q, Q, Address(2, 3))
     assert links.greet(OLD_Q) == []
+    assert links.send(OLD_Q, b"m", 0) == []
     assert sent(links.greet(Q)) == [(Q, 0)]
 
 
