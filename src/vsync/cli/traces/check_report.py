@@ -119,7 +119,8 @@ def _logs_involved(each: FileResult, result: CheckResult) -> list[tuple[str, int
 
 def _rejected_step(each: FileResult) -> list[Text]:
     """Return the report of the step that TLC has rejected, if any, without a headline that the verdict already has."""
-    return [Text(line) for place, line in enumerate(each.rejection) if place or line not in each.verdict]
+    headline, *report = each.rejection or [""]
+    return [*([] if headline in each.verdict else [Text(f"Also, {headline}.")]), *map(Text, report)]
 
 
 def _explain(each: FileResult, columns: int, height: int) -> tuple[list[RenderableType], bool]:

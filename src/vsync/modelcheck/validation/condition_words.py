@@ -64,7 +64,9 @@ class ConditionTeller:
                 if meaning:
                     entries.setdefault(name, meaning)
         lines = [f"{name}: {meaning}" for name, meaning in entries.items()][:LEGEND_MAX]
-        return [*lines, *filter(None, [self.values.steps.notation])]
+        steps = self.values.steps
+        is_needed = not steps.ends or re.search(r"\[\d\]", sentences)  # whole ends have their addresses
+        return [*lines, steps.notation] if steps.notation and is_needed else lines
 
     # -- the kinds of sentence
 
@@ -80,7 +82,11 @@ class ConditionTeller:
         # A condition on all sites fails for one of them, which is the only name in it besides that of the actor.
         keys = {self.values.words(value) for key, value in obstacle.names.items() if len(key) == 1}
         others = [key for key in keys if key in self.values.steps.names and key not in self.actors]
-        subject = f"its `{obstacle.variable}`" + (f" for {others[0]}" if len(others) == 1 else "")
+        # And one on all fields of a record for one of those.
+        fields = [value.strip('"') for key, value in obstacle.names.items() if key == "name"]
+        subject = f"its `{'.'.join(dict.fromkeys([obstacle.variable, *fields]))}`" + (
+            f" for {others[0]}" if len(others) == 1 else ""
+        )
         return f"{subject} is wrong afterwards: {contrast(recorded, specified)}."
 
     def _change(self, variables: Sequence[Obstacle]) -> Iterator[str]:
@@ -94,7 +100,7 @@ class ConditionTeller:
         if variables and is_unchanged_in(0):
             yield (
                 f"In the specification, this step does not change {them}. "
-                f"So it has changed {them} wrongly, or the trace lacks an earlier step that has."
+                "So either the change is wrong, or it belongs to an earlier step that the trace lacks."
             )
         elif variables and is_unchanged_in(1):
             yield f"In the specification this step changes {them}, and in the trace it does not."

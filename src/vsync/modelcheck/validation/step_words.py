@@ -57,7 +57,9 @@ def step_sentence(line: Line, modules: Mapping[str, Module]) -> str:
         return f"{sentence_of(line)}." if "event" in line else f"the simulator makes the move {line.get('move')}."
     actor, action = actor_of(line), str(line["action"])
     arguments = line["arguments"] if isinstance(line.get("arguments"), Mapping) else {}
-    sentence, named = _comment_on(action, actor, dict(_by_path(arguments)), modules)
+    sentence, named = f"{actor} takes the step {action}", set[str]()
+    if "before" not in line:  # a tool's step is taken by each member, and not by the one that its comment is about
+        sentence, named = _comment_on(action, actor, dict(_by_path(arguments)), modules) or (sentence, named)
     rest = (
         f"{name}: {words}"
         for name, value in arguments.items()
@@ -68,12 +70,12 @@ def step_sentence(line: Line, modules: Mapping[str, Module]) -> str:
 
 def _comment_on(
     action: str, actor: str, values: dict[str, str | list[str]], modules: Mapping[str, Module]
-) -> tuple[str, set[str]]:
+) -> tuple[str, set[str]] | None:
     """Returns the comment on an action with these values filled in, and the names of those that it has used."""
     definition = resolve(modules, *action.partition("!")[::2])
     comment = sentence_for_step(definition, modules[definition.module]).removesuffix(".") if definition else ""
     if not definition or not comment or [len(each) for each in definition.parameters[:1]] != [1]:
-        return f"{actor} takes the step {action}", set()  # the first parameter is not the one who acts
+        return None  # there is no comment, or the first parameter is not the one who acts
     subject = definition.parameters[0]
     paths = {name: name for name in values} | {name: path for name, path in _RECORDED_AS.items() if path in values}
     named = {paths[each].split(".")[0] for each in re.findall(r"(?<=`)[\w.]+(?=`)|\b\w\b", comment) if each in paths}
