@@ -18,7 +18,7 @@ import sys
 import tempfile
 import traceback
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -66,10 +66,13 @@ class Counterexample(AssertionError):
     """The report on a failing run."""
 
 
-def search(first: int, count: int, folder: Path, *, shrink: bool = True) -> list[Run]:
+def search(
+    first: int, count: int, folder: Path, *, shrink: bool = True, say: Callable[[str], None] = print
+) -> list[Run]:
     """Make runs from this number on, and return them.
 
-    If one fails, it is saved in the folder. With ``shrink``, a ``Counterexample`` is raised, and else its own error.
+    If one fails, it is saved in the folder. With ``shrink``, ``say`` is told at once, and then a ``Counterexample``
+    is raised. Otherwise its own error is.
     """
     __tracebackhide__ = True
     runs = []
@@ -78,6 +81,8 @@ def search(first: int, count: int, folder: Path, *, shrink: bool = True) -> list
         if error:
             path = environment.run.write(folder.absolute() / f"system-{number}.jsonl", has_failed=True)
             if shrink:
+                why = _unpadded(described(error))
+                say(f"run {number} of the system fails with {why}\nShrinking that run, which takes up to a minute.")
                 error = Counterexample(report(environment.run, error, path))
             error.add_note(f"To repeat the run: vsync replay {command(path)}")
             raise error

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import math
+import time
 import traceback
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
@@ -22,7 +23,9 @@ from vsync_dev.machines.system.experiments import conduct
 from vsync_dev.machines.system.schedules import Player, Step, TooLong
 
 BUDGET: Final = 200_000
-"""How many moves all tries may have together. That takes under a minute."""
+"""How many moves all tries may have together."""
+SECONDS_MAX: Final = 45.0
+"""No try begins after this time, so the shrinking ends within a minute on a slow or busy host too."""
 EXTERNAL_WEIGHT: Final = 4
 """For a reader, a call or a fault is as much work as this many arrivals."""
 
@@ -62,6 +65,7 @@ def shrink(run: Run, error: Exception, budget: int = BUDGET) -> tuple[Run, Excep
 class _Shrinker:
     def __init__(self, first: Failing, budget: int) -> None:
         self.best, self.budget = first, budget
+        self.deadline = time.monotonic() + SECONDS_MAX
 
     def shrink(self) -> None:
         before = None
@@ -119,6 +123,8 @@ class _Shrinker:
 
     def _improves(self, steps: Sequence[Step], without: str = "") -> bool:
         """Try a schedule, and keep its run if that is smaller and fails in the same way."""
+        if time.monotonic() > self.deadline:
+            self.budget = 0
         if self.budget <= 0:
             raise _OutOfBudget
         best = self.best
