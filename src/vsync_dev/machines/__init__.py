@@ -11,6 +11,7 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 - `site_views_search`, `link_search`, `failure_detector_search` and `state_transfer_search`: one protocol each;
 - `multicast_models`: the multicast protocols, with the rules of `agreed_views`. `multicast_steps` checks each step;
 - the package `peers`: links over streams, heartbeats, leases and watermarks, and the rules for each step of these;
+- the package `membership`: groups, and the rules for each step of site views, state transfers and groups;
 - `site_model`: whole sites in the simulator, with the oracles of `system`. `recording` shows a run to those, and writes
   it as a trace.
 

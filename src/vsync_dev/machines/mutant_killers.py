@@ -15,13 +15,13 @@ from vsync_dev.machines.state_transfer_search import StateTransferSearch
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
 KILLERS: dict[str, tuple[type[Search], int]] = {
     "cbcast": (CbcastSearch, CbcastSearch.steps),
-    "site views": (SiteViewsSearch, 40),
+    "site views": (SiteViewsSearch, SiteViewsSearch.steps),
     "system": (SystemSearch, STEPS),
     "lists": (FewKinds, FewKinds.steps),
     "ordering": (OrderingSearch, OrderingSearch.steps),
     "failure detector": (FailureDetectorSearch, 30),
     "link": (LinkSearch, LinkSearch.steps),
-    "state transfer": (StateTransferSearch, 40),
+    "state transfer": (StateTransferSearch, StateTransferSearch.steps),
 }
 
 RUNS_MAX = 3000

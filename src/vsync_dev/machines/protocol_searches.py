@@ -1,6 +1,6 @@
 """The state machines of the protocols. `vsync verify` makes the first runs of each, and `pytest` makes more.
 
-The system's model, which also stands for `Groups`, has its own campaign: `vsync_dev.machines.system.campaign`.
+The system's model, which runs them all together, has its own campaign: `vsync_dev.machines.system.campaign`.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from typing import Final
 
 from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
 from vsync_dev.machines.link_search import LinkSearch
+from vsync_dev.machines.membership.groups_search import GroupsSearch
 from vsync_dev.machines.multicast_models import CbcastSearch, FlushSearch, OrderingSearch
 from vsync_dev.machines.multicast_steps.one_member import OneMemberSearch
 from vsync_dev.machines.peers.detector_search import DetectorSearch
@@ -29,6 +30,7 @@ SEARCHES: Final[tuple[type[Search], ...]] = (
     # Views and their state
     SiteViewsSearch,
     StateTransferSearch,
+    GroupsSearch,
     # Links, and what depends on time
     LinkSearch,
     StreamSearch,

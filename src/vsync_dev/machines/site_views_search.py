@@ -1,341 +1,456 @@
 """Site views: the sites agree on one sequence of views, whatever crashes and suspicions there are.
 
-The state machines alone, over a small network of FIFO channels.  The rules are the environment's
-actions of the specification and its invariants are demanded under their names, of the views that are decided
-(those that a commitment shows) and of those that are installed.
+The state machines alone, over FIFO channels. This module is their environment: the faults, the calls, and the drivers,
+which correct suspicions, let leases expire, summon witnesses and restart nodes. So a run continues after any fault. The
+checks of each step are in `membership.decided_views`.
 
-Spec: SiteViews (AgreementInv, MajorityInv, AgeInv, GroupInv, InstalledInv).
+Spec: SiteViews, SiteViewsNodes.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
-from typing import Any, Literal
+from collections.abc import Collection, Iterator
+from itertools import count
 
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis.stateful import initialize
 
-from vsync.actions import ActionTaken
-from vsync.effects import Cease, InstallSiteView, SendToSite, SetTimer, SiteViewsEffect
-from vsync.messages import Change, Commitment, JoinRequest, SiteMessage
-from vsync.protocols.site_views import SiteViewsMachine
-from vsync.types import Address, SiteView
-from vsync_dev.machines.state_machine import Channels, Search
-from vsync_dev.machines.strategies import FOUNDING_SITES, MAJORITY_MAY_BE_LOST, held_up, one_of, some, some_of
+from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.messages import (
+    Accepted,
+    Change,
+    Commitment,
+    Dismissal,
+    Interrogation,
+    JoinRequest,
+    Proposal,
+    Refusal,
+    Report,
+    Response,
+    SiteMessage,
+    ViewProposal,
+)
+from vsync.types import Address, ListedNode, NodeList, SiteView
+from vsync_dev.machines.membership.decided_views import DecidedViews
+from vsync_dev.machines.membership.stepping import SPEEDS, STOPS, Step, move
+from vsync_dev.machines.membership.voting_model import is_majority, owner, voters
+from vsync_dev.machines.state_machine import Channels
+
+NODES = range(1, 7)
+VOTERS = ((*NODES,), (1, 2, 3), (2, 3, 4, 5), (1, 3), (2, 4), (1,), (3,), (6,))
 
 
-class SiteViewsSearch(Search):
-    """Running sites, the packets between them, and the views that they have decided."""
+def node_list(version: int, voting: Collection[int]) -> NodeList:
+    """A list of all nodes, in which these vote."""
+    nodes = [ListedNode(number=n, address="", machine="", role="voter" if n in voting else "learner") for n in NODES]
+    return NodeList(version=version, nodes=tuple(nodes))
+
+
+class SiteViewsSearch(DecidedViews):
+    """Sites that suspect each other, crash, restart and join, while their processes and the list of nodes change."""
+
+    protocols = ("SiteViews", "SiteViewsNodes")
+    steps = 30
+    runs, runs_in_verify, long_runs = 150, 55, 600
+    hard_situations = (
+        "a coordinator completes another's proposal",
+        "a proposal waits for a lease",
+        "a witness votes",
+        "a view is decided without evicted sites",
+        "the list of nodes changes",
+        "a joiner gives up",
+        "a joiner was added and excluded unheard",
+        "a request to join comes after its site is forgotten",
+    )
 
     def __init__(self) -> None:
         super().__init__()
-        self.sites: dict[Address, SiteViewsMachine] = {}
-        self.channels: Channels[SiteMessage] = Channels()
-        self.gone: set[Address] = set()
-        self.contacts: dict[Address, tuple[Address, ...]] = {}
-        self.timers: set[Address] = set()
-        self.crash_after: dict[Address, int] = {}
-        #: Every view that was ever committed, by its number; and the one that each site is in.
-        self.decided: dict[int, SiteView] = {}
-        self.installed: dict[Address, SiteView] = {}
-        self.started: set[Address] = set()
-        self.stopped: set[Address] = set()
-        self.numbers: Counter[Address] = Counter()
+        self.summonses: Channels[SiteMessage] = Channels()  # the requests to witnesses
         self.incarnations: Counter[int] = Counter()
-        self.majority_may_be_lost = False
+        self.processes: list[Address] = []
+        self.ended: set[Address] = set()
+        self.numbers = count(1)
+        self.size = 0
+        self.isolated: Address | None = None  # a site that is partitioned from all others
+        self.heals_at = 0  # the partition lasts at least until this view
+        self.has_leases = self.has_disks = False
 
-    # -- Steps ----------------------------------------------------------------------------------
-
-    def step(self, site: Address, take: Callable[[], list[SiteViewsEffect]]) -> None:
-        """Let a site take a step, and carry out its effects up to a planned crash."""
-
-        def taken() -> None:
-            effects = take()
-            strike = self.crash_after.pop(site, None) if effects else None
-            for effect in effects[:strike]:
-                self.carry_out(site, effect)
-            if strike is not None and site in self.sites:
-                self.stop_site(site)
-
-        self.attempt(taken)
-
-    def carry_out(self, site: Address, effect: SiteViewsEffect) -> None:
-        match effect:
-            case SendToSite(to=to, payload=payload):
-                assert not isinstance(payload, JoinRequest | Commitment) or to != site
-                if isinstance(payload, Commitment):
-                    for view in payload.views:
-                        self.decide(view)
-                self.send(site, to, payload)
-            case InstallSiteView(view=view, previous=previous):
-                self.decide(view)
-                self.install(site, view, previous)
-            case Cease():
-                told = any(site not in view.sites and view.id > self.installed[site].id for view in self.views())
-                self.demand("InstalledInv", told, f"{site} shuts down although no view excludes it")
-                self.stop_site(site)
-            case SetTimer():
-                self.timers.add(site)
-            case ActionTaken():
-                pass
-
-    def send(self, site: Address, to: Address, payload: Any) -> None:
-        if to in self.sites:
-            self.channels.send(site, to, payload)
-
-    def views(self) -> list[SiteView]:
-        """The views that were decided, in order."""
-        return [view for _, view in sorted(self.decided.items())]
-
-    def decide(self, view: SiteView) -> None:
-        """Check that a decided view fits the other decided views."""
-        if self.decided.get(view.id) == view:
-            return
-        agreed = self.decided.setdefault(view.id, view)
-        self.demand("AgreementInv", agreed == view, f"view {view.id} is both {agreed} and {view}")
-        before, after = self.decided.get(view.id - 1), self.decided.get(view.id + 1)
-        if before is not None:
-            self.follow(before, view)
-            old = {site for v in self.views() if v.id < view.id for site in v.sites}
-            again = (old & set(view.sites)) - set(before.sites)
-            self.demand("AgeInv", not again, f"{again} come back in {view}")
-        if after is not None:
-            self.follow(view, after)
-
-    def counted(self, view: SiteView) -> set[Address]:
-        """The sites that count for the majority which this view keeps."""
-        return set(view.sites)
-
-    def follow(self, v: SiteView, w: SiteView) -> None:
-        """Note that w was decided as the view after v."""
-        kept = len(set(v.sites) & self.counted(w))
-        self.demand("MajorityInv", 2 * kept > len(v.sites), f"{w} keeps no majority of {v}")
-        for old, new in ((v.sites, w.sites), (v.members, w.members)):
-            stay = [x for x in old if x in new]
-            self.demand("AgeInv", stay == list(new[: len(stay)]), f"{w} does not keep the order of {v}")
-        at_home = all(any((x.site, x.incarnation) == (s.site, s.incarnation) for s in w.sites) for x in w.members)
-        self.demand("GroupInv", at_home, f"the members of {w} are not all at its sites")
-        number = v.group + (v.members != w.members)
-        self.demand("GroupInv", w.group == number, f"the group of {w} has not the number {number}")
-        common = set(v.members) & set(w.members)
-        total = not v.members or not w.members
-        self.demand("GroupInv", bool(common) or total, f"the groups of {v} and {w} share no member")
-
-    def install(self, site: Address, view: SiteView, previous: SiteView) -> None:
-        """Check that a site installs the next view, or first the first view that contains it."""
-        last = self.installed.get(site)
-        self.demand("InstalledInv", site in view.sites, f"{site} installs {view}, which excludes it")
-        if last is not None:
-            self.demand("InstalledInv", view.id == last.id + 1, f"{site} goes from {last} to {view}")
-        self.demand("InstalledInv", previous.id == view.id - 1, f"{previous} comes before {view} at {site}")
-        if last is None:
-            early = [v for v in self.views() if v.id < view.id and site in v.sites]
-            self.demand("InstalledInv", not early, f"{site} begins with {view} and misses {early}")
-        self.installed[site] = view
-
-    def stop_site(self, site: Address) -> None:
-        del self.sites[site]
-        self.gone.add(site)
-        self.timers.discard(site)
-        self.crash_after.pop(site, None)
-        self.channels.drop_to(site)
-
-    # -- Queries --------------------------------------------------------------------------------
+    @initialize(
+        sites=st.sampled_from((3, 4, 5, 3, 4, 5, 2, 1)),
+        voting=st.sampled_from((*[None] * 8, *VOTERS)),
+        leases=st.sampled_from((False, True, True)),
+        disks=st.booleans(),
+        speeds=SPEEDS,
+        stop=STOPS,
+    )
+    def bootstrap(
+        self, sites: int, voting: tuple[int, ...] | None, leases: bool, disks: bool, speeds: bytes, stop: int
+    ) -> None:
+        """The first sites install view 1. With ``disks``, a site that crashes leaves a witness."""
+        self.size, self.has_leases, self.has_disks = sites, leases, disks
+        self.set_speeds(speeds, stop)
+        founders = tuple(Address(node, 2) for node in NODES[:sites])  # the first incarnation is for `leftover_speaks`
+        view = SiteView(id=1, sites=founders, nodes=node_list(0, voting) if voting and voting[0] <= sites else None)
+        for site in view.sites:
+            self.incarnations[site.site] = site.incarnation
+            self.start_site(site, view)
+            if leases:
+                self.attempt(lambda site=site: self.step(site, "restrict", (), ()))  # type: ignore[misc]
 
     def members(self) -> list[Address]:
         """The running sites that have a view."""
-        return sorted(site for site in self.sites if site in self.installed)
+        return [site for site in self.sites if site in self.installed]
 
-    def may_crash(self) -> list[Address]:
-        lasting = self.sites.keys() - self.crash_after.keys()
-        views = [view for site, view in self.installed.items() if site in self.sites]
+    # -- The steps of the network and of the drivers --------------------------------------------
 
-        def needed(site: Address) -> bool:
-            return any(2 * len(lasting & set(view.sites) - {site}) <= len(view.sites) for view in views)
+    def enabled(self) -> Iterator[Step]:
+        for ends, packets in self.channels.packets.items():
+            if packets and self.isolated not in ends:
+                yield self.arrive, *ends
+        if self.isolated and (self.is_calm or len(self.decided) >= self.heals_at):
+            yield (self.heal,)
+        for ends, packets in self.summonses.packets.items():
+            if packets:
+                yield self.testify, *ends
+        members, last = self.members(), self.last
+        for site in members:
+            yield from self.steps_of_driver(site)
+        for q in self.sites.keys() - {*last.sites, self.isolated}:
+            nodes = [each.site for each in (self.installed[q].sites if q in self.installed else self.sites[q].contacts)]
+            for site in members:
+                machine = self.sites[site]
+                is_silent = machine.dismissed.get(q.site) == q or any(c.who == q for c in machine.wanted)
+                hears = site.site in nodes or site == members[0]
+                if hears and q not in self.installed[site].sites and not is_silent:
+                    yield self.overhear, site, q
+        if members and len(self.sites) < self.size and not self.is_calm:
+            yield (self.start_node,)
+        is_busy = any(self.sites[site].wanted for site in members if site != self.isolated)
+        if len(self.decided) < self.heals_at and not is_busy and not self.is_calm:
+            yield (self.start_process,)
 
-        return sorted(site for site in lasting if self.majority_may_be_lost or not needed(site))
-
-    def suspicions(self) -> list[tuple[Address, Address]]:
-        return [(site, other) for site in self.members() for other in self.sites[site].suspects]
-
-    def running(self) -> list[Address]:
-        """The processes that run at running sites."""
-        return sorted(x for x in self.started - self.stopped if Address(x.site, x.incarnation) in self.sites)
-
-    # -- Rules ----------------------------------------------------------------------------------
-
-    @initialize(sites=FOUNDING_SITES, majority_may_be_lost=MAJORITY_MAY_BE_LOST)
-    def bootstrap(self, sites: int, majority_may_be_lost: bool) -> None:
-        """The initial sites install view 1."""
-        self.majority_may_be_lost = majority_may_be_lost
-        founders = tuple(Address(number, 1) for number in range(1, sites + 1))
-        view = SiteView(id=1, sites=founders, group=0, members=())
-        self.decided[1] = view
-        for site in founders:
-            self.incarnations[site.site] = 1
-            self.sites[site] = SiteViewsMachine(site, view, recording=False)
-            self.installed[site] = view
-
-    @rule(data=st.data(), packets=st.integers(1, 4))
-    @precondition(lambda self: self.channels.waiting())
-    def arrive(self, data: Any, packets: int) -> None:
-        """The next packets of a channel arrive.  Spec: SiteViews!Handle."""
-        ends = one_of(data, self.channels.waiting(), "channel")
-        for _ in range(packets):
-            if ends in self.channels.waiting():
-                self.take(*ends)
-
-    def take(self, source: Address, destination: Address) -> None:
-        """A packet arrives; the receiver learns the views in it, or stops."""
-        message, machine = self.channels.take(source, destination), self.sites[destination]
-        self.step(destination, lambda: machine.message_received(source, message))
-        if destination not in self.sites or isinstance(message, JoinRequest) or self.over:
+    def steps_of_driver(self, site: Address) -> Iterator[Step]:
+        machine, view = self.sites[site], self.installed[site]
+        stopped = self.stopped.intersection(view.sites)
+        if self.unreachable(site) != set(machine.suspected):
+            yield self.detect, site
+        if machine.known[0].id < view.id - 1 and self.everywhere(view) > machine.known[0].id + 1:
+            yield self.forget, site
+        if machine.excludable is not None:
+            unwanted = machine.unwanted()
+            if unwanted - machine.excludable or unwanted & machine.spared or machine.may_resume():
+                yield self.expire, site
+        if machine.voters_min and machine.accepted and machine.accepted.view.nodes != view.nodes:
+            yield self.lower_voters_min, site
+        if not stopped:
             return
-        shown, last = message.views[-1], self.installed.get(destination)
-        knows = last.id >= shown.id if last else destination not in shown.sites
-        self.attempt(lambda: self.demand("InstalledInv", knows, f"{destination} is shown {shown} and has {last}"))
+        witnesses, evicted = self.helpers(view)
+        if not (witnesses <= machine.witnesses and evicted <= machine.evicted):
+            yield self.count_on, site
+        silent = machine.witnesses - machine.replies if machine.replies else ()
+        if silent and not any(
+            self.summonses.packets.get((site, w)) or self.channels.packets.get((w, site)) for w in silent
+        ):
+            yield self.summon, site
 
-    @rule(data=st.data(), rounds=st.integers(1, 12))
-    def arrive_everywhere(self, data: Any, rounds: int) -> None:
-        """For several rounds, one packet arrives in each channel, except in those that are held up."""
-        held = held_up(data, [(p, q) for p in sorted(self.sites) for q in sorted(self.sites) if p != q])
-        for _ in range(rounds):
-            for ends in self.channels.waiting():
-                if ends not in held and self.channels.packets[ends]:
-                    self.take(*ends)
+    def unreachable(self, site: Address) -> set[Address]:
+        """The sites of its view that a site should suspect."""
+        others = {*self.installed[site].sites} - {site}
+        return others if site == self.isolated else others & {*self.stopped, self.isolated}
 
-    @rule(data=st.data())
-    @precondition(some(members))
-    def suspect(self, data: Any) -> None:
-        """Sites suspect another, rightly or wrongly.  Spec: SiteViews!Suspect."""
-        other = one_of(data, self.members(), "suspected")
-        for site in some_of(data, set(self.members()) - {other}, "sites"):
-            if site in self.sites:
-                self.step(site, lambda machine=self.sites[site]: machine.suspect(other))  # type: ignore[misc]
+    def everywhere(self, view: SiteView) -> int:
+        """The last view that all running sites of this one have."""
+        return min(self.installed[s].id if s in self.installed else 0 for s in view.sites if s in self.sites)
 
-    @rule(data=st.data())
-    @precondition(some(suspicions))
-    def trust(self, data: Any) -> None:
-        """A site withdraws a suspicion.  Spec: SiteViews!Trust."""
-        site, other = one_of(data, self.suspicions(), "suspicion")
-        self.step(site, lambda: self.sites[site].trust(other))
+    def helpers(self, view: SiteView) -> tuple[set[Address], set[Address]]:
+        """The witnesses in a view, and the sites that an operator evicts: only if they have decided no later view."""
+        witnesses = self.witnesses.keys() & view.sites
+        is_stuck = view == self.last and not is_majority({*self.sites, *witnesses}, view)
+        return witnesses, self.stopped.intersection(view.sites) - witnesses if is_stuck else set()
 
-    @rule(data=st.data())
-    @precondition(some(members))
-    def ask(self, data: Any) -> None:
-        """A process starts, or stops.  Spec: SiteViews!Ask."""
-        site = one_of(data, self.members(), "site")
-        own = [x for x in self.running() if (x.site, x.incarnation) == (site.site, site.incarnation)]
-        who = one_of(data, [*own, site.process(self.numbers[site] + 1)], "process")
-        kind: Literal["start", "stop"] = "stop" if who in own else "start"
-        self.numbers[site] += who not in own
-        (self.stopped if who in own else self.started).add(who)
-        self.step(site, lambda: self.sites[site].ask(Change(change=kind, who=who)))
+    def detect(self, site: Address) -> None:
+        """A failure detector corrects one of its verdicts, or gives them all.  Spec: SiteViews!Suspect, Trust."""
+        unreachable = self.unreachable(site)
+        wrong = sorted(unreachable.symmetric_difference(self.sites[site].suspected))
+        told = [self.pick(wrong)] if self.one_in(2) else self.installed[site].sites
+        dead, alive = [s for s in told if s in unreachable], [s for s in told if s not in unreachable]
+        self.step(site, "update_suspicions", dead, alive)
 
-    @rule(data=st.data())
-    @precondition(some(members))
-    def forget(self, data: Any) -> None:
+    def heal(self) -> None:
+        """The partition may end. If the site was excluded meanwhile, its links may have been closed."""
+        if self.is_calm or self.one_in(5):
+            was_member = any(self.isolated in view.sites for view in self.decided.values())
+            if was_member and self.isolated not in self.last.sites and not self.one_in(3):
+                for (_, to), packets in self.channels.packets.items():
+                    while to == self.isolated and packets and not isinstance(packets[0], Dismissal):
+                        packets.popleft()
+            self.isolated, self.heals_at = None, 0
+
+    def forget(self, site: Address) -> None:
         """The protocols above have installed a view that all remaining sites know.  Spec: SiteViews!Forget."""
-        site = one_of(data, self.members(), "site")
-        staying = [other for other in self.installed[site].sites if other in self.sites]
-        everywhere = min(self.installed[other].id if other in self.installed else 0 for other in staying)
-        if everywhere:
-            self.step(site, lambda: self.sites[site].view_installed(everywhere))
-            self.attempt(lambda: self.keeps(site, everywhere))
+        self.step(site, "view_installed", self.everywhere(self.installed[site]))
 
-    def keeps(self, site: Address, everywhere: int) -> None:
-        """Check that a site keeps no views older than the one before the last view that all sites have."""
-        if site in self.sites:
-            kept = [view.id for view in self.sites[site].known]
-            self.demand("Forgetting", kept[0] >= everywhere - 1, f"{site} keeps {kept}, and all have {everywhere}")
+    def expire(self, site: Address) -> None:
+        """The lease of an unwanted site runs out, or the driver spares none any more."""
+        machine = self.sites[site]
+        excludable = machine.excludable or frozenset()
+        if machine.postponed:
+            self.situations.add("a proposal waits for a lease")
+        if leased := sorted(machine.unwanted() - excludable):
+            self.step(site, "restrict", excludable | {self.pick(leased)}, machine.spared)
+        else:
+            self.step(site, "restrict", excludable, ())
 
-    @rule(data=st.data(), number=st.integers(1, 6))
-    @precondition(some(members))
-    def join(self, data: Any, number: int) -> None:
-        """A new site, or a new incarnation of a crashed one, asks to be added."""
-        if all(site.site != number for site in self.sites):
-            self.incarnations[number] += 1
-            site, contacts = Address(number, self.incarnations[number]), tuple(self.members())
-            self.sites[site] = SiteViewsMachine(site, recording=False)
-            self.contacts[site] = contacts
-            self.step(site, lambda: self.sites[site].join(contacts))
+    def lower_voters_min(self, site: Address) -> None:
+        self.step(site, "require_voters", self.sites[site].voters_min - 1)
 
-    @rule(data=st.data())
-    @precondition(lambda self: self.timers)
-    def fire(self, data: Any) -> None:
-        """The timer for repeating requests fires."""
-        self.fire_timer(one_of(data, self.timers, "site"))
+    def count_on(self, site: Address) -> None:
+        witnesses, evicted = self.helpers(self.installed[site])
+        self.evicted |= evicted
+        self.step(site, "count_on", witnesses, evicted)
 
-    def fire_timer(self, site: Address) -> None:
-        self.timers.discard(site)
-        self.step(site, lambda: self.sites[site].timer_fired("join"))
+    def summon(self, site: Address) -> None:
+        """Spec: SiteViews!Summon."""
+        for request in self.call(site, "summon"):
+            assert isinstance(request.payload, SiteMessage)
+            self.summonses.send(site, request.to, request.payload)
 
-    @rule(data=st.data())
-    @precondition(some(may_crash))
-    def crash(self, data: Any) -> None:
-        """A site crashes, and its last packets are lost.  Spec: SiteViews!Crash, SiteViews!Lose."""
-        site = one_of(data, self.may_crash(), "site")
-        self.stop_site(site)
-        for source, to in some_of(data, self.channels.waiting(site), "shortened"):
-            most = len(self.channels.packets[source, to])
-            self.channels.shorten(source, to, data.draw(st.integers(1, most), label="packets lost"))
+    def testify(self, site: Address, witness: Address) -> None:
+        """A request reaches a witness, perhaps before earlier ones, and perhaps twice.  Spec: SiteViews!Testify."""
+        self.situations.add("a witness votes")
+        requests = self.summonses.packets[site, witness]
+        request = self.pick(requests)
+        if not self.one_in(4):
+            requests.remove(request)
+        self.step(witness, "summoned", site, request)
 
-    @rule(data=st.data(), effects=st.integers(0, 6))
-    @precondition(some(may_crash))
-    def crash_during(self, data: Any, effects: int) -> None:
-        """A site will crash in the middle of its next step."""
-        self.crash_after[one_of(data, self.may_crash(), "site")] = effects
+    def overhear(self, site: Address, q: Address) -> None:
+        """A heartbeat or a request of an outsider reaches a site.  Spec: SiteViews!Dismiss."""
+        self.step(site, "heard", q)
+
+    def start_node(self) -> None:
+        """A new node starts, or one whose site has stopped, and asks some members to add it."""
+        members, running = self.members(), {site.site for site in self.sites}
+        if members and (free := [node for node in NODES if node not in running]):
+            node = self.pick(free[:2])
+            self.incarnations[node] += 1
+            site = Address(node, self.incarnations[node])
+            self.start_site(site, None)
+            if self.has_leases:
+                self.step(site, "restrict", (), ())
+            self.step(site, "join", (self.pick(members),) if self.one_in(2) else tuple(members))
+
+    def arrive(self, q: Address, site: Address) -> None:
+        message = self.channels.packets[q, site][0]
+        if isinstance(message, JoinRequest) and any(q in view.sites for view in self.models[site].forgotten):
+            self.situations.add("a request to join comes after its site is forgotten")
+        super().arrive(q, site)
+        if site not in self.sites and site not in self.installed:
+            past = isinstance(message, Dismissal) and message.past and not any(site in v.sites for v in message.views)
+            self.situations.add("a joiner was added and excluded unheard" if past else "a joiner gives up")
+
+    # -- Rules: faults --------------------------------------------------------------------------
+
+    @move(whom=st.sampled_from(("one", "the older ones", "the leader")), sites=st.integers(1, 3))
+    def suspect(self, whom: str, sites: int) -> None:
+        """Some sites suspect others, rightly or wrongly. Who suspects all older ones takes over."""
+        for _ in range(sites):
+            if members := self.members():
+                site = self.pick(members)
+                view = self.installed[site]
+                others = {
+                    "one": [self.pick(view.sites)],
+                    "the older ones": view.sites[: view.sites.index(site)],
+                    "the leader": [owner(view, self.sites[site].promised)],
+                }[whom]
+                self.step(site, "update_suspicions", [s for s in others if s != site], ())
+
+    @move(joiner=st.booleans(), views=st.sampled_from((0, 3, 4)))
+    def partition(self, joiner: bool, views: int) -> None:
+        """A member is partitioned from all others for some views, or a joiner whose request has just arrived."""
+        if self.isolated and len(self.decided) < self.heals_at:
+            return
+        if joiner:
+            self.start_node()
+            self.proceed(until=lambda: not self.channels.waiting([*self.models][-1]))
+        if self.sites:
+            self.isolated = [*self.sites][-1] if joiner else self.pick([*self.sites])
+            self.heals_at = len(self.decided) + views
+
+    @move(excludes=st.booleans())
+    def partition_leader(self, excludes: bool) -> None:
+        """The coordinator is partitioned in the middle of a vote. Any other partition ends."""
+        if len(self.decided) >= self.heals_at and (sites := self.start_vote(excludes=excludes)):
+            self.isolated = owner(self.installed[sites[0]], self.sites[sites[0]].promised)
+            for site in self.members() if self.has_leases and self.one_in(2) else ():
+                self.step(site, "restrict", (), self.installed[site].sites)
+
+    def start_vote(self, *, excludes: bool) -> list[Address]:
+        """Cause a proposal unless there is one, and return the sites that have accepted, as soon as there are two."""
+
+        def have_accepted() -> list[Address]:
+            return [site for site, machine in self.sites.items() if machine.accepted]
+
+        if not have_accepted() and excludes and self.sites and not self.isolated:
+            self.isolated = self.pick([*self.sites][:3])
+        elif not have_accepted():
+            self.start_process()
+        self.proceed(until=lambda: len(have_accepted()) > 1)
+        return have_accepted()
+
+    @move(excludes=st.booleans())
+    def take_over(self, excludes: bool) -> None:
+        """A site suspects all older ones, in the middle of a vote."""
+        self.start_vote(excludes=excludes)
+        members = self.members()
+        if members := [site for site in members if self.sites[site].accepted and self.one_in(2)] or members:
+            site = self.pick(members)
+            sites = self.installed[site].sites
+            self.step(site, "update_suspicions", sites[: sites.index(site)], ())
+
+    @move(whom=st.sampled_from(("any", "a leader", "the first with a view")))
+    def crash(self, whom: str) -> None:
+        """A site crashes, and its last packets are lost.  Spec: SiteViews!Crash, Lose."""
+        if whom == "the first with a view":
+            decided = len(self.decided)
+            self.proceed(until=lambda: len(self.decided) > decided)
+        members = self.members()
+        sites = {
+            "any": [*self.sites],
+            "a leader": [site for site in members if self.sites[site].replies],
+            "the first with a view": [site for site in members if self.installed[site] == self.last],
+        }[whom]
+        if len(members) > 1:
+            site = self.pick(sites or members)
+            self.note(" ", site, "crashes")
+            self.stop_site(site, leaves_witness=self.has_disks)
+            self.lose_last_packets(self.channels, site)
+
+    @move(speeds=SPEEDS, stop=STOPS)
+    def change_speeds(self, speeds: bytes, stop: int) -> None:
+        """What was slow may now be fast."""
+        self.set_speeds(speeds, stop)
+
+    @move()
+    def speak_late(self) -> None:
+        """Any site that has ever run is heard by another, and repeats its request to join if it had asked that one."""
+        if self.sites:
+            site = self.pick([*self.sites])
+            q = self.pick([*self.models])
+            self.step(site, "heard", q)
+            self.step(site, "timer_fired", self.pick(("join", "other")))
+            askers = [q for q, model in self.models.items() if site in model.contacts and not model.has_ceased]
+            if askers:
+                self.channels.send(self.pick(askers), site, JoinRequest())
+
+    @move(shares_nodes=st.booleans())
+    def leftover_speaks(self, shares_nodes: bool) -> None:
+        """A site of an earlier system with the same name dismisses a member. That must not shut it down."""
+        if members := self.members():
+            site, q = self.pick(members), Address(NODES.stop, 1)
+            view = self.installed[site]
+            older = self.pick(view.sites)
+            shared = [Address(older.site, older.incarnation - 1), *(s for s in view.sites if s not in (site, older))]
+            foreign = SiteView(id=view.id + self.pick((1, 5)), sites=(q, *(shared if shares_nodes else ())))
+            self.step(site, "message_received", q, Dismissal(views=(foreign,), past=False))
+
+    @move()
+    def send_invalid_message(self) -> None:
+        """A message that no correct site sends is refused, and changes nothing. So is a wrong call."""
+        if not (members := self.members()):
+            return
+        site, stranger = self.pick(members), Address(NODES.stop, 1)
+        machine, view = self.sites[site], self.installed[site]
+        q, ballot, views = self.pick(view.sites), self.pick(range(1, 8)), (view,)
+        later = tuple(SiteView(id=view.id + k, sites=view.sites) for k in (1, 2))
+        requests: list[SiteMessage] = [
+            Interrogation(views=views, ballot=ballot),
+            ViewProposal(views=views, proposal=Proposal(ballot=ballot, view=later[0])),
+        ]
+        answers: list[SiteMessage] = [
+            Accepted(views=views, ballot=ballot),
+            Response(views=views, ballot=ballot, proposal=None),
+        ]
+        others = [Report(views=views, wanted=()), Refusal(views=views, ballot=ballot), Commitment(views=later[:1])]
+        invalid = [(stranger, each) for each in (*requests, *answers, *others, Commitment(views=later))]
+        invalid += [(q, each) for each in requests if owner(view, ballot) != q]
+        invalid += [(q, each) for each in answers if owner(view, ballot) != site]
+        for sender, message in [*invalid, (q, Commitment(views=later[1:]))]:
+            self.must_refuse(RemoteProtocolError, machine.message_received, sender, message)
+        self.must_refuse(LocalProtocolError, machine.suspect, site)
+        self.must_refuse(LocalProtocolError, machine.ask, Change(change="fail", who=q))
+        self.must_refuse(LocalProtocolError, machine.join, (q,))
+        self.compare_variables(site, machine)
+        for who, witness in self.witnesses.items():
+            self.must_refuse(RemoteProtocolError, witness.summoned, q, answers[0])
+            if who not in view.sites or owner(view, ballot) != q:
+                self.must_refuse(RemoteProtocolError, witness.summoned, q, self.pick(requests))
+
+    # -- Rules: calls ---------------------------------------------------------------------------
+
+    @move()
+    def join(self) -> None:
+        """One node more starts."""
+        self.start_node()
+
+    @move(calls=st.integers(1, 4))
+    def start_or_stop(self, calls: int) -> None:
+        """Processes start and stop. A call for one that has stopped comes too late.  Spec: SiteViews!Ask."""
+        for _ in range(calls):
+            members = self.members()
+            known = [x for x in self.processes if x.at in members]
+            running = [x for x in known if x not in self.ended]
+            what = self.pick(("start", "stop", "start", "stop", "repeat"))
+            if what == "stop" and running:
+                self.ended.add(process := self.pick(running))
+                self.step(process.at, "ask", Change(change="stop", who=process))
+            elif what == "repeat" and known:
+                process = self.pick(known)
+                has_ended = process in self.ended and self.one_in(2)
+                self.step(process.at, "ask", Change(change="stop" if has_ended else "start", who=process))
+            else:
+                self.start_process()
+
+    def start_process(self) -> None:
+        if members := self.members():
+            self.processes.append(process := self.pick(members).process(next(self.numbers)))
+            self.step(process.at, "ask", Change(change="start", who=process))
+
+    @move(voting=st.sampled_from(VOTERS), voters_min=st.integers(0, 4))
+    def change_nodes(self, voting: tuple[int, ...], voters_min: int) -> None:
+        """An operator says which nodes vote, perhaps on the basis of another list.  Spec: SiteViewsNodes!Relist."""
+        for site in self.members():
+            self.step(site, "require_voters", voters_min)
+        if members := self.members():
+            site = self.pick(members)
+            listed = self.installed[site].nodes
+            version = (listed.version if listed else 0) + self.pick((1, 1, 1, 1, 0, 2))
+            self.step(site, "ask", Change(change="relist", who=site, nodes=node_list(version, voting)))
+
+    @move()
+    def drive(self) -> None:
+        """A driver grants leases again and spares a site, or repeats its requests to the witnesses."""
+        for site in self.members():
+            if self.has_leases and self.one_in(2):
+                sites = self.installed[site].sites
+                self.step(site, "restrict", [s for s in sites if self.one_in(2)], [self.pick(sites)])
+            else:
+                self.summon(site)
 
     # -- The end --------------------------------------------------------------------------------
 
-    def majority_left(self) -> bool:
-        """Whether more than half of the sites in the latest view run."""
-        views = [view for site, view in self.installed.items() if site in self.sites]
-        latest = set(max(views, key=lambda view: view.id).sites) if views else set()
-        return 2 * len(latest & self.sites.keys()) > len(latest)
-
-    def calm_round(self) -> bool:
-        """Let all packets arrive, crashed sites be suspected and running ones trusted."""
-        waiting = self.channels.waiting()
-        for ends in waiting:
-            if self.channels.packets[ends]:
-                self.take(*ends)
-        changed = self.detect()
-        hopeless = [
-            s for s in self.sites if s not in self.installed and not set(self.contacts[s]) & set(self.members())
-        ]
-        for site in sorted(hopeless):
-            self.stop_site(site)
-        if waiting or changed or hopeless:
-            return True
-        joining = sorted(self.timers - self.installed.keys())
-        for site in sorted(self.timers):
-            self.fire_timer(site)
-        return bool(joining) and self.majority_left()
-
-    def detect(self) -> bool:
-        changed = False
-        for site in self.members():
-            for other in self.installed[site].sites:
-                machine = self.sites.get(site)
-                if machine is None or other == site or (other in machine.suspects) == (other in self.gone):
-                    continue
-                if other not in self.installed[site].sites:
-                    continue
-                changed = True
-                take = machine.suspect if other in self.gone else machine.trust
-                self.step(site, lambda take=take, other=other: take(other))  # type: ignore[misc]
-        return changed
-
     def at_rest(self) -> None:
-        """Check that all running sites are in one view, and that the group consists of the running processes."""
-        if not self.majority_left():
+        """If a running site has the last view, and a voter of it runs, that view is accurate and has all changes."""
+        last, members = self.last, self.members()
+        if not any(self.installed[s] == last for s in members) or voters(last.sites, last.nodes) <= self.stopped:
             return
-        views = {site: self.installed.get(site) for site in sorted(self.sites)}
-        self.demand("Settling", len(set(views.values())) == 1, f"the sites are in different views: {views}")
-        view = next(iter(views.values()))
-        together = view is not None and set(view.sites) == self.sites.keys()
-        self.demand("Settling", together, f"{sorted(self.sites)} run, and the view is {view}")
-        members = view is not None and sorted(view.members) == self.running()
-        self.demand("Settling", members, f"the processes {self.running()} run, and the view is {view}")
+        views = {site: self.installed[site].id for site in members}
+        are_together = views == dict.fromkeys(last.sites, last.id)
+        self.require(are_together, "all members end in the last view", views, last, guarantee="Settling")
+        waiting = [s for s in self.sites if s not in members and set(self.sites[s].contacts) & set(members)]
+        self.require(not waiting, "a joiner is added if a contact runs", waiting, last, guarantee="Settling")
+        wanted = [c for site in members for c in self.sites[site].wanted]
+        self.require(not wanted, "no change is left", wanted, guarantee="Settling")
+        running = {x for x in self.processes if x.at in last.sites} - self.ended
+        self.require(set(last.members) == running, "the group has the running processes", last, guarantee="Settling")

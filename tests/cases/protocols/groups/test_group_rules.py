@@ -2,13 +2,11 @@
 
 import pytest
 
-from support.group_runs import GroupRun
-
-RUNS = 10
+from support.further_runs import run_batch
+from vsync_dev.machines.membership.groups_search import GroupsSearch
 
 
 @pytest.mark.parametrize("batch", range(40))
 def test_random_runs(batch):
     """Processes join, leave, add others and kill, while processes and sites start and crash."""
-    for run in range(RUNS):
-        GroupRun(f"{batch} {run}").run()
+    run_batch(GroupsSearch, batch)

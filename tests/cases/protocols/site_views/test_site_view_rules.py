@@ -2,14 +2,17 @@
 
 import pytest
 
-from support.site_view_runs import SiteViewRun
-
-RUNS = 10
+from support.further_runs import run_batch
+from vsync_dev.machines.site_views_search import SiteViewsSearch
 
 
 @pytest.mark.parametrize("batch", range(10))
 @pytest.mark.parametrize("persistent", [False, True], ids=["volatile", "witnesses"])
 def test_random_runs(persistent, batch):
     """Sites duel, crash, restart and join, while their processes start and stop."""
-    for run in range(RUNS):
-        SiteViewRun(f"{persistent} {batch} {run}", persistent).run()
+
+    class Sites(SiteViewsSearch):
+        def stop_site(self, site, *, leaves_witness):
+            super().stop_site(site, leaves_witness=persistent)
+
+    run_batch(Sites, batch + 10 * persistent)

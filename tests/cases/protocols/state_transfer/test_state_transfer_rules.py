@@ -2,13 +2,11 @@
 
 import pytest
 
-from support.transfer_runs import TransferRun
-
-RUNS = 10
+from support.further_runs import run_batch
+from vsync_dev.machines.state_transfer_search import StateTransferSearch
 
 
 @pytest.mark.parametrize("batch", range(30))
 def test_random_runs(batch):
     """Processes join several groups, while donors leave or crash, sites fail and bulk channels break."""
-    for run in range(RUNS):
-        TransferRun(f"{batch} {run}").run()
+    run_batch(StateTransferSearch, batch)

@@ -5,34 +5,50 @@ Spec: Groups (Changed, WithoutFailedSites, UnwelcomedIn).
 
 from __future__ import annotations
 
-from vsync.messages import AddMember, Configure, CreateGroup, EnrolProcess, FailProcess, LeaveGroup
-from vsync.types import Group, Kind, View
+from collections.abc import Collection, Iterable, Sequence
+
+from vsync.messages import AddMember, Configure, CreateGroup, EnrolProcess, FailProcess, GroupChange, LeaveGroup
+from vsync.types import Address, Group, Kind, View
+
+Newcomer = tuple[Address, Address]  # a group and a process
+
+NO_VIEW = View(id=0, members=())
 
 
 class Directory:
     """The groups in the current epoch, and the members that waited for a welcome when it began."""
 
-    def __init__(self):
-        self.groups, self.before, self.unwelcomed, self.never_joined = {}, {}, set(), set()
-        self.joined_in = {}  # by group and process: the view of its last join
+    def __init__(self) -> None:
+        self.groups: dict[Address, Group] = {}
+        self.before: dict[Address, Group] = {}  # the groups before the last changes
+        self.unwelcomed: set[Newcomer] = set()
+        self.never_joined: set[Newcomer] = set()  # those that the last changes have removed before their welcome
+        self.joined_in: dict[Newcomer, int] = {}  # the view of the last join
 
-    def members(self, g):
-        return self.groups[g].view.members if g in self.groups else ()
+    def view(self, g: Address | None) -> View:
+        return self.groups[g].view if g in self.groups else NO_VIEW
 
-    def named(self, name):
+    def view_before(self, g: Address | None) -> View:
+        return self.before[g].view if g in self.before else NO_VIEW
+
+    def members(self, g: Address | None) -> tuple[Address, ...]:
+        return self.view(g).members
+
+    def named(self, name: str) -> Address | None:
         return next((g for g, group in self.groups.items() if group.name == name), None)
 
-    def recipients(self, to):
+    def recipients(self, to: Iterable[Address]) -> set[Address]:
         """The processes that a list of groups and processes stands for."""
         return {p for each in to for p in (self.members(each) if each.kind is Kind.GROUP else [each])}
 
-    def apply(self, changes, sites):
+    def apply(self, changes: Sequence[GroupChange], sites: Collection[Address]) -> list[Group]:
         """Apply changes as one. Returns the groups that have a new view, also those that are gone."""
 
-        def lives(p):
+        def lives(p: Address) -> bool:
             return p.at in sites and FailProcess(process=p) not in changes
 
-        after, waited = {}, self.unwelcomed
+        after: dict[Address, Group] = {}
+        waited = self.unwelcomed
         for g, group in self.groups.items():
             own, old = [c for c in changes if getattr(c, "group", None) == g], group.view.members
             stay = [p for p in old if lives(p) and LeaveGroup(group=g, process=p) not in own]
