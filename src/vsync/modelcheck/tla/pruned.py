@@ -23,6 +23,7 @@ from vsync.modelcheck.tla.tla_source import (
     read_module,
     up_to_end,
     without_comments,
+    without_lets,
 )
 
 OVERRIDE: Final = "OVERRIDE_"
@@ -31,8 +32,12 @@ _DEFINITION: Final = re.compile(
 )
 _INDENTED_LINES: Final = re.compile(r"(?:\n*[ \t]+.*\n)*")
 _OPENS_A_UNIT: Final = re.compile(r"\b(?:ASSUME|ASSUMPTION|AXIOM|COROLLARY|LEMMA|LOCAL|PROPOSITION|THEOREM)$")
-_FURTHER_UNIT: Final = re.compile(r"\bRECURSIVE\b|\N{DELTA EQUAL TO}|<[\d*+]+>")
+_FURTHER_UNIT: Final = re.compile(r"\bRECURSIVE\b|\N{DELTA EQUAL TO}|(?<!<)<[\d*+]+>")
 """What `hides_a_unit` does not look for: a declaration of recursion, a definition in Unicode, and a step of a proof."""
+_PROOF: Final = re.compile(r"(?<!<)<(\d+)>(?:.*?<\1>)??[\w.]*\s*QED\b", re.DOTALL)
+"""The steps of a proof, up to the first QED of their level. An ASSUME among them is no assumption of the module."""
+_STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
+_FIELD: Final = re.compile(r"(?<=[\[,])\s*\w+\s*(?:\|->|:(?![>=]))")
 _DECLARATION: Final = re.compile(r"\b(?:CONSTANTS?|VARIABLES?)\s+(\w+(?:\s*,\s*\w+)*)")
 
 
@@ -105,7 +110,7 @@ def _without_theorems(module: Module) -> Module:
     """Returns a module without its unnamed theorems, which would keep the definitions that they mention."""
     text = module.text
     for theorem in reversed(list(UNNAMED_THEOREM.finditer(module.plain))):
-        if not hides_a_unit(theorem[0]):
+        if not hides_a_unit(_PROOF.sub("", theorem[0])):
             text = text[: theorem.start()] + text[theorem.start() + len(theorem[0].rstrip()) :]
     return outline(module.path, text)
 
@@ -116,7 +121,8 @@ def _removable(module: Module) -> Iterator[tuple[str, _Span]]:
         end = definition.start + len(definition.body)
         first_word = end - len(module.plain[definition.line_start : end].lstrip())
         before = module.plain[:first_word].rstrip()
-        if hides_a_unit(definition.body) or _FURTHER_UNIT.search(definition.body) or _OPENS_A_UNIT.search(before[-20:]):
+        body = without_lets(_STRING.sub("", definition.body))
+        if hides_a_unit(body) or _FURTHER_UNIT.search(body) or _OPENS_A_UNIT.search(before[-20:]):
             continue
         if "@typeAlias" in module.text[len(before) : end]:
             continue
@@ -136,8 +142,8 @@ def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module
     introduced |= _words(" ".join(names for each in modules.values() for names in _DECLARATION.findall(each.plain)))
     earlier = [each.plain for name, each in _extended(module, modules).items() if name != module]
     known = _words(" ".join([*earlier, modules[module].plain[: place.start]]))
-    without_fields = re.sub(r"\w+\s*\|->", "", override.partition("==")[2])
-    return _words(without_fields) & introduced <= known
+    body = _STRING.sub("", override.partition("==")[2])
+    return _words(_FIELD.sub(" ", body)) & introduced <= known
 
 
 def _renamed(module: Module, override: _Span, name: str) -> str:

@@ -35,6 +35,8 @@ def prune(tmp_path):
         ("Unused == 1\n  Inv == FALSE", "", "Inv == FALSE"),
         ("Unused == 1\n  VARIABLE x", "", "VARIABLE x"),
         ("THEOREM TRUE\n  ASSUME FALSE", "", "ASSUME FALSE"),
+        ("THEOREM TRUE\n  <1> QED\n  ASSUME FALSE\n  LEMMA TRUE\n  <1> QED", "", "ASSUME FALSE"),
+        ("Unused == 1\n  RECURSIVE Inv\nInv == TRUE", "", "RECURSIVE Inv"),
         ("Inv ==\nLET\nOne == 1\nIN x < One", "", "LET\nOne == 1\nIN x < One"),
         ("THEOREM TRUE\n  \\* @type: Bool;\nInv == TRUE", "", "@type: Bool;\nInv"),
     ],
@@ -52,6 +54,10 @@ def test_what_apalache_needs_remains(prune, library, main, needed):
         "\\* @type: Str;\n\\* An explanation.\n\nUnused == Str",
         "Unused ==\n/\\ Str\n/\\ Str",
         "LOCAL Unused == Str",
+        "Unused == LET RECURSIVE F(_)\n              F(s) == F(s)\n          IN F(Str)",
+        "Unused == {<<1>>, Str}",
+        'Unused == Print("a == b", Str)',
+        "Unused == Str\nTHEOREM Unused\n  <1>1. ASSUME NEW s PROVE s\n    OBVIOUS\n  <1>2. QED\n    OBVIOUS",
     ],
 )
 def test_a_definition_goes_with_its_type_and_all_its_lines(prune, unused):
@@ -64,6 +70,13 @@ def test_an_override_that_needs_the_main_module_stays_there(prune):
     texts = prune("Max == 1\nInv == x < Max", "Three == 3\nOVERRIDE_Max == Three")
     assert "Max == 1" in texts["Lib"]
     assert "OVERRIDE_Max == Three" in texts["Main"]
+
+
+@pytest.mark.parametrize("body", ['"Max"', "[x |-> 1]", "[x : {1}]", "[y : {1}, x : {1}]", "<<0>>"])
+def test_an_override_replaces_a_definition_that_has_no_type(prune, body):
+    """A string or a field is no mention of a later definition or variable."""
+    texts = prune('Max == {1, "a"}\nVARIABLE x\nInv == x # Max', f"OVERRIDE_Max == {body}")
+    assert f"Max == {body}" in texts["Lib"]
 
 
 @pytest.mark.parametrize("annotation", ["", "\\* @type: Bool;\n"])
