@@ -24,6 +24,7 @@ Init == x = 0
 Nowhere == x = 0 /\ x > 1
 Up == x' = x + 2
 UpToLimit == x < Limit /\ x' = x + 1
+UpOrFromSeven == Up \/ (x = 7 /\ x' = 8)
 
 NotEight == x # 8
 Even == x % 2 = 0
@@ -36,7 +37,11 @@ QuantifiedEven == \E n \in Int : x = 2 * n
 """
 _NUMBERS = range(-20, 20)
 _LIMITS = {"Two": 2, "Zero": 0}
-_STEPS = {"Up": lambda x, limit: {x + 2}, "UpToLimit": lambda x, limit: {x + 1} if x < limit else set()}
+_TRANSITIONS = {
+    "Up": [lambda x, limit: {x + 2}],
+    "UpToLimit": [lambda x, limit: {x + 1} if x < limit else set()],
+    "UpOrFromSeven": [lambda x, limit: {x + 2}, lambda x, limit: {8} if x == 7 else set()],
+}
 _PREDICATES = {
     "Init": lambda x: x == 0,
     "Nowhere": lambda x: False,
@@ -52,7 +57,7 @@ def check(asked):
     limit = _LIMITS[asked["cinit"]]
     runs = [[x] for x in _NUMBERS if limit > 0 and _PREDICATES[asked["init"]](x)]
     shorter = [[]] if limit > 0 else []
-    for _ in range(int(asked["length"]) + 1):
+    for step in range(int(asked["length"]) + 1):
         if not runs:
             if "no-deadlock" in asked:
                 return "ExecutionsTooShort", None, None
@@ -60,7 +65,12 @@ def check(asked):
         for run in runs:
             if asked["inv"] == "GeneratedEven" or not _PREDICATES[asked["inv"]](run[-1]):
                 return "Error", "violation1", run
-        shorter, runs = runs, [[*run, x] for run in runs for x in _STEPS[asked["next"]](run[-1], limit)]
+        shorter, runs = runs, []
+        for number, transition in enumerate(_TRANSITIONS[asked["next"]]):
+            longer = [[*run, x] for run in shorter for x in transition(run[-1], limit)]
+            if not longer and step < int(asked["length"]):
+                print(f"Step {step + 1}: Transition #{number} is disabled   I@10:00:00.000")
+            runs += longer
     return "NoError", None, None
 
 

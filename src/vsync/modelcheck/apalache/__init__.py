@@ -9,8 +9,8 @@ modules. `apalache` runs the program for each question, and `itf` reads its coun
 are made by `vsync.modelcheck.proofs.wrappers`, and run in the same way. `listing` stores their list.
 
 Three rules keep a verdict honest. The states from which a user's induction starts must include all that a run can
-reach, or the report says that this was assumed. An inductive step does not count as holding if one of its transitions
-is never enabled: with too few processes an action cannot be taken, and so preserves any invariant. And a recorded
-verdict counts only while the digest of its input is current. CI has no Apalache, so a verdict would otherwise survive
-any change of the module.
+reach, or the report says that this was assumed. If it was, or if the model is that of a proof, the step does not count
+as holding if one of its transitions is never enabled: with too few processes an action cannot be taken, and so
+preserves any invariant. And a recorded verdict counts only while the digest of its input is current. CI has no
+Apalache, so a verdict would otherwise survive any change of the module.
 """

@@ -190,7 +190,10 @@ def _run(
                 f"{find_java()} is too old for this Apalache: set VSYNC_JAVA to a later Java, or unset it"
             )
         verdict = _verdict(run.subject, exit_code, stdout, given.cited(_complaint(stdout, stderr)))
+        runs_end = _outcome(stdout) == _RUNS_END
         try:
+            if runs_end and question.length == 0:
+                raise NoFirstState(f"{run.subject}: no run begins")
             itf, counterexample = _counterexample(run.subject, verdict, output)
         except NoFirstState:
             raise EngineError(
@@ -199,10 +202,9 @@ def _run(
             ) from None
         numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))
         further = tuple(path.read_bytes() for path in itertools.takewhile(Path.is_file, numbered))
-    if _outcome(stdout) == _RUNS_END and NO_DEADLOCK in question.options:
-        # Apalache says the same if no run begins. Only its check for deadlocks tells the two apart.
-        options = tuple(each for each in question.options if each != NO_DEADLOCK)
-        first = question._replace(length=0, options=options)
+    if runs_end:
+        # Apalache says the same if no run begins. A question without steps tells the two apart.
+        first = question._replace(length=0)
         _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds, stop=stop)
     return ApalacheResult(
         question=question,

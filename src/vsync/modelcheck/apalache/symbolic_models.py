@@ -281,10 +281,14 @@ def _run(
         if stop is not None and stop.is_set():
             raise
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
-    reasons = _reasons(model, answers[-1]) or tuple(filter(None, map(_vacuity, answers)))
+    reasons = _reasons(model, answers[-1])
     files = tuple(path.absolute() for name, path in given.files.items() if name in given.texts)
     result = SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest, files=files)
-    return result if reasons else _with_start_checked(result, answer)
+    if not result.reasons:
+        result = _with_start_checked(result, answer)
+    if not result.reasons and _may_leave_out_states(result):
+        result = attrs.evolve(result, reasons=_never_enabled(result))
+    return result
 
 
 def _with_start_checked(result: SymbolicResult, answer: Callable[[Question], ApalacheResult]) -> SymbolicResult:
@@ -330,13 +334,20 @@ def _claim(question: Question) -> str:
     return f"each step preserves {question.invariant}"
 
 
-def _vacuity(answer: ApalacheResult) -> str:
-    """Returns a reason if an inductive step holds, but some of its transitions are never enabled."""
-    disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+(?: \[.*\])?) is disabled", answer.output))
-    never = [number for number, steps in disabled.items() if steps >= answer.question.length]
-    if never and answer.question.name == STEP and answer.verdict is ApalacheVerdict.HOLDS:
-        return f"transitions {', '.join(never)} are never enabled within these bounds: raise them in apalache.toml"
-    return ""
+def _may_leave_out_states(result: SymbolicResult) -> bool:
+    """Whether the step may start from too few states: a proof is for all sizes, and an assumed `start` is unchecked."""
+    return bool(result.model.proof or result.assumed)
+
+
+def _never_enabled(result: SymbolicResult) -> tuple[str, ...]:
+    """Returns a sentence if the inductive step holds, but some of its transitions are never enabled."""
+    for answer in result.answers:
+        disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+(?: \[.*\])?) is disabled", answer.output))
+        never = [number for number, steps in disabled.items() if steps >= answer.question.length]
+        if never and answer.question.name == STEP and answer.verdict is ApalacheVerdict.HOLDS:
+            remedy = "raise them in apalache.toml" if result.model.proof else "check the constants and `start`"
+            return (f"transitions {', '.join(never)} are never enabled within these bounds: {remedy}",)
+    return ()
 
 
 def planted_found(answer: ApalacheResult) -> dict[str, bytes]:
@@ -389,7 +400,7 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
 
 
 def symbolic_table(results: Sequence[SymbolicResult]) -> Table:
-    """Returns the results as a table, with the reasons and assumptions below each."""
+    """Returns the results as a table, with the reasons, assumptions and warnings below each."""
     table = Table("", "Model", "Checks", "Kind", "Apalache says", "Bounds")
     table.add_column("Seconds", justify="right")
     for result in results:
@@ -405,8 +416,9 @@ def symbolic_table(results: Sequence[SymbolicResult]) -> Table:
         )
         for reason in result.reasons:
             table.add_row("", "", "", "", f"[red]{escape(reason)}[/]")
-        for assumption in result.assumed:
-            table.add_row("", "", "", "", f"[yellow]{escape(assumption)}[/]")
+        for warning in (*result.assumed, *_never_enabled(result)):
+            if warning not in result.reasons:
+                table.add_row("", "", "", "", f"[yellow]{escape(warning)}[/]")
     return table
 
 

@@ -4,6 +4,7 @@ Each test runs with a stand-in, and with the real Apalache if that is installed.
 """
 
 import json
+import shlex
 import sys
 
 import pytest
@@ -72,6 +73,16 @@ def test_a_model_without_a_first_state_has_no_verdict(check, vsync, mistake, dea
     assert "no first state" in model["reasons"][0]
 
 
+def test_a_first_state_is_needed_even_if_apalache_never_checks_for_deadlocks(check, vsync, tmp_path, monkeypatch):
+    """A user's own configuration of Apalache can turn that check off, as this launcher does."""
+    launcher = tmp_path / "launcher"
+    launcher.write_text(f'#!/bin/sh\nshift\nexec {shlex.join(find_apalache())} check --no-deadlock=true "$@"\n')
+    launcher.chmod(0o755)
+    monkeypatch.setenv("VSYNC_APALACHE", str(launcher))
+    assert check(BOUNDED | {"init": "Nowhere"}, "--json") == 2
+    assert "no first state" in vsync.json["models"][0]["reasons"][0]
+
+
 def test_the_questions_about_start_come_last(check, vsync):
     """If they hold, nothing is assumed."""
     assert check(INDUCTIVE | {"implies": "Even"}, "--json") == 0
@@ -112,6 +123,23 @@ def test_a_start_that_apalache_cannot_test_for_is_assumed(check, vsync, monkeypa
     assert f"holds, assuming {start}" in vsync.out
     assert f"Assumed, but not checked: Init implies {start} and each step preserves {start}." in vsync.out
     assert "inductively" not in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("keys", "code", "verdict"),
+    [
+        ({}, 0, "holds, inductively"),
+        ({"invariant": "NotEight", "start": "SmallNotEight"}, 1, "violates SmallNotEight"),
+        ({"start": "GeneratedEven"}, 1, "holds, assuming GeneratedEven"),
+    ],
+    ids=["start is preserved", "start is too narrow", "start is assumed"],
+)
+def test_a_transition_that_is_never_enabled_fails_only_an_assumed_start(check, vsync, monkeypatch, keys, code, verdict):
+    """If no run leaves `start`, no run takes that transition. The report names it in any case."""
+    monkeypatch.setenv("COLUMNS", "400")
+    assert check(INDUCTIVE | {"next": "UpOrFromSeven"} | keys) == code
+    assert verdict in vsync.out
+    assert vsync.out.count("are never enabled") == 1
 
 
 def test_an_export_has_every_question_with_its_options(check, vsync, tmp_path):
