@@ -5,12 +5,12 @@ Bodies are sent in batches. A batch is a MessagePack array of bodies, so one cal
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable
-from functools import lru_cache
-from typing import Any, Final, get_origin
+from functools import lru_cache, partial
+from typing import Annotated, Any, Final, get_origin
 
 import msgspec
-from msgspec import inspect
 
 from vsync.errors import InputError, LocalProtocolError
 from vsync.node.values.events import Refused
@@ -27,6 +27,9 @@ UNENCODABLE: Final = (TypeError, ValueError, OverflowError, RecursionError)
 UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
 TABLE_CODE: Final = 83
 """The MessagePack extension type of a ``SymbolTable``. Its data is the array of its fields: name, type, value."""
+LENIENT: Final = object()
+"""In ``Annotated[T, LENIENT]``, a value for a class that msgspec cannot decode, such as ``object``, stays as it comes.
+If it is no instance of that class, the whole body does."""
 
 _SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]
 _ONE_BODY: Final = 0x91
@@ -87,43 +90,32 @@ def checked_decoder_of(kind: Any, what: str = "the values") -> Callable[[Any], A
         raise NotAType(f"the type of {what} is given as an instance of {name}: pass the class") from None
 
 
-def is_decodable(kind: Any) -> bool:
-    """Return whether values can be decoded as this type.
-
-    msgspec accepts any class in a type, such as ``object``, and fails only when it meets a value for that. So a record
-    with such a field is still decodable if its values need not have one: the field has a default, or is a collection.
-    """
-    try:
-        decoder_of(kind)
-    except (TypeError, NameError):
-        return False
-    whole = inspect.type_info(kind)
-    parts, seen = [whole], set()
-    while parts:
-        part = parts.pop()
-        if isinstance(part, inspect.CustomType) and part.cls not in (Address, SymbolTable):
-            return False
-        if id(part) not in seen:  # a type may contain itself
-            seen.add(id(part))
-            parts += _parts_of(part)
-    return True
-
-
-def _parts_of(kind: inspect.Type) -> list[inspect.Type]:
-    records = (inspect.StructType, inspect.DataclassType, inspect.NamedTupleType)
-    if isinstance(kind, records):
-        required = [field.type for field in kind.fields if field.required]
-        return [each for each in required if isinstance(each, (inspect.CustomType, *records))]
-    if isinstance(kind, inspect.TypedDictType):
-        return [field.type for field in kind.fields]
-    values = msgspec.structs.astuple(kind)
-    parts = [part for value in values for part in (value if isinstance(value, tuple) else [value])]
-    return [part for part in parts if isinstance(part, inspect.Type)]
-
-
 def _decoder_of(messages: Any) -> Callable[[Any], Any]:
     """Return a function that decodes a body of this type."""
-    return msgspec.msgpack.Decoder(messages, dec_hook=_read, ext_hook=_read_extension).decode
+    is_lenient = get_origin(messages) is Annotated and LENIENT in messages.__metadata__
+    hook = _read_or_keep if is_lenient else _read
+    decode = msgspec.msgpack.Decoder(messages, dec_hook=hook, ext_hook=_read_extension).decode
+    return partial(_decode_leniently, decode) if is_lenient else decode
+
+
+class _NoInstance(Exception):
+    """msgspec lets a hook return only an instance of the class that it has asked for."""
+
+
+def _decode_leniently(decode: Callable[[Any], Any], data: Any) -> Any:
+    try:
+        return decode(data)
+    except _NoInstance:
+        return decoder_of(Any)(data)
+
+
+def _read_or_keep(kind: type, value: Any) -> Any:
+    if kind in (Address, SymbolTable):
+        return _read(kind, value)
+    with contextlib.suppress(TypeError):  # a protocol may refuse the check
+        if isinstance(value, get_origin(kind) or kind):
+            return value
+    raise _NoInstance
 
 
 def _write(value: object) -> object:

@@ -2,10 +2,11 @@
 
 import asyncio
 import contextlib
+from collections import Counter
 from collections.abc import Iterable
 from datetime import timedelta
 from functools import partial
-from typing import TypedDict
+from typing import Protocol, TypedDict
 
 import msgspec
 import pytest
@@ -95,6 +96,10 @@ class Tree(TypedDict):
     label: object
 
 
+class HasKeys(Protocol):
+    def keys(self): ...
+
+
 class Tagged(msgspec.Struct):
     count: int
     tag: object
@@ -114,13 +119,18 @@ class MaybeTagged(msgspec.Struct):
         (list[dict[str, object]] | None, [{"to": "ann"}], [{"to": "ann"}]),
         (Iterable[str], ["ann"], ["ann"]),
         (Tree, {"children": [], "label": 1}, {"children": [], "label": 1}),
-        (Tagged, {"count": 1, "tag": 2}, {"count": 1, "tag": 2}),
+        (Tagged, {"count": 1, "tag": 2}, Tagged(1, 2)),
+        (MaybeTagged, {"count": 1, "notes": [None, "a"]}, MaybeTagged(1, [None, "a"])),
+        (tuple[Order, dict[str, object]], [{"count": 1}, {}], (Order(1), {})),
+        (tuple[Order, dict[str, object]], [{"count": 1}, {"to": "ann"}], (Order(1), {"to": "ann"})),
+        (Counter[str], {"ann": 1}, {"ann": 1}),
+        (HasKeys, {"ann": 1}, {"ann": 1}),
         (MaybeTagged, {"count": 1, "notes": []}, MaybeTagged(1, [])),
         (tuple[Order, Address], [{"count": 1}, str(Address(1, 1))], (Order(1), Address(1, 1))),
     ],
 )
-def test_a_partial_runs_although_nothing_can_be_decoded_as_its_annotation(kind, argument, expected) -> None:
-    """As an entry, and as an action, which would be deleted from its schedule. Any other annotation still counts."""
+def test_a_partial_runs_although_msgspec_cannot_decode_a_part_of_its_annotation(kind, argument, expected) -> None:
+    """As an entry, and as an action, which would be deleted from its schedule. The other parts still count."""
     got = []
 
     def act(got, job: kind) -> None:
