@@ -127,8 +127,8 @@ class Refused(VsyncError):
     state object may be partly loaded.
     """
 
-    def __init__(self, *args: object) -> None:
-        super().__init__(*args)
+    def __init__(self, *args: object, **keywords: object) -> None:
+        super().__init__(*args, **keywords)
         ON_CALL_ERROR.get()(self)
 
 
@@ -154,8 +154,8 @@ class Excluded(VsyncError):
     again with a fresh state; ``vsync.run`` does that by calling ``main`` again.
     """
 
-    def __init__(self, *args: object) -> None:
-        super().__init__(*args)
+    def __init__(self, *args: object, **keywords: object) -> None:
+        super().__init__(*args, **keywords)
         ON_CALL_ERROR.get()(self)
 
 
