@@ -51,16 +51,11 @@ class NewTools:
         self._lacked: set[str] = set()  # those that another member may lack, as of the restart
         self._expected: set[str] = set()  # the nodes that were in the lobby then
         member.rollout.until_enough_members = self._until_enough_members
-        member.rollout.on_data_replaced = checkpoints.outdate
 
     def register(self) -> None:
-        """Have each item told of the era when it is enabled. Call this once the service has all its tools.
-
-        A configuration has no eras, and keeps its own start.
-        """
+        """Have each item told of the era when it is enabled. Call this once the service has all its tools."""
         for state, replica in self._replicas().items():
-            start = Start(partial(self._era_for, replica), partial(self._begin, replica))
-            self._member.rollout.starts.setdefault(state, start)
+            self._member.rollout.starts[state] = Start(partial(self._era_for, replica), partial(self._begin, replica))
 
     def wait_for_more(self, survey: Survey, seconds: float) -> bool:
         """Whether to stay in a lobby that is too small to enable a new tool, whose clients would be refused."""
