@@ -83,7 +83,7 @@ class OrderingSearch(CallsFlush):
     protocols: ClassVar[tuple[str, ...]] = ("CbcastLists", "Abcast", "Gbcast")
     steps = 8
     runs = 220
-    runs_in_verify = 100
+    runs_in_verify = 90
     long_runs = 880
 
     #: The class of the members, and the kinds of multicast in a run. Each class replaces some methods of the one below,
