@@ -5,7 +5,7 @@ move, such as delivering a packet, firing a timer or crashing a site. Hypothesis
 failing run. At the end the faults stop and the system must settle, so a protocol that is safe only because it is stuck
 fails too. The tests run these searches on the correct code, and `vsync dev mutants` runs them on mutants.
 
-`protocol_searches` lists the machines of the protocols, and `searching` runs one, and reports and shrinks a failure.
+`vsync_dev.protocol_searches` lists the protocols' machines. `searching` runs one, and reports and shrinks a failure.
 Begin with `state_machine`, whose class `Search` is the common base, and then with one search:
 
 - `site_views_search`, `link_search`, `failure_detector_search` and `state_transfer_search`: one protocol each;

@@ -151,6 +151,7 @@ class LargeViews(OrderingSearch):
     long_runs = 240
 
 
+@pytest.mark.main
 def test_all_primitives() -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
     machines.search(LargeViews)

@@ -27,6 +27,7 @@ class WitnessSearch(SiteViewsSearch):
         super().stop_site(site, leaves_witness=True)
 
 
+@pytest.mark.main
 def test_witnesses() -> None:
     """The guarantees of SiteViews hold, and the sites that run end in one view."""
     assert machines.search(WitnessSearch)["a witness votes"]
