@@ -37,18 +37,23 @@ TARGETS: Final = {
             SYSTEM_TEST,
             *SITE_TESTS,
             "models/protocols/test_heartbeats.py",
+            "cases/protocols/test_heartbeats.py",
             "cases/protocols/test_packet_validation.py",
         ),
         loops=False,
     ),
     "Lease": Target(
         files=("node/site/leases.py",),
-        tests=("models/protocols/test_lease.py", "cases/node/site/test_lease_rules.py"),
+        tests=(
+            "models/protocols/test_lease.py",
+            "cases/protocols/test_lease.py",
+            "cases/node/site/test_lease_rules.py",
+        ),
         loops=False,
     ),
     "Watermarks": Target(
         files=("node/site/watermarks.py",),
-        tests=("cases/node/site/test_watermark_rules.py",),
+        tests=("models/protocols/test_watermarks.py", "cases/node/site/test_watermark_rules.py"),
         loops=False,
     ),
     "Lifecycle": Target(
