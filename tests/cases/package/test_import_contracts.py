@@ -1,17 +1,19 @@
-"""The import contracts of pyproject.toml hold, and each of them can fail."""
+"""The import contracts of `.importlinter` hold, and each of them can fail."""
 
+import configparser
 import os
 import shutil
 import subprocess
 import sys
-import tomllib
 from pathlib import Path
 
 import pytest
 
 from support.paths import ROOT
 
-SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["importlinter"]
+SETTINGS = configparser.ConfigParser()
+SETTINGS.read(ROOT / ".importlinter", encoding="utf-8")
+NAMES = [section["name"] for section in SETTINGS.values() if "name" in section]
 PLANTED = [
     ("the layers of vsync", "vsync.traces.merge", "vsync.sim.world"),
     ("the layers of vsync.node", "vsync.node.storage.atomic", "vsync.node.site.flow"),
@@ -56,7 +58,7 @@ PLANTED = [
 
 def lint_imports(source: Path) -> subprocess.CompletedProcess[str]:
     program = "from importlinter.cli import lint_imports_command; lint_imports_command()"
-    command = [sys.executable, "-c", program, "--no-cache", ROOT / "pyproject.toml"]
+    command = [sys.executable, "-c", program, "--no-cache", "--config", ROOT / ".importlinter"]
     environment = os.environ | {"PYTHONPATH": str(source), "COLUMNS": "300", "PYTHONUTF8": "1"}
     return subprocess.run(command, cwd=source, env=environment, capture_output=True, encoding="utf-8", check=False)
 
@@ -71,8 +73,7 @@ def reports(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
         with (source / f"{module.replace('.', '/')}.py").open("a", encoding="utf-8") as file:
             file.write(f"def late():\n    import {imported}\n")
     broken = lint_imports(source).stdout.partition("Broken contracts")[2]
-    names = [each["name"] for each in SETTINGS["contracts"]]
-    for name in names:
+    for name in NAMES:
         broken = broken.replace(f"\n{name}\n{'-' * len(name)}\n", f"\f{name}\n")
     return dict(section.split("\n", 1) for section in broken.split("\f")[1:])
 
@@ -94,7 +95,7 @@ def test_a_module_without_a_place_in_the_layers_is_reported(reports) -> None:
 
 
 def test_each_contract_has_a_planted_import() -> None:
-    assert {each["name"] for each in SETTINGS["contracts"]} == {contract for contract, _, _ in PLANTED}
+    assert set(NAMES) == {contract for contract, _, _ in PLANTED}
 
 
 @pytest.mark.parametrize("folder", ["protocols", "site", "node/lifecycle"])
