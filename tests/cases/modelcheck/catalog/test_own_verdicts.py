@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import textwrap
 from pathlib import Path
 
 import attrs
@@ -123,6 +124,54 @@ def test_a_violation_stands_if_it_is_shown_or_explained_or_not_evaluated(tmp_pat
     work(tmp_path, checks, broken, expects='verdict = "holds"\n')
     (result,) = running.run_models(load_models(tmp_path), cores=1)
     assert result.refutes
+
+
+BLINK = """---- MODULE Blink ----
+EXTENDS Naturals
+VARIABLES round, value, owner
+vars == <<round, value, owner>>
+Turn == value' = 1 - value /\\ UNCHANGED <<round, owner>>
+{}
+====
+"""
+REALLY_VIOLATED = {
+    "the specification is that of an instance": r"""
+        I == INSTANCE Inner
+        Spec == I!Inner
+        Goal == <>[](value = 0) \/ <>[](value = 1)""",
+    "an assumption about late steps comes first": r"""
+        Safe == round = 0 /\ value = 0 /\ owner = 0 /\ [][Turn]_vars
+        Spec == Safe /\ WF_vars(Turn) /\ <>([][value = 0]_round)
+        Goal == <>(value = 2)""",
+    "a choice among records whose fields are named like variables": r"""
+        Offer(r, v, o) == [round |-> r, value |-> v, owner |-> o]
+        Best == CHOOSE m \in {Offer(1, 2, 2), Offer(2, 1, 3), Offer(3, 3, 1)} : TRUE
+        Spec == round = Best.round /\ value = 0 /\ owner = 0 /\ [][Turn]_vars
+        Goal == <>(round # Best.round)""",
+    "a choice among strings of which a state has some as fields": r"""
+        Nodes == {"n1", "n2", "n3"}
+        Leader == CHOOSE n \in Nodes : TRUE
+        Spec == round = [n \in Nodes \ {Leader} |-> 0] /\ value = 0 /\ owner = Leader /\ [][Turn]_vars
+        Goal == <>(owner # Leader)""",
+}
+
+
+@pytest.mark.parametrize("case", REALLY_VIOLATED)
+def test_a_real_violation_is_evaluated_as_tlc_has_searched(vsync: CommandLine, tmp_path: Path, case) -> None:
+    """The evaluator takes the same next-state relation as TLC, and each CHOOSE gives the same element."""
+    inner = r"Inner == round = 0 /\ value = 0 /\ owner = 0 /\ [][Turn]_vars"
+    (tmp_path / "Inner.tla").write_text(BLINK.format(inner).replace("Blink", "Inner"))
+    (tmp_path / "Blink.tla").write_text(BLINK.format(textwrap.dedent(REALLY_VIOLATED[case])))
+    (tmp_path / "Blink.cfg").write_text("SPECIFICATION Spec\nPROPERTY Goal\n")
+    assert vsync("models", tmp_path / "Blink.cfg", "--cores", "1") == 1
+    assert "Goal is violated. It says:" in said(vsync)
+
+
+def test_a_loop_that_no_action_closes_is_a_flaw(tmp_path: Path) -> None:
+    """Here TLC's run is made to return to its first state, although no worker can start anew."""
+    config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
+    tlc = attrs.evolve(run_tlc(config.with_suffix(".tla"), config, brief=True), loops_to=1)
+    assert running.flaw_of(config.with_suffix(".tla"), config, tlc).startswith("No action leads from the last state")
 
 
 def test_the_verdict_of_another_tlc_stands_under_its_name(
