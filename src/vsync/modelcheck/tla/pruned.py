@@ -34,8 +34,10 @@ _INDENTED_LINES: Final = re.compile(r"(?:\n*[ \t]+.*\n)*")
 _OPENS_A_UNIT: Final = re.compile(r"\b(?:ASSUME|ASSUMPTION|AXIOM|COROLLARY|LEMMA|LOCAL|PROPOSITION|THEOREM)$")
 _FURTHER_UNIT: Final = re.compile(r"\bRECURSIVE\b|\N{DELTA EQUAL TO}|(?<!<)<[\d*+]+>")
 """What `hides_a_unit` does not look for: a declaration of recursion, a definition in Unicode, and a step of a proof."""
-_PROOF: Final = re.compile(r"(?<!<)<(\d+)>(?:.*?<\1>)??[\w.]*\s*QED\b", re.DOTALL)
-"""The steps of a proof, up to the first QED of their level. An ASSUME among them is no assumption of the module."""
+_PROOF: Final = re.compile(
+    r"(?<!<)<(\d+)>(?:(?:(?!\b(?:COROLLARY|LEMMA|PROPOSITION|THEOREM)\b).)*?<\1>)??[\w.]*\s*QED\b", re.DOTALL
+)
+"""The steps of one proof, up to the first QED of their level. An ASSUME among them is no assumption of the module."""
 _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 _FIELD: Final = re.compile(r"(?<=[\[,])\s*\w+\s*(?:\|->|:(?![>=]))")
 _DECLARATION: Final = re.compile(r"\b(?:CONSTANTS?|VARIABLES?)\s+(\w+(?:\s*,\s*\w+)*)")

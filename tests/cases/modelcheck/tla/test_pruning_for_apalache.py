@@ -36,6 +36,7 @@ def prune(tmp_path):
         ("Unused == 1\n  VARIABLE x", "", "VARIABLE x"),
         ("THEOREM TRUE\n  ASSUME FALSE", "", "ASSUME FALSE"),
         ("THEOREM TRUE\n  <1> QED\n  ASSUME FALSE\n  LEMMA TRUE\n  <1> QED", "", "ASSUME FALSE"),
+        ("THEOREM TRUE\n  <1>1. TRUE\n  <1> QED BY <1>1\n  ASSUME FALSE\n  LEMMA TRUE\n  <1> QED", "", "ASSUME FALSE"),
         ("Unused == 1\n  RECURSIVE Inv\nInv == TRUE", "", "RECURSIVE Inv"),
         ("Inv ==\nLET\nOne == 1\nIN x < One", "", "LET\nOne == 1\nIN x < One"),
         ("THEOREM TRUE\n  \\* @type: Bool;\nInv == TRUE", "", "@type: Bool;\nInv"),
