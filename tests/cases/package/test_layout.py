@@ -36,6 +36,20 @@ def test_the_opening_docstring_of_a_package_names_all_its_parts(package: Path) -
     assert sorted({part.stem for part in parts} - named) == []
 
 
+@pytest.mark.parametrize("name", ["models", "properties"])
+def test_the_readme_of_a_folder_of_tests_lists_each_file(name: str) -> None:
+    """An example that belongs in `tests/cases` would have no row there."""
+    folder = ROOT / "tests" / name
+    linked = set(re.findall(r"\]\(([\w/]*test_\w+\.py)\)", (folder / "README.md").read_text(encoding="utf-8")))
+    assert {path.relative_to(folder).as_posix() for path in folder.rglob("test_*.py")} == linked
+
+
+def test_the_folders_of_the_examples_mirror_the_source() -> None:
+    cases = ROOT / "tests" / "cases"
+    folders = {path.parent.relative_to(cases) for path in cases.rglob("test_*.py")}
+    assert {folder.as_posix() for folder in folders if not (SOURCE / folder).is_dir()} == {"dev", "docs", "package"}
+
+
 def parts_of_the_site_in(text: str) -> list[str]:
     """Return each use of an instance attribute of something called `site`, other than its address."""
     parts = vars(Site(Address.of_site(1), None)).keys() - {"who"}
