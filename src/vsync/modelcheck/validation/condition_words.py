@@ -131,11 +131,14 @@ class ConditionTeller:
             return f"{self._quoted(operands[0].text, obstacle)} is false", ["it is true", *facts[:FACTS_MAX]]
         if operator not in _RELATIONS:
             return f"{self._quoted(obstacle.text, obstacle)} is true", ["it is false", *facts[:FACTS_MAX]]
-        if operator == "=" and self._is_given(operands[0], obstacle):
+        asked = self._asked(obstacle)
+        if operator == "=" and operands[0] not in asked:
             operands = operands[::-1]
-        left, right = (self._operand(term, obstacle) for term in operands)
+        left, right = (
+            self._quoted(term.text, obstacle) if term in asked else self.values.words(term.value, term.text)
+            for term in operands
+        )
         demand = f"{left} {_RELATIONS[operator]} {'empty' if operands[1].text in _EMPTY else right}"
-        asked = [term for term in operands if not self._is_given(term, obstacle)]
         own = [fact for term in asked for fact in self._fact(term, obstacle, "it" if asked == operands[:1] else "")]
         one, other = (self.values.value(term.value, obstacle.text) for term in operands)
         if operator == "=" and (len(own) < len(asked) or words_for(one) == words_for(other)):
@@ -144,18 +147,17 @@ class ConditionTeller:
 
     # -- parts of sentences
 
+    def _asked(self, obstacle: Obstacle) -> list[Term]:
+        """Returns the operands that keep their text. One does at least, or it would read "only if n1 is not n1"."""
+        named = [term for term in obstacle.operands if term.text not in (term.value, *_EMPTY)]
+        longest = sorted(named, key=lambda term: -len(term.text))[:1]
+        return [term for term in named if not self._is_given(term, obstacle)] or longest
+
     def _is_given(self, term: Term, obstacle: Obstacle) -> bool:
-        """Whether the value of an operand says more than its text: it is a literal, or made of parameters."""
-        if term.text == term.value or term.text in _EMPTY:
-            return True
+        """Whether the value of an operand says more than its text, which is made of parameters."""
         words = self.values.words(term.value, term.text)
         is_of_names = all(part in obstacle.names or part.partition(".")[0] in obstacle.names for part in _parts(term))
         return is_of_names and not words.isdecimal() and len(words) <= NAME_LENGTH_MAX
-
-    def _operand(self, term: Term, obstacle: Obstacle) -> str:
-        if self._is_given(term, obstacle):
-            return self.values.words(term.value, term.text)
-        return self._quoted(term.text, obstacle)
 
     def _fact(self, term: Term, obstacle: Obstacle, subject: str = "") -> Iterator[str]:
         """Yields the value of a term, unless it or its text is long."""

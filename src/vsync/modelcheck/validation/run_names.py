@@ -21,7 +21,7 @@ from vsync.modelcheck.validation.recorded.writing import Line
 from vsync.traces.format import Moved, Stepped, TraceReader
 from vsync.traces.record import Record
 
-_ADDRESS: Final = r"g?\d+\.\d+(?:\.\d+)?(?::\d+(?:\+\d+)?)?"
+_ADDRESS: Final = r"g?[1-9]\d*\.\d+(?:\.\d+)?(?::\d+(?:\+\d+)?)?"  # no node has the number 0, but releases do
 _OF_A_SITE: Final = re.compile(r"(\d+\.\d+):(\d+)")
 _OF_A_PROCESS: Final = re.compile(r"\d+\.\d+\.\d+:\d+")
 

@@ -14,11 +14,15 @@ from cases.modelcheck.validation import test_boundary, test_contents
 from vsync.check.narration import Names
 from vsync.locate import module_folders, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.modelcheck.tlc.facts import Obstacle, Term
 from vsync.modelcheck.validation import protocol
 from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync.modelcheck.validation.condition_words import ConditionTeller
 from vsync.modelcheck.validation.methods import OTHER_METHODS
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.modelcheck.validation.recorded.writing import Steps
 from vsync.modelcheck.validation.run_names import RunNames
+from vsync.modelcheck.validation.step_values import StepValues
 from vsync.modelcheck.validation.step_words import senders_of_packets, step_sentence
 from vsync.protocols.flush import FlushMachine
 
@@ -166,6 +170,31 @@ def test_a_name_keeps_its_address_only_if_that_tells_two_things_apart() -> None:
         "n2 sends m1 and n2:22 for n2.",
         "n2 has {n3 (3.1), n3 (3.2)}, and not 10.0.0.9:7001",
     ]
+
+
+def test_a_release_in_a_comment_is_not_taken_for_a_process() -> None:
+    """The legend quotes comments of the specification."""
+    comment = "Steps from before 0.7.0 have no recipients."
+    assert RunNames(Names(by_node=True), {}).substituted([comment]) == [comment]
+
+
+@pytest.mark.parametrize(
+    ("operator", "left", "right", "expected"),
+    [
+        ("/=", ("stable", "{}"), ("{}", "{}"), "`stable` is not empty. But it is empty."),
+        ("=", ("stable", "{3}"), ("{}", "{}"), "`stable` is empty. But it is {3}."),
+        ("/=", ("c.by", "{3}"), ("p", "{3}"), "`c.by` is not {3}. But it is {3}."),
+        ("\\subseteq", ("Q", "{3}"), ("asked", "{4}"), "{3} is a part of `asked`. But `asked` is {4}."),
+    ],
+)
+def test_a_condition_on_parameters_keeps_a_name(operator: str, left: Any, right: Any, expected: str) -> None:
+    """With values on both sides, it would read "only if n1 is not n1"."""
+    operands = [Term(text=text, value=value) for text, value in (left, right)]
+    names = {each.text: each.value for each in operands if each.text != each.value}
+    place = {"module": "Groups", "line": 1, "text": "", "within": [], "variable": ""}
+    obstacle = Obstacle(**place, sides=[], terms=[], operator=operator, operands=operands, names=names)
+    teller = ConditionTeller({}, StepValues(Steps(prologue="", steps=[])), "Groups!Create", ())
+    assert teller.sentences([obstacle]) == [f"The specification allows that only if {expected}"]
 
 
 def test_a_site_that_writes_a_mark_is_not_counted_as_a_process(vsync: Any, tmp_path: Path) -> None:
