@@ -52,7 +52,7 @@ class ConditionTeller:
         variables = [each for each in obstacles if each.variable and each.sides]
         sentences = [self._of_condition(each) for each in obstacles if each not in variables]
         for place, each in enumerate(variables):
-            sentences.append(f"{'Also,' if place else 'The step is allowed, but'} {self._of_variable(each)}")
+            sentences.append(f"{'Also,' if place else 'It may take such a step, but'} {self._of_variable(each)}")
         return [*sentences, *self._change(variables)]
 
     def legend(self, obstacles: Sequence[Obstacle], sentences: str) -> list[str]:
@@ -96,7 +96,7 @@ class ConditionTeller:
             pairs = [(each.before, each.sides[side].value) for each in variables]
             return all(old is not None and self.values.value(old) == self.values.value(new) for old, new in pairs)
 
-        them = "them" if variables[1:] else "that"
+        them = " or ".join(dict.fromkeys(f"`{each.variable}`" for each in variables))
         if variables and is_unchanged_in(0):
             yield (
                 f"In the specification, this step does not change {them}. "

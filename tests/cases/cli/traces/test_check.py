@@ -297,7 +297,7 @@ def test_a_step_that_the_specification_forbids_is_named(vsync: CommandLine, tmp_
     promised = fields["variables"]["promised"]
     assert did.startswith(f"According to the trace, {fields['site']} accepts the proposal")
     assert instead == (
-        "The step is allowed, but its `promised` is wrong afterwards: "
+        "It may take such a step, but its `promised` is wrong afterwards: "
         f"the trace has {promised}, where the specification has {promised - 1}."
     )
     assert method.startswith("Python: vsync.protocols.site_views.")

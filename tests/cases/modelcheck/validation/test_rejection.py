@@ -67,7 +67,7 @@ def test_every_forbidden_trace_is_explained() -> None:
     told = {path.stem: result for path, result in zip(paths, results, strict=True)}
     for name, result in told.items():
         assert result.explanation[0].startswith("According to the trace, "), name
-        assert result.explanation[1].startswith(("The specification allows", "The step is allowed", "But its")), name
+        assert result.explanation[1].startswith(("The specification allows", "It may take", "But its")), name
         assert result.rejection.details[0].startswith(("This is false", "The variable")), name
         assert result.explanation[-1].startswith("Python: "), name
         assert not re.search(r"\d{6}", " ".join(result.rejection.sentences)), name
