@@ -87,7 +87,14 @@ def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
     assert result.tlc is not None, "only a finished run has a counterexample"
     model = result.model
     folders = model.sources.search_path(library)
-    return evaluated(model.module, model.checked_config, result.tlc, library=folders, correct=without_bug(model))
+    return evaluated(
+        model.module,
+        model.checked_config,
+        result.tlc,
+        library=folders,
+        reaches=model.reaches,
+        correct=without_bug(model),
+    )
 
 
 def _lines(result: ModelResult, story: Story) -> Iterator[str]:

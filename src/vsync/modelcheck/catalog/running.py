@@ -239,7 +239,8 @@ def refuse_unshown_violation(
         return
     if not is_repeatable(model.configuration, text_used_by(model, library)):
         return
-    if flaw := flaw_of(model.module, model.checked_config, tlc, library=model.sources.search_path(library), stop=stop):
+    folders = model.sources.search_path(library)
+    if flaw := flaw_of(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop):
         raise EngineError(
             f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its "
             f"run does not show that. {flaw} This TLC has known wrong results. {CONFIRM}"

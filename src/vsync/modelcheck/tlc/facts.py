@@ -17,7 +17,7 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     """What the process is asked.
 
     Attributes:
-        root: The name of the model's module.
+        root: The name of the module that TLC has searched: that of the model, or one that watches it.
         folders: Where the modules are. The first has the generated ones.
         loops_to: The state that follows the last one. For a finite run that is the last one itself.
         is_invariant: Whether the violated formula is about the last state, and not about the whole run.

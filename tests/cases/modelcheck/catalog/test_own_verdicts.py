@@ -167,6 +167,21 @@ def test_a_real_violation_is_evaluated_as_tlc_has_searched(vsync: CommandLine, t
     assert "Goal is violated. It says:" in said(vsync)
 
 
+def test_the_module_with_the_cases_to_reach_counts_for_the_order_of_strings(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLC meets the name `b` in that module before the string "a" in the model, and so chooses "b"."""
+    model = r"""
+        Leader == CHOOSE n \in {"a", "b"} : TRUE
+        Spec == round = 0 /\ value = 0 /\ owner = Leader /\ [][Turn]_vars
+        Goal == <>(owner # Leader)"""
+    cases = 'EXTENDS Work\nNeverOwnedInv == \\A b \\in {"a", "b"} : owner # b'
+    (tmp_path / "Work.tla").write_text(BLINK.format(textwrap.dedent(model)).replace("Blink", "Work"))
+    (tmp_path / "Work_Reached.tla").write_text(f"---- MODULE Work_Reached ----\n{cases}\n====\n")
+    (tmp_path / "Work.cfg").write_text("SPECIFICATION Spec\nPROPERTY Goal\n")
+    (tmp_path / "models.toml").write_text(TABLE + 'verdict = "holds"\nreaches = ["NeverOwnedInv"]\n')
+    assert vsync("models", "--spec-directory", tmp_path, "Work", "--cores", "1") == 1
+    assert "Goal is violated. It says:" in said(vsync)
+
+
 def test_a_loop_that_no_action_closes_is_a_flaw(tmp_path: Path) -> None:
     """Here TLC's run is made to return to its first state, although no worker can start anew."""
     config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
