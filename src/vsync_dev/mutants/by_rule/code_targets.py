@@ -194,6 +194,7 @@ TARGETS: Final = {
             "cases/tools/rpc/test_upkeep.py",
             "cases/tools/members/test_session_failures.py",
             "cases/tools/members/test_stopping.py",
+            "cases/package/test_switches_of_0_9_0.py",
         ),
     ),
     "Access": Target(
