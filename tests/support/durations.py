@@ -84,7 +84,8 @@ class Recorder:
     def _exists(self, name: str) -> bool:
         file, function, *_ = name.removesuffix(" long").split("::")
         path = self.config.rootpath / file
-        return path.exists() and function in path.read_text(encoding="utf-8")
+        text = path.read_text(encoding="utf-8") if path.exists() else ""
+        return function in text or " import *" in text  # such a file runs the tests of others again
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
