@@ -225,7 +225,7 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
     assert "Traceback" not in errors
     assert ("stopped by Ctrl-C" in errors) == (number == signal.SIGINT)
     if number != SIGKILL:
-        assert "of 500 runs. None of them has failed." in errors
+        assert "of 500 runs and 0 of 12 aimed runs. None of them has failed." in errors
         assert "interrupted" in Path("report.xml").read_text()
     assert_all_end(Path("pids").read_text().split())
 

@@ -80,7 +80,7 @@ def test_the_time_limit_ends_the_shrinking(program, capsys):
         assert_conforms(program(DELIVERS_TWICE), "fifo", output="out", time_limit=AT_ONCE)
     assert moves_in("out/run.jsonl") > 5
     assert not assert_conforms(program(), "fifo", time_limit=AT_ONCE).failed
-    assert "of 500 runs. None of them has failed." in capsys.readouterr().err
+    assert "of 500 runs and 0 of 12 aimed runs. None of them has failed." in capsys.readouterr().err
 
 
 def test_the_time_limit_leaves_out_the_repeats(program):
