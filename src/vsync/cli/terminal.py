@@ -26,7 +26,9 @@ DEFAULT_COLUMNS = 80
 LOG_TABLE_WIDTH = 150
 """The maximum width of a table if there is no terminal."""
 PROGRESS_LINES = 10
-"""The number of progress lines if there is no terminal."""
+"""The largest number of progress lines for one part of the work, if there is no terminal."""
+PROGRESS_SECONDS = 15.0
+"""The shortest time before each of those lines, except the last. So a quick part has only one."""
 
 
 class Terminal:
@@ -137,13 +139,16 @@ class _LogMeter(Meter):
         self._what = what
         self._total = total
         self._completed = 0
+        self._written_at = time.monotonic()
 
     def advance(self, steps: int = 1, done: str = "") -> None:
         before, self._completed = self._completed, self._completed + steps
         if self._total is None:
             return
         tenths = {completed * PROGRESS_LINES // max(1, self._total) for completed in (before, self._completed)}
-        if done or len(tenths) > 1:
+        is_due = self._completed >= self._total or time.monotonic() - self._written_at >= PROGRESS_SECONDS
+        if done or (len(tenths) > 1 and is_due):
+            self._written_at = time.monotonic()
             text = f"{self._what}: {self._completed} of {self._total}" + (f": {done}" if done else "")
             self._console.print(Text(text), soft_wrap=True)
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, as_process, written
+from vsync.cli import terminal
 from vsync.locate import traces_directory
 
 TRACES = traces_directory()
@@ -42,6 +43,16 @@ def test_forced_colours_do_not_enable_the_progress_bar(
     monkeypatch.setenv("FORCE_COLOR", "1")
     assert vsync("simulate", "--seed", "1", "-o", tmp_path / "1.jsonl") == 0
     assert "\x1b[2K" not in vsync.err
+
+
+@pytest.mark.parametrize(("pause", "counts"), [(float("inf"), [100]), (0, range(10, 101, 10))], ids=["quick", "slow"])
+def test_in_a_log_quick_work_has_one_line_of_progress_and_slow_work_ten(pause, counts, capsys, monkeypatch) -> None:
+    """`vsync verify` has many quick parts, whose progress would bury its report."""
+    monkeypatch.setattr(terminal, "PROGRESS_SECONDS", pause)
+    with terminal.Terminal(json=False).progress("runs", 100) as meter:
+        for _ in range(100):
+            meter.advance()
+    assert capsys.readouterr().err.splitlines() == [f"runs: {count} of 100" for count in counts]
 
 
 def test_a_full_disk_is_reported(tmp_path: Path) -> None:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from vsync.cli.layout import command
+from vsync.locate import edited_source
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.unread import (
     edited_checkout,
@@ -22,6 +23,15 @@ def ignored_checkout(directory: Path | None) -> str:
         return ""
     option = command("--spec-directory", os.path.relpath(spec))
     return f"{spec} differs from the bundled specification, and is not being read. To check it, add {option}"
+
+
+def ignored_source() -> str:
+    """Return a sentence if the working directory is in a checkout whose Python is not the code that is running."""
+    source = edited_source(Path.cwd())
+    if source is None:
+        return ""
+    install = command("pip", "install", "-e", os.path.relpath(source.parent))
+    return f"{source} differs from the installed vsync, and is not being run. To check it, first run {install}"
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
