@@ -7,19 +7,19 @@ from __future__ import annotations
 
 from typing import Final
 
-from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
-from vsync_dev.machines.link_search import LinkSearch
-from vsync_dev.machines.membership.groups_search import GroupsSearch
-from vsync_dev.machines.multicast_models import CbcastSearch, FlushSearch, OrderingSearch
-from vsync_dev.machines.multicast_steps.one_member import OneMemberSearch
-from vsync_dev.machines.peers.detector_search import DetectorSearch
-from vsync_dev.machines.peers.heartbeats_search import HeartbeatsSearch
-from vsync_dev.machines.peers.lease_search import LeaseSearch
-from vsync_dev.machines.peers.stream_search import StreamSearch
-from vsync_dev.machines.peers.watermarks_search import WatermarksSearch
-from vsync_dev.machines.site_views_search import SiteViewsSearch
+from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
+from vsync_dev.machines.failure_detector.one_detector import DetectorSearch
+from vsync_dev.machines.gbcast.machine import CbcastSearch, FlushSearch, OrderingSearch
+from vsync_dev.machines.gbcast.one_member import OneMemberSearch
+from vsync_dev.machines.groups.machine import GroupsSearch
+from vsync_dev.machines.heartbeats.machine import HeartbeatsSearch
+from vsync_dev.machines.lease.machine import LeaseSearch
+from vsync_dev.machines.link.machine import LinkSearch
+from vsync_dev.machines.link.streams import StreamSearch
+from vsync_dev.machines.site_views.machine import SiteViewsSearch
 from vsync_dev.machines.state_machine import Search
-from vsync_dev.machines.state_transfer_search import StateTransferSearch
+from vsync_dev.machines.state_transfer.machine import StateTransferSearch
+from vsync_dev.machines.watermarks.machine import WatermarksSearch
 
 SEARCHES: Final[tuple[type[Search], ...]] = (
     # The multicasts

@@ -9,7 +9,7 @@ from random import Random
 
 from vsync.protocols.failure_detector import BEAT, Pace
 from vsync.types import Address
-from vsync_dev.machines.peers.detector_rules import CheckedDetector
+from vsync_dev.machines.failure_detector.step_rules import CheckedDetector
 
 PACE = Pace(period_ms=100, floor_ms=400, cap_ms=1000)
 SITES = tuple(map(Address.of_site, range(1, 7)))

@@ -10,7 +10,7 @@ from vsync.effects import DeliverPayload, SendDatagram, SetTimer
 from vsync.protocols.link import LinkMachine
 from vsync.types import Address
 from vsync.wire.link_format import decode
-from vsync_dev.machines.peers.link_rules import LIGHT, EndRules
+from vsync_dev.machines.link.step_rules import LIGHT, EndRules
 
 SITES = Address.of_site(1), Address.of_site(2)
 STEPS_MAX = 5000

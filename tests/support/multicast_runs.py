@@ -1,6 +1,6 @@
 """Short random runs of the multicast machines, in which each channel and each kind of step has a speed of its own.
 
-The moves, and the check of each step, are those of the state machines: `vsync_dev.machines.multicast_steps`. Those
+The moves, and the check of each step, are those of the state machines: `vsync_dev.machines.multicast`. Those
 let packets arrive in rounds. Here they arrive one by one, in any order that the channels allow.
 """
 
@@ -11,8 +11,8 @@ from functools import partial
 from random import Random
 
 from support.random_steps import run_to_the_end
-from vsync_dev.machines.multicast_steps.flush_rules import Limits
-from vsync_dev.machines.multicast_steps.run import Run
+from vsync_dev.machines.flush.step_rules import Limits
+from vsync_dev.machines.multicast.run import Run
 
 KINDS = ("cbcast", "abcast", "uniform", "gbcast")
 STEPS_MAX = 3000

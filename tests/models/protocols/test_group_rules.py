@@ -3,7 +3,7 @@
 import pytest
 
 from support.further_runs import run_batch
-from vsync_dev.machines.membership.groups_search import GroupsSearch
+from vsync_dev.machines.groups.machine import GroupsSearch
 
 
 @pytest.mark.parametrize("batch", range(40))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from support import machines
-from vsync_dev.machines.multicast_models import OrderingSearch
+from vsync_dev.machines.gbcast.machine import OrderingSearch
 
 
 class LargeViews(OrderingSearch):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from support import machines
-from vsync_dev.machines.peers.stream_search import StreamSearch
+from vsync_dev.machines.link.streams import StreamSearch
 
 
 @pytest.mark.main

@@ -3,7 +3,7 @@
 import pytest
 
 from support.further_runs import run_batch
-from vsync_dev.machines.site_views_search import SiteViewsSearch
+from vsync_dev.machines.site_views.machine import SiteViewsSearch
 
 
 @pytest.mark.parametrize("batch", range(10))

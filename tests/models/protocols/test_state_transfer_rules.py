@@ -3,7 +3,7 @@
 import pytest
 
 from support.further_runs import run_batch
-from vsync_dev.machines.state_transfer_search import StateTransferSearch
+from vsync_dev.machines.state_transfer.machine import StateTransferSearch
 
 
 @pytest.mark.parametrize("batch", range(30))

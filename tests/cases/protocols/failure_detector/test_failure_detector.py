@@ -11,7 +11,7 @@ from vsync.errors import LocalProtocolError
 from vsync.protocols.failure_detector import BEAT, Estimator, FailureDetectorMachine, Pace
 from vsync.site.old_releases import detector_class
 from vsync.types import Address
-from vsync_dev.machines.failure_detector_search import PACE, FailureDetectorSearch
+from vsync_dev.machines.failure_detector.machine import PACE, FailureDetectorSearch
 
 
 def test_a_doubted_site_that_has_missed_no_heartbeat_is_trusted_by_its_own_next_one() -> None:

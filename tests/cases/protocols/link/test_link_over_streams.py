@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from vsync_dev.machines.peers.linked_sites import Work
-from vsync_dev.machines.peers.stream_search import StreamSearch
+from vsync_dev.machines.link.linked_sites import Work
+from vsync_dev.machines.link.streams import StreamSearch
 
 
 def test_an_acknowledgement_that_is_lost_with_its_connection_is_repeated() -> None:

@@ -1,0 +1,1 @@
+"""The state machine of Abcast, with its guarantees and its step rules."""

@@ -1,0 +1,1 @@
+"""The state machine of Cbcast, with its guarantees and its step rules."""

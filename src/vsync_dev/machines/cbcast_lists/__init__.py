@@ -1,0 +1,1 @@
+"""The state machine of CbcastLists, with its guarantees and its step rules."""

@@ -1,0 +1,1 @@
+"""The state machine of Flush, with its guarantees and its step rules."""

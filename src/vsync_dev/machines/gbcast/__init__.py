@@ -1,0 +1,1 @@
+"""The state machine of Gbcast, with its guarantees and its step rules."""

@@ -1,0 +1,1 @@
+"""The state machine of Link, with its guarantees and its step rules."""

@@ -1,0 +1,1 @@
+"""The state machine of StateTransfer, with its guarantees and its step rules."""

@@ -1,0 +1,1 @@
+"""The state machine of Watermarks, with its guarantees and its step rules."""
