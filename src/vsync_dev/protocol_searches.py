@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from typing import Final
 
+from vsync_dev.machines.cbcast.machine import CbcastSearch
 from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
 from vsync_dev.machines.failure_detector.one_detector import DetectorSearch
-from vsync_dev.machines.gbcast.machine import CbcastSearch, FlushSearch, OrderingSearch
+from vsync_dev.machines.flush.machine import FlushSearch
+from vsync_dev.machines.gbcast.machine import OrderingSearch
 from vsync_dev.machines.gbcast.one_member import OneMemberSearch
 from vsync_dev.machines.groups.machine import GroupsSearch
 from vsync_dev.machines.heartbeats.machine import HeartbeatsSearch

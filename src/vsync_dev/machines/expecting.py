@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 
 RULES = "StepRules"
 """The name of the guarantee that each step follows the rules of its protocol."""

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from vsync.sim.mutants.planting import Mutant
+from vsync_dev.machines.cbcast.machine import CbcastSearch
+from vsync_dev.machines.cbcast_lists.machine import FewKinds
 from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
-from vsync_dev.machines.gbcast.machine import CbcastSearch, FewKinds, OrderingSearch
+from vsync_dev.machines.gbcast.machine import OrderingSearch
 from vsync_dev.machines.link.machine import LinkSearch
 from vsync_dev.machines.mutant_search import Kill, first_kill
 from vsync_dev.machines.site_model import STEPS, SystemSearch

@@ -16,7 +16,7 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from vsync.jobs.hypothesis_internals import has, private
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.state_machine import Search
 
 IS_NUMBERED = has("PrimitiveProvider", "AVAILABLE_PROVIDERS")

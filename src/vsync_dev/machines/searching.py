@@ -17,7 +17,7 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from vsync.jobs.hypothesis_internals import has, private
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.mutant_search import BACKEND, IS_NUMBERED, NumberedRuns
 from vsync_dev.machines.state_machine import Search
 

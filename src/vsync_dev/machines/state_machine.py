@@ -9,7 +9,7 @@ from typing import ClassVar, Generic, TypeVar
 from hypothesis.stateful import RuleBasedStateMachine
 
 from vsync.types import Address
-from vsync_dev.machines.multicast.guarantees import Broken, Demands
+from vsync_dev.machines.broken import Broken, Demands
 
 P = TypeVar("P")
 

@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from vsync.types import Address
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.state_machine import Channels, Search
 
 T = TypeVar("T")

@@ -15,7 +15,7 @@ from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, Re
 from vsync.messages import Data, Flush, Message, Packet, Ready
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE_SITES, UNSTABLE_BYTES_MAX, UNSTABLE_MAX
 from vsync.types import Address, MessageId, View
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 
 
 @frozen(kw_only=True)

@@ -1,7 +1,4 @@
-"""The Hypothesis state machines of the multicast protocols: Flush alone, CBCAST in one group, and all kinds to lists.
-
-`agreed_views` has their common rules, and `multicast_steps` checks each step.
-"""
+"""The state machine of all kinds of multicast, to lists of members."""
 
 from __future__ import annotations
 
@@ -12,55 +9,19 @@ from hypothesis.stateful import initialize, rule
 
 from vsync import messages
 from vsync.protocols.abcast import AbcastMachine
-from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
-from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync_dev.machines.flush.step_rules import Limits
-from vsync_dev.machines.multicast.agreed_views import CHOICE, FOUNDERS, MASK, TRAFFIC, AgreedViews, Traffic, pick
-
-
-class FlushSearch(AgreedViews):
-    """Flush, below a protocol that delivers in any order."""
-
-    protocols = ("Flush",)
-    steps = 8
-    runs = 120
-    runs_in_verify = 50
-    long_runs = 480
-    are_timers_quick = True  # its timers are the actions of the flush
-
-    @initialize(founders=FOUNDERS)
-    def found(self, founders: tuple[int, ...]) -> None:
-        """The first members install view 1."""
-        self.begin(self.new_run(FlushMachine, founders, Limits()))
-
-
-class CallsFlush(AgreedViews):
-    """Adds the primitive flush."""
-
-    @rule(who=CHOICE, traffic=TRAFFIC)
-    def call_flush(self, who: int, traffic: Traffic) -> None:
-        """A member waits until its multicasts are stable.  Spec: Cbcast!Flushed, CbcastLists!Flushed."""
-        self.attempt(lambda: self.run.call_flush(pick(self.run.stayers(), who)))
-        self.work(traffic)
-
-
-class CbcastSearch(CallsFlush):
-    """CBCAST to one group."""
-
-    protocols = ("Cbcast",)
-    steps = 8
-    runs = 80
-    runs_in_verify = 30
-    long_runs = 320
-
-    @initialize(founders=FOUNDERS)
-    def found(self, founders: tuple[int, ...]) -> None:
-        """The first members install view 1."""
-        self.begin(self.new_run(CbcastMachine, founders, Limits()))
-
+from vsync_dev.machines.multicast.agreed_views import (
+    CHOICE,
+    FOUNDERS,
+    MASK,
+    TRAFFIC,
+    CallsFlush,
+    Traffic,
+    pick,
+)
 
 _CAUSAL = ("cbcast",)
 _ORDERED = ("cbcast", "abcast", "abcast", "uniform")
@@ -126,12 +87,3 @@ class OrderingSearch(CallsFlush):
         self.work(traffic)
         if has_epochs and p in self.run.running:
             self.attempt(lambda: self.run.give(p, "allow_close"))
-
-
-class FewKinds(OrderingSearch):
-    """Only CBCASTs to lists, so that causal chains get long."""
-
-    protocols = ("CbcastLists",)
-    runs = 15
-    long_runs = 60
-    setups = ((CbcastListsMachine, _CAUSAL), (IndexedMulticast, _CAUSAL))

@@ -260,3 +260,13 @@ class AgreedViews(Search):
     def at_rest(self) -> None:
         if self.has_begun:
             self.run.check_end()
+
+
+class CallsFlush(AgreedViews):
+    """Adds the primitive flush."""
+
+    @rule(who=CHOICE, traffic=TRAFFIC)
+    def call_flush(self, who: int, traffic: Traffic) -> None:
+        """A member waits until its multicasts are stable.  Spec: Cbcast!Flushed, CbcastLists!Flushed."""
+        self.attempt(lambda: self.run.call_flush(pick(self.run.stayers(), who)))
+        self.work(traffic)

@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from vsync_dev.machines.broken import Demands
+
 #: The rules of the oracle that are no formula of VSProperties.
 OWN_RULES = {
     "AgeOrder": "who stays keeps the rank among those who stay; who comes is younger, and comes but once",
@@ -26,26 +28,6 @@ OWN_RULES = {
     "Settling": "in calm, with a majority left, all come together in one view and nothing is left waiting",
     "Silence": "who has crashed or left does nothing more",
 }
-
-
-class Broken(AssertionError):
-    """A rule is broken.  ``guarantee`` is its name."""
-
-    def __init__(self, guarantee: str, sentence: str) -> None:
-        super().__init__(f"{guarantee}: {sentence}")
-        self.guarantee = guarantee
-
-
-class Demands:
-    """Checks rules.  If ``only`` is given, other rules are ignored."""
-
-    def __init__(self, only: str | None = None) -> None:
-        self.only = only
-
-    def demand(self, guarantee: str, holds: bool, sentence: str) -> None:
-        """Raise ``Broken`` if the rule does not hold and counts."""
-        if not holds and self.only in (None, guarantee):
-            raise Broken(guarantee, sentence)
 
 
 class Oracle(Demands):

@@ -27,13 +27,14 @@ from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, Kind, MessageId, View
 from vsync_dev.machines.abcast.step_rules import OrderRules
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.cbcast.step_rules import CbcastRules
 from vsync_dev.machines.cbcast_lists.step_rules import ListRules
 from vsync_dev.machines.flush.any_order import AnyOrder, AnyOrderRules
 from vsync_dev.machines.flush.step_rules import FlushRules, Limits, Shared
 from vsync_dev.machines.gbcast.step_rules import EpochRules
 from vsync_dev.machines.multicast.forgeries import forgeries, stale_packets
-from vsync_dev.machines.multicast.guarantees import Broken, Oracle
+from vsync_dev.machines.multicast.guarantees import Oracle
 from vsync_dev.machines.multicast.list_guarantees import ListOracle
 
 #: The checker of each protocol. The first entry that fits a class counts.

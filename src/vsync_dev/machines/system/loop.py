@@ -31,7 +31,7 @@ from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.shell import command
 from vsync.sim.environment import moves
 from vsync.sim.replaying.move_words import describe_move
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.mutant_search import run_numbered
 from vsync_dev.machines.recording import Run
 from vsync_dev.machines.site_model import STEPS, SystemSearch

@@ -9,7 +9,7 @@ from vsync.effects import Effect, InstallView, Leave, RecordSiteView
 from vsync.sim.environment import moves
 from vsync.site import Site
 from vsync.types import Address, Group, View
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 
 SYSTEM_RULES: Final = {
     "Accuracy": "a site is excluded only if it has crashed, was suspected, or was partitioned",

@@ -14,7 +14,7 @@ from vsync.errors import InputError
 from vsync.sim.environment.moves import Move
 from vsync.sim.replaying.replay import MODEL_CHECKS, describe_error
 from vsync.types import Address
-from vsync_dev.machines.multicast.guarantees import Broken
+from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.recording import CHECKS_VERSION, Experiment
 from vsync_dev.machines.system.environment import Environment
 from vsync_dev.machines.system.experiments import BY_NAME, conduct
