@@ -9,7 +9,7 @@ import contextlib
 import signal
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from attrs import frozen
@@ -17,9 +17,11 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from vsync.jobs.hypothesis_internals import has, private
+from vsync_dev.machines import reports
 from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.mutant_search import BACKEND, IS_NUMBERED, NumberedRuns
 from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.wording import History
 
 SHRINK_SECONDS: Final = 40.0
 """Hypothesis then ends its attempt and repeats the best run, so the report comes within a minute."""
@@ -29,22 +31,32 @@ RUN_SECONDS_MAX: Final = 10.0
 
 @frozen(kw_only=True)
 class Failure:
-    """A failing run of a machine. The notes of ``error`` have its steps, as a program."""
+    """A failing run of a machine, with its last ``steps`` in words."""
 
     machine: type[Search]
     run: int
     error: Exception
+    steps: Sequence[str]
 
     @property
     def why(self) -> str:
         """The rule that the run has broken, or the exception."""
-        why = str(self.error) if isinstance(self.error, Broken) else f"{type(self.error).__name__}: {self.error}"
-        return why.removesuffix(": ")
+        return reports.first_sentence(self.error)
 
     @property
     def sentence(self) -> str:
         """Which run has failed, and why."""
         return f"run {self.run} of {self.machine.__name__} fails: {self.why}"
+
+    @property
+    def program(self) -> str:
+        """The Python that repeats the run."""
+        return reports.program_in(self.error, self.machine)
+
+    @property
+    def report(self) -> str:
+        """What is wrong, the last steps, and the program."""
+        return reports.report(self.error, self.steps, self.program)
 
     @property
     def is_endless(self) -> bool:
@@ -83,16 +95,18 @@ def search(
 ) -> Counter[str]:
     """Make these runs, and return how many have reached each hard situation.
 
-    If one fails, tell ``say`` at once, and raise the error of the shrunk run.
+    If one fails, tell ``say`` at once, and raise the error of the shrunk run. Its only note is the report.
     """
     __tracebackhide__ = True
     searched = first_failure(machine, first=first, runs=runs)
-    if searched.failure is None:
+    failure = searched.failure
+    if failure is None:
         return searched.situations
-    if not shrinks:
-        raise searched.failure.error
-    say(f"{searched.failure.sentence}\nShrinking that run, which takes up to a minute.")
-    raise shrunk(searched.failure).error
+    if shrinks:
+        say(f"{failure.sentence}\nShrinking that run, which takes up to a minute.")
+        failure = shrunk(failure)
+    failure.error.__notes__ = [failure.report]
+    raise failure.error
 
 
 def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]) -> Searched:
@@ -112,11 +126,14 @@ def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]
     )
     NumberedRuns.number = first
     failed: Exception | None = None
+    history = History()  # of the latest run, which is the failing one in the end
     with _time_limit() as restart_clock:
 
         def begin_run(state: Search) -> None:
+            nonlocal history
             restart_clock()
             machine.__init__(state)
+            history = state.history
             reached[NumberedRuns.number] = state.situations
 
         watched: type[Search] = type(machine.__name__, (machine,), {"__init__": begin_run})
@@ -127,7 +144,8 @@ def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]
             failed.__cause__ = endless
         except Exception as error:
             failed = error
-    failure = Failure(machine=machine, run=max(first, NumberedRuns.number - 1), error=failed) if failed else None
+    run = max(first, NumberedRuns.number - 1)
+    failure = Failure(machine=machine, run=run, error=failed, steps=history.lines()) if failed else None
     return Searched(failure=failure, situations=Counter(name for names in reached.values() for name in names))
 
 

@@ -10,6 +10,7 @@ from hypothesis.stateful import RuleBasedStateMachine
 
 from vsync.types import Address
 from vsync_dev.machines.broken import Broken, Demands
+from vsync_dev.machines.wording import History
 
 P = TypeVar("P")
 
@@ -17,14 +18,22 @@ P = TypeVar("P")
 class Search(RuleBasedStateMachine):
     """A search for a run that breaks a rule.
 
-    ``only`` is for mutants: the one guarantee that counts.  Whatever else goes wrong with a mutant, be it an
-    assertion of its own, ends the run without a failure.
+    A failing run is printed as a program. So the arguments of the rules must be values that can be written down, and
+    each rule must be possible in each state: it does nothing if it has nothing to act on.
     """
 
+    #: For mutants, the one guarantee that counts. Whatever else goes wrong with a mutant, be it an assertion of its
+    #: own, ends the run without a failure.
     only: ClassVar[str | None] = None
+
+    #: Whether the step rules are left out, as `pytest --guarantees-only` asks.
+    guarantees_only: ClassVar[bool] = False
 
     #: The TLA+ modules whose mistakes the machine is meant to find.
     protocols: ClassVar[tuple[str, ...]] = ()
+
+    #: The situations that the runs of plain `pytest` must reach. A run adds those that it reaches to ``situations``.
+    hard_situations: ClassVar[tuple[str, ...]] = ()
 
     #: How many rules a run calls.
     steps: ClassVar[int] = 40
@@ -40,7 +49,9 @@ class Search(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.over = False
-        self.situations: set[str] = set()  # the hard situations that this run has reached
+        self.situations: set[str] = set()
+        self.history = History()
+        self.checks_steps = self.only is None and not self.guarantees_only
         self.demand = Demands(self.only).demand
 
     def attempt(self, what: Callable[[], object]) -> bool:

@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import wraps
 from itertools import accumulate, count, cycle
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
@@ -40,7 +40,6 @@ SPEEDS: Final = st.binary(min_size=16, max_size=16)
 STOPS: Final = st.sampled_from((1, 4, 16, 64))
 """The speed of stopping."""
 
-HISTORY_MAX: Final = 30
 _CHOICES: Final = st.binary(max_size=64) | st.binary(min_size=64, max_size=128)
 
 
@@ -51,7 +50,6 @@ def move(**strategies: Any) -> Callable[[Rule], Rule]:
         @wraps(function, assigned=("__module__", "__name__", "__qualname__", "__doc__"))
         def with_steps(self: SteppingSearch, choices: bytes, **arguments: Any) -> None:
             self.choices = deque(choices)
-            self.note(function.__name__, *arguments.values())
             try:
                 self.attempt(lambda: function(self, **arguments))
                 self.attempt(self.proceed)
@@ -71,14 +69,10 @@ class SteppingSearch(Search):
 
     rounds_max = 5_000  # a round is a single step here
 
-    #: The situations that the runs of plain `pytest` must reach.
-    hard_situations: ClassVar[tuple[str, ...]] = ()
-
     def __init__(self) -> None:
         super().__init__()
         self.choices: deque[int] = deque()
         self.is_calm = False  # whether the faults and the calls have ended
-        self.history: deque[tuple[object, ...]] = deque(maxlen=HISTORY_MAX)
         self._turns = count(1)
         self._last_turns: dict[Step, int] = {}  # when each kind of step was last taken, in calm
         self.set_speeds(b"\0")
@@ -138,7 +132,6 @@ class SteppingSearch(Search):
 
     def _take(self, step: Step) -> None:
         method, *arguments = step
-        self.note(method.__name__, *arguments)
         method(*arguments)
         self.after_step()
 
@@ -159,9 +152,4 @@ class SteppingSearch(Search):
 
     def note(self, *what: object) -> None:
         """Remember a step for the report."""
-        self.history.append(what)
-
-    def explain(self, error: Exception) -> None:
-        """Add the last steps, which the bytes of the program do not show."""
-        lines = [" ".join(map(str, what)) for what in self.history]
-        error.add_note("\n  ".join(["The last steps:", *(f"{line:.300}" for line in lines)]))
+        self.history.add(" ".join(["{}"] * len(what)), *what)

@@ -31,13 +31,13 @@ class LinkSearch(LinkedSites):
 
     def __init__(self) -> None:
         super().__init__()
-        self.history: list[tuple[Channel, bytes]] = []  # all datagrams that were sent
+        self.datagrams: list[tuple[Channel, bytes]] = []  # all datagrams that were sent
         self.faults: dict[int, Fault] = {}  # what happens to future datagrams, by their place in the history
         self.down_until_ms: dict[Channel, int] = {}
 
     def transmit(self, channel: Channel, data: bytes) -> None:
-        fault = self.faults.pop(len(self.history), None)
-        self.history.append((channel, data))
+        fault = self.faults.pop(len(self.datagrams), None)
+        self.datagrams.append((channel, data))
         if fault == "lose" or self.now_ms < self.down_until_ms.get(channel, 0):
             return
         if fault == "truncate":
@@ -56,7 +56,7 @@ class LinkSearch(LinkedSites):
     @rule(fault=st.sampled_from(FAULTS), places=st.lists(st.integers(0, 9), min_size=1, max_size=4), work=WORK)
     def disturb(self, fault: Fault, places: list[int], work: Work) -> None:
         """Some of the next datagrams meet a fault.  Spec: Link!Fault."""
-        self.faults |= {len(self.history) + place: fault for place in places}
+        self.faults |= {len(self.datagrams) + place: fault for place in places}
         self.work(work)
 
     @rule(channel=CHANNELS, ms=st.sampled_from((10, 200, 3000, 40_000)), work=WORK)
@@ -75,7 +75,7 @@ class LinkSearch(LinkedSites):
     @rule(channel=CHANNELS, percent=st.sampled_from((0, 0, 30, 60, 90)), datagrams=st.integers(1, 6), work=WORK)
     def replay(self, channel: Channel, percent: int, datagrams: int, work: Work) -> None:
         """Some datagrams of a channel arrive again, from the start of the run or from later.  Spec: Link!Fault."""
-        earlier = [data for each, data in self.history if each == channel]
+        earlier = [data for each, data in self.datagrams if each == channel]
         for data in earlier[len(earlier) * percent // 100 :][:datagrams]:
             self.arrive(channel[1], data)
         self.work(work)
