@@ -11,7 +11,7 @@ import pytest
 
 from support.lessons import ALL
 from support.page_runner import matches
-from support.pages import Example, Page, manual
+from support.pages import Block, Example, Page, manual
 from support.paths import ROOT
 from vsync.learn.rules import Rule
 
@@ -44,6 +44,29 @@ def with_markers(example: Example) -> object:
 def test_a_page_runs(example: Example, run: Callable[[Example], None]) -> None:
     """If the output of a command has changed, copy it from the error into the page."""
     run(example)
+
+
+def rows_about_traces() -> dict[str, Example]:
+    """Return the command of each row in the table of `traces/README.md`, by its folder."""
+    text = (ROOT / "traces" / "README.md").read_text(encoding="utf-8")
+    rows = re.findall(r"^\| `(\w+)` \|.*\| `(vsync .*)` \| (\d) \|$", text, re.MULTILINE)
+    return {
+        folder: Example(f"traces/{folder}", [Block(f"exit codes: {code}", "sh", "", line)])
+        for folder, line, code in rows
+    }
+
+
+def test_each_folder_of_traces_has_a_row_with_a_command_for_it() -> None:
+    rows = rows_about_traces()
+    assert set(rows) == {path.name for path in (ROOT / "traces").glob("[!._]*") if path.is_dir()} | {"forbidden"}
+    assert [folder for folder, row in rows.items() if f" traces/{folder}/" not in row.blocks[0].text] == []
+
+
+@pytest.mark.parametrize("example", [with_markers(each) for each in rows_about_traces().values()])
+def test_the_command_for_a_folder_of_traces_works(example: Example, run: Callable[[Example], None]) -> None:
+    run(example)
+    # An exit code of 2 could also mean that the file is missing.
+    assert Path(re.search(r"traces/\S+", example.blocks[0].text)[0]).exists()
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from vsync_dev.manual.filling import PART
 def test_links_lead_to_files_and_headings() -> None:
     """Links to other hosts are not followed, because the tests use no network."""
     others = [*ROOT.glob("src/vsync/learn/course/texts/*.md"), *ROOT.glob("spec/**/README.md")]
-    others += [*ROOT.glob("src/vsync_dev/**/README.md"), *ROOT.glob("tests/**/README.md")]
+    others += [*ROOT.glob("src/vsync_dev/**/README.md"), *ROOT.glob("tests/**/README.md"), ROOT / "traces/README.md"]
     pages, broken = {page.path: page for page in (*manual(), *map(Page, others))}, []
     for page in pages.values():
         for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", page.prose):

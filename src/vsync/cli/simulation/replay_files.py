@@ -9,12 +9,17 @@ from rich.text import Text
 
 from vsync.cli.layout import counted
 from vsync.cli.outcome import STYLES, Exit, Outcome
+from vsync.cli.simulation.replay_scenarios import scenarios_in
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.sim.scenario import SUFFIX
 
 
 def traces_and_program(first: str, others: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Split the arguments into traces and a program, which need not follow `--`. A folder stands for its saved runs."""
+    """Split the arguments into traces and a program, which need not follow `--`.
+
+    A folder stands for its saved runs of `vsync conform`, or for its scenarios.
+    """
     traces, program = _runs_in(first) or [first], [*others]
     while program:
         word = program[0]
@@ -27,15 +32,18 @@ def traces_and_program(first: str, others: Sequence[str]) -> tuple[list[str], li
 
 
 def _runs_in(word: str) -> list[str]:
-    if not (Path(word).is_dir() and any(Path(word).rglob("*.jsonl"))):
+    folder = Path(word)
+    if not folder.is_dir():
         return []
+    if not any(folder.rglob("*.jsonl")):
+        return [*map(str, scenarios_in(folder))]
     from vsync.cli.conformance.saved_runs import saved_runs_in
 
-    return [*map(str, saved_runs_in(Path(word)))]
+    return [*map(str, saved_runs_in(folder) or scenarios_in(folder))]
 
 
 def _is_trace(path: Path) -> bool:
-    if ".jsonl" in path.suffixes:
+    if ".jsonl" in path.suffixes or path.suffix.lower() == SUFFIX:
         return True
     if not path.is_file() or shutil.which(path):
         return False

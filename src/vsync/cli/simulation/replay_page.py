@@ -28,8 +28,11 @@ def check_name_of_page(page: str | None) -> None:
         raise InputError(f"{page}: the name of the page must end in .html")
 
 
-def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal) -> None:
-    """Write the page of a trace: with the packets if the run can be repeated exactly, and else without."""
+def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal, *, is_temporary: bool = False) -> None:
+    """Write the page of a trace: with the packets if the run can be repeated exactly, and else without.
+
+    If the file `is_temporary`, no further command is suggested for it.
+    """
     from vsync.cli.traces import show
 
     if arguments.only:
@@ -38,10 +41,10 @@ def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal) -> 
     show.add_arguments(parser := argparse.ArgumentParser())
     words = [f"--output={arguments.page}", *["--addresses"] * arguments.addresses, "--", file]
     try:
-        show.run(parser.parse_args(["--packets", *words]), terminal)
+        show.run(parser.parse_args(["--packets", *words]), terminal, suggests=not is_temporary)
     except show.NoPackets as problem:
         terminal.show(Text(f"{problem.reason}: the page has only the events."))
-        show.run(parser.parse_args(words), terminal)
+        show.run(parser.parse_args(words), terminal, suggests=not is_temporary)
 
 
 def draw_steps(

@@ -127,8 +127,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 @without_garbage_collection()
-def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Run the command."""
+def run(arguments: argparse.Namespace, terminal: Terminal, *, suggests: bool = True) -> Outcome:
+    """Run the command. If it `suggests`, it names the command that explains a failure."""
     output = _output(arguments)
     if output_file(str(output)) == STANDARD_STREAM:
         terminal.results_to_messages()
@@ -189,7 +189,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(Text(loaded.ignored, style="yellow"))
     if holds:
         show_unused(check_result.unused, terminal)
-    if (found and not is_itf) or (failure and failure.divergence):
+    if suggests and ((found and not is_itf) or (failure and failure.divergence)):
         explain = command(
             "vsync", "explain", arguments.file, *repeat_options(loaded.options, requested, check_result.profile)
         )

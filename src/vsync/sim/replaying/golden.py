@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from vsync.sim.replaying.comparison import EventComparison
+from vsync.sim.replaying.comparison import Difference, EventComparison
 from vsync.sim.world import Line
 from vsync.traces.format import open_trace
 
@@ -31,6 +31,12 @@ def golden_difference(golden: Path, lines: Iterable[Line]) -> str:
     Raises:
         InputError: If the golden trace cannot be read.
     """
+    difference = first_golden_difference(golden, lines)
+    return f"the run differs from {golden.name} at {difference}" if difference else ""
+
+
+def first_golden_difference(golden: Path, lines: Iterable[Line]) -> Difference | None:
+    """Like `golden_difference`, but return the difference itself."""
     comparison = EventComparison()
     with open_trace(golden) as reader:
         for number, fields in reader.objects():
@@ -39,5 +45,4 @@ def golden_difference(golden: Path, lines: Iterable[Line]) -> str:
         end = reader.lines + 1
     for fields in service_events(lines):
         comparison.add_actual(end, fields)
-    difference = comparison.first_difference()
-    return f"the run differs from {golden.name} at {difference}" if difference else ""
+    return comparison.first_difference()
