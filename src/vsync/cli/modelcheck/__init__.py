@@ -6,7 +6,7 @@ passes only if it is violated. Begin there. `model_runs` runs the selected model
 `unread_files` names the author's files that no model has read. Three other uses of that command
 have a module each:
 
-- `own_models`: a configuration file of the user's own;
+- `own_models`: a configuration file of the user's own. For a module without one, `bundled_checks` names its models;
 - `apalache_models`: `--engine apalache`;
 - `exported_models`: `--export`, which writes models into a folder for other tools.
 

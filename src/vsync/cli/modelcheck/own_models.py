@@ -18,7 +18,7 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli.modelcheck import counterexamples, exported_models, model_report
+from vsync.cli.modelcheck import bundled_checks, counterexamples, exported_models, model_report
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
@@ -110,6 +110,8 @@ def _files_of(given: Path) -> tuple[Path, Path]:
     """Return the module and the configuration of a model that is named by one of them."""
     config = given.with_suffix(".cfg")
     if not config.is_file():
+        if advice := bundled_checks.of_module(given):
+            raise InputError(f"{given} is a module without a TLC configuration of its own. {advice}")
         raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
     module = _module_of(config)
     if module is None:

@@ -1,10 +1,14 @@
 """`vsync models my/Small.cfg` checks a model of one's own, which may extend the modules of the specification."""
 
+import re
+import shlex
+import shutil
 from pathlib import Path
 
 import pytest
 
 from support.command_line import CommandLine
+from vsync.locate import spec_directory, spec_file
 
 SMALL = """
 ---- MODULE Small ----
@@ -70,6 +74,33 @@ def test_a_mistake_in_a_model_is_reported_with_its_location(
     assert vsync("models", my / "Small.cfg") == 2
     assert words in vsync.err
     assert len(vsync.err.strip().splitlines()) <= 2 + len(words) // 80
+
+
+def test_a_module_without_a_configuration_names_the_models_that_check_it(vsync: CommandLine) -> None:
+    assert vsync("models", spec_file("Service.tla")) == 2
+    assert "MCService," in vsync.err
+    assert "run: vsync models Service\n" in vsync.err
+    assert vsync("models", spec_file("Network.tla")) == 2
+    assert re.search(r"is read by models of other modules, for example: vsync models MC\w+\n", vsync.err)
+
+
+@pytest.mark.java
+def test_the_advice_on_other_constants_works(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert vsync("models", spec_file("Service.tla")) == 2
+    config, words = re.search(r"copy (\S+) to my.cfg, edit that, and run: vsync (.*)", vsync.err).groups()
+    Path("my.cfg").write_text(Path(config).read_text().replace("MaxMulticasts = 2", "MaxMulticasts = 1"))
+    assert vsync(*shlex.split(words)) == 0
+    assert "MaxMulticasts = 1" in vsync.out
+
+
+def test_the_advice_on_a_module_is_about_the_directory_that_has_it(vsync: CommandLine, tmp_path: Path) -> None:
+    """Outside a copy of the specification, a `Service.tla` may be about anything."""
+    assert vsync("models", shutil.copy(spec_file("Service.tla"), tmp_path)) == 2
+    assert "MCService" not in vsync.err
+    copy = shutil.copytree(spec_directory(), tmp_path / "spec")
+    assert vsync("models", copy / "service" / "Service.tla") == 2
+    assert f"vsync models Service --spec-directory {copy}\n" in vsync.err
 
 
 def test_missing_files_are_reported(vsync: CommandLine, my: Path) -> None:

@@ -1,0 +1,50 @@
+"""What `vsync models` advises if it is given a module of the specification, such as `spec/service/Service.tla`.
+
+TLC cannot check such a module by itself, since it has no bounds. Its models add those.
+"""
+
+from pathlib import Path
+
+from vsync.cli.layout import command, counted
+from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import Model, load_models
+from vsync.modelcheck.catalog.unread import smallest_readers
+from vsync.modelcheck.tla.sources import Sources
+
+NAMES_MAX = 3
+
+
+def of_module(path: Path) -> str:
+    """Return how to check a module; nothing unless it is in a copy of the specification, and a model reads it."""
+    copy = Sources.beside(path).copy if path.suffix == ".tla" and path.is_file() else None
+    if copy is None:
+        return ""
+    where = () if copy == spec_directory() else ("--spec-directory", _short(copy))
+    known = load_models(copy)
+    # The first is the one to begin with: it is quick, it holds, and it has a .cfg file to copy.
+    models = sorted(
+        (model for model in known if model.checks == path.stem),
+        key=lambda model: (model.tier != "quick", model.verdict != "holds", not _has_file(model)),
+    )
+    if not models:
+        reader = smallest_readers([path], known).get(path)
+        run = command("vsync", "models", reader.name, *where) if reader else ""
+        return run and f"It is read by models of other modules, for example: {run}"
+    first = models[0]
+    names = ", ".join(model.name for model in models[:NAMES_MAX])
+    run = command("vsync", "models", path.stem, *["--full"] * (first.tier != "quick"), *where)
+    lines = [f"It is checked by {counted(len(models), 'model')}{', such as' if models[NAMES_MAX:] else ':'} {names}."]
+    lines += [f"For those{' that are quick' * (first.tier == 'quick')}, run: {run}"]
+    if example := next(filter(_has_file, models), None):
+        own = command("vsync", "models", _short(example.module), "my.cfg")
+        lines += [f"For other constants, copy {_short(example.configured_in)} to my.cfg, edit that, and run: {own}"]
+    return "\n".join(lines)
+
+
+def _has_file(model: Model) -> bool:
+    """Whether its configuration is a file, and not generated from a table."""
+    return model.configured_in.suffix == ".cfg"
+
+
+def _short(path: Path) -> Path:
+    return path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
