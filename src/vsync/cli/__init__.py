@@ -79,6 +79,9 @@ def _help() -> str:
             "Virtual synchrony in TLA+ and Python: to check, to learn, and to run a cluster.",
             "usage: vsync COMMAND [options]",
             *(f"{heading}:\n{_listing(commands)}" for heading, commands in GROUPS.items()),
+            "Trace validation: 'vsync check --spec' has TLC check each step of a trace.\n"
+            "Hypothesis: 'vsync verify' drives the protocols with it, 'vsync conform' your\n"
+            "program, and vsync.testing.NodesMachine your own service.",
             "Run 'vsync COMMAND --help' for the options and exit codes of a command.\n"
             "Run 'vsync dev' for the tools that are used to develop vsync itself.",
         ]

@@ -47,6 +47,13 @@ def test_the_first_screen_has_the_four_uses_in_the_order_of_the_readme(vsync: Co
     assert [name for name in listed if name in (*uses, *GROUPS["Run a cluster"])] == uses
 
 
+def test_the_first_screen_says_where_hypothesis_and_trace_validation_are(vsync: CommandLine) -> None:
+    vsync("--help")
+    lines = {line.split()[0]: line for line in vsync.out.splitlines()[:24] if line.startswith("  ")}
+    assert "Hypothesis" in lines["verify"]
+    assert "--spec, validate traces" in lines["check"]
+
+
 @pytest.mark.parametrize(("word", "advice"), [("4", "choose a lesson"), ("causal", "'vsync learn exercise causal'")])
 def test_learn_says_how_to_reach_a_lesson_or_an_exercise(vsync: CommandLine, word: str, advice: str) -> None:
     assert vsync("learn", word) == 2
