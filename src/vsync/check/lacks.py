@@ -7,7 +7,7 @@ kinds are detected without that:
 - A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
   has no view at all, they show the process in two views.
 - All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast. That
-  does not follow if both may be in lines that are known to be missing, or in the missing log of a member.
+  does not follow if both may be in lines that are known to be missing, or if missing logs explain the whole trace.
 
 A minimised trace lacks most events on purpose, so only what its header declares counts.
 """
@@ -16,7 +16,8 @@ from __future__ import annotations
 
 import enum
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from functools import partial
 from math import inf
 from typing import Final
 
@@ -55,6 +56,7 @@ class Lacks:
         ends: Those of the logs that end early.
         complete: Whether the header or the caller says that the logs are complete.
         numbered: Whether the system numbered its views itself.
+        unpromised: The guarantees that the system does not give.
 
     Attributes:
         by_process: The processes whose logs may lack something, each with the reasons.
@@ -66,11 +68,12 @@ class Lacks:
         self,
         compact: CompactTrace,
         header: Header,
-        groups: Iterable[list[Span]],
+        groups: Collection[list[Span]],
         ends: Sequence[EarlyEnd],
         *,
         complete: bool,
         numbered: bool,
+        unpromised: Collection[str] = (),
     ) -> None:
         self._compact, self._records = compact, header.records or ()
         self.by_process: dict[str, Lack] = {}
@@ -95,9 +98,13 @@ class Lacks:
         self._add(Lack.LOG, members_without_log(compact))  # `complete` speaks only for the logs that are there
         if may_lack_logs(header):
             self.of_strangers |= Lack.LOG
-        for spans in () if self.complete else groups:
-            self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, numbered=numbered))
+        if self.complete:
+            return
+        for spans in groups:
             self._add(Lack.LOG, _behind_their_views(compact, spans))
+        lacks_more = partial(self._has_unexplained_delivery, groups, unpromised)
+        for spans in groups:
+            self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, lacks_more, numbered=numbered))
 
     def of(self, process: str) -> Lack:
         """Returns why the log of a process may lack events."""
@@ -163,6 +170,18 @@ class Lacks:
             return set()
         return {m for m in self.excused() if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
 
+    def _has_unexplained_delivery(self, groups: Iterable[list[Span]], unpromised: Collection[str]) -> bool:
+        """Says whether a delivery, in any group or in none, lacks a multicast or a view that the trace should have."""
+        compact = self._compact
+        has_multicasts = compact.kinds[Multicasted.kind] or Multicasted.kind in self._records
+        if has_multicasts and "DeliveryIntegrity" not in unpromised:
+            unsent = (m for m, sender in enumerate(compact.sender) if sender == NOBODY)
+            if not all(map(self.is_excused, unsent)):
+                return True
+        with_views = (each for each in groups if Installed.kind in self._records or any(span.first for span in each))
+        before_views = (span for spans in with_views for span in spans if not span.first and not span.log.gaps)
+        return "InitialViewEvent" not in unpromised and any(span.delivered for span in before_views)
+
     def _add(self, lack: Lack, processes: Iterable[str]) -> None:
         for process in processes:
             self.by_process[process] = self.by_process.get(process, Lack.NOTHING) | lack
@@ -185,9 +204,18 @@ def members_without_log(compact: CompactTrace) -> frozenset[str]:
 
 
 def _note_late_starts(
-    compact: CompactTrace, header: Header, spans: list[Span], ends: Collection[EarlyEnd], *, numbered: bool
+    compact: CompactTrace,
+    header: Header,
+    spans: list[Span],
+    ends: Collection[EarlyEnd],
+    lacks_more: Callable[[], bool],
+    *,
+    numbered: bool,
 ) -> list[str]:
-    """Adds a gap at the beginning of each log that begins late, going by one group; returns their processes."""
+    """Adds a gap at the beginning of each log that begins late, going by one group; returns their processes.
+
+    `lacks_more` says whether the trace lacks events that the missing logs do not explain.
+    """
     views = by_view(spans)
     outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
     numbers = [*views]
@@ -216,7 +244,7 @@ def _note_late_starts(
         senders = {compact.reported_sender[m] for m in unsent}
         are_removed = may_lack_logs(header) and senders.isdisjoint((None, *compact.logs))
         is_explained = LATE_STARTS in header.configuration or are_removed or (lacks_member and ends)
-        if senders and not is_explained and not _lack_only_missing_logs(compact, first):
+        if senders and not is_explained and (not _lack_only_missing_logs(compact, first) or lacks_more()):
             late += first
     for span in late:
         if 0 not in span.log.gaps:

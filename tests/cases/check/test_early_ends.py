@@ -261,6 +261,43 @@ def test_a_message_of_a_member_without_a_log_shows_no_late_start(is_rotated, sen
     assert check_file(path, allow=["missing-logs", "gaps"]).holds
 
 
+MULTICAST = {"event": "multicast", "group": "g", "message": "c"}
+
+
+def delivery(sender: str, group: str | None = None) -> dict:
+    return {"event": "deliver", "group": group, "message": "b", "sender": sender}
+
+
+@pytest.mark.parametrize(
+    ("header", "events_of_q", "begins_late"),
+    [
+        ({}, [delivery("r"), MULTICAST], True),
+        ({}, [delivery("r", "known"), MULTICAST], True),
+        ({"records": ["install", "multicast", "deliver"]}, [delivery("r")], True),
+        ({"records": ["install", "deliver"]}, [delivery("p", "unknown")], True),
+        ({}, [delivery("p"), MULTICAST], False),
+        ({}, [delivery("r")], False),  # the system may record no multicasts
+        ({"without": ["DeliveryIntegrity"]}, [delivery("r"), MULTICAST], False),
+        ({"records": ["install", "deliver"], "profile": "fifo"}, [delivery("p", "unknown")], False),
+    ],
+)
+def test_any_delivery_that_no_missing_log_explains_shows_a_late_start(header, events_of_q, begins_late) -> None:
+    """The logs begin with a message of p, whose log is missing. Then q lacks a multicast or a view outside of g."""
+    start = [
+        {"event": "install", "group": "known", "view": {"id": 1, "members": [*"pqr"]}},
+        {"event": "install", "group": "g", "view": {"id": 5, "members": [*"pqr"]}},
+        {"event": "deliver", "group": "g", "message": "a", "sender": "p"},
+    ]
+    lines = [{"format": "vsync-trace", "version": 1, **header}]
+    lines += [event | {"process": "q"} for event in start + events_of_q]
+    lines += [event | {"process": "r"} for event in start]
+    Path("t.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    result = check_file("t.jsonl", allow=["missing-logs"])
+    assert not result.violations
+    assert result.holds is not begins_late
+    assert check_file("t.jsonl", allow=["missing-logs", "gaps"]).holds
+
+
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
