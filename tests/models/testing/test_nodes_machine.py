@@ -1,10 +1,14 @@
 """A subclass of `NodesMachine` finds the mistake of an application, and prints a short program that repeats it."""
 
+import copy
+import dataclasses
 import datetime
 import decimal
 import http
+import itertools
 import random
 import textwrap
+import threading
 
 import pytest
 from hypothesis import Phase, assume, note, settings
@@ -179,6 +183,71 @@ def test_a_result_in_a_bundle_is_that_of_the_run_at_hand() -> None:
             assert used[0] is not self.issued[1], "planted"
 
     assert shrunk(Tickets)[1:] == ["[tickets_0, tickets_1] = state.issue()", "state.use(used=[tickets_1])"]
+
+
+@dataclasses.dataclass(frozen=True)
+class Order:
+    job: object
+
+
+class SharedOrder(Order):
+    def __deepcopy__(self, memo):
+        return self
+
+
+@dataclasses.dataclass
+class LockedOrder:
+    """It can be copied, but not pickled."""
+
+    job: object
+
+    def __post_init__(self) -> None:
+        self.lock = threading.Lock()
+
+    def __deepcopy__(self, memo):
+        return LockedOrder(copy.deepcopy(self.job, memo))
+
+
+def cancelling(new_job, argument_of, job_in) -> type[NodesMachine]:
+    """Return a machine that fails for a job of its own run, but not for one of an earlier run."""
+    numbers = itertools.count(1000)
+
+    class Jobs(Idle):
+        jobs, submitted = Bundle("jobs"), None
+
+        @initialize(target=jobs)
+        def submit(self):
+            self.submitted = new_job(next(numbers))
+            return self.submitted
+
+        @rule(order=argument_of(jobs))
+        def cancel(self, order) -> None:
+            assert job_in(order) != self.submitted, "planted"
+
+    return Jobs
+
+
+@pytest.mark.main
+@pytest.mark.parametrize(
+    ("new_job", "argument_of", "job_in", "printed"),
+    [
+        *((kind, lambda jobs: jobs, lambda job: job, "jobs_0") for kind in (str, int, float, b"%d".__mod__)),
+        (int, st.tuples, min, "(jobs_0,)"),
+        (str, lambda jobs: jobs.map(lambda job: {job: 1}), min, "{jobs_0: 1}"),
+        (str, lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job=jobs_0)"),
+        (str, lambda jobs: jobs.map(SharedOrder), lambda order: order.job, "SharedOrder(job=jobs_0)"),
+        (Order, lambda jobs: jobs.map(LockedOrder), lambda order: order.job, "LockedOrder(job=jobs_0)"),
+        (lambda _: "job", lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job='job')"),
+    ],
+)
+def test_a_string_or_number_from_a_bundle_is_that_of_the_run_at_hand(new_job, argument_of, job_in, printed) -> None:
+    """Also inside an argument, whatever `deepcopy` does with it. The name of an attribute is no such string."""
+    with pytest.raises(AssertionError, match="planted") as caught:
+        (machine := cancelling(new_job, argument_of, job_in)).search(RUNS)
+    program = program_of(caught.value)
+    assert program[-1] == f"    state.cancel(order={printed})"
+    with pytest.raises(AssertionError, match="planted"):
+        exec("\n".join(program), globals() | {"Jobs": machine})
 
 
 def test_shrinking_makes_only_runs_that_hypothesis_could_have_made() -> None:
