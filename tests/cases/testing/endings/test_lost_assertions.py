@@ -107,6 +107,78 @@ def test_an_assertion_in_a_tool_fails_the_run_and_its_replay_unless_it_may_be_me
         assert checks
 
 
+def scheduling_at_the_end(action, end, seconds: float):
+    """Node 1 schedules the action for `seconds` later, and calls `end` in its block. The others join after 3 s."""
+
+    async def main(node) -> None:
+        async def act(_) -> None:
+            await asyncio.sleep(1)
+            await action(node)
+
+        scheduler = tools.Scheduler(clock := tools.Clock(service := tools.Service(node, "s")), "audits", act)
+        await asyncio.sleep({1: 0, 2: 3, 3: 3.5}[node.number])
+        with contextlib.suppress(tools.LockLost):
+            async with service:
+                if node.number == 1:
+                    await scheduler.set("nightly", await clock.now() + seconds)
+                    await end(service)
+                await service.serve()
+
+    return main
+
+
+async def is_stopped(service) -> None:
+    await asyncio.sleep(4.5)
+    service.stop()
+
+
+async def loses_a_lock(service) -> None:
+    raise tools.LockLost("the lease is lost")
+
+
+@pytest.mark.parametrize(("end", "seconds"), [(is_stopped, 4), (loses_a_lock, 0.5)])
+def test_an_assertion_after_the_end_of_the_block_passes_since_the_next_member_runs_the_action(end, seconds) -> None:
+    """The block may have closed what the action needs."""
+    ran = []
+
+    async def action(node) -> None:
+        ran.append(node.number)
+        assert node.number != 1, "the database is closed"
+
+    main = scheduling_at_the_end(action, end, seconds)
+    simulate(main, seconds=7, journal="n.journal")
+    assert ran == [1, 2]
+    replay(main, "n.journal")
+    assert ran == [1, 2, 1]
+
+
+def test_an_assertion_after_the_end_of_the_block_fails_the_run_if_no_successor_comes() -> None:
+    """The last holder of the schedule then counts the action as done."""
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(scheduling_at_the_end(check_later, loses_a_lock, 0.5), nodes=1, seconds=13)
+
+
+def test_a_crash_does_not_excuse_an_assertion_that_is_leaving_an_action() -> None:
+    """A crash ends the member's block too, but the assertion has failed before that."""
+
+    async def close() -> None:
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(100)
+        await asyncio.sleep(0.1)
+
+    async def action(node) -> None:
+        async with contextlib.AsyncExitStack() as cleanups:
+            cleanups.push_async_callback(close)
+            check()
+
+    async def crash(cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.crash(1)
+
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(scheduling_at_the_end(action, tools.Service.serve, 0), nodes=1, faults=crash, seconds=3)
+
+
 # -- As a value ---------------------------------------------------------------------------------
 
 
