@@ -63,7 +63,10 @@ def warn_of_ignored(assertions: Sequence[BaseException]) -> None:
     if not assertions:
         return
     problem = "an assertion failed, but the program only took it as a value"
-    remedy = "raise what exception() or gather(return_exceptions=True) returns, or filter this warning if you expect it"
+    remedy = (
+        "raise what exception() or gather(return_exceptions=True) returns, or filter this warning if you expect the "
+        "error or raise it inside an ExceptionGroup, which the simulator cannot see"
+    )
     cause = "".join(traceback.format_exception(assertions[0]))
     try:
         warnings.warn(f"{problem}: {remedy}\n{cause}", stacklevel=3)

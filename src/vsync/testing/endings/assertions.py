@@ -4,7 +4,7 @@ asyncio's own record, by which it logs "exception was never retrieved", is not e
 ``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when it ends a
 task. The program has retrieved it once it has been raised again, as by ``await``, or the program has asked for it: with
 ``exception()``, or as a result of ``gather``. Nobody may have looked at such a value, so it gets a warning unless it is
-raised again later.
+raised again later. Only its traceback shows that, and raising it inside a group leaves the traceback as it is.
 
 A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
 has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
