@@ -1,289 +1,302 @@
-"""No site holds a lease once a view without it is committed.
+"""Sites with drifting clocks renew their leases over channels that delay or lose packets, and vote each other out.
 
-Sites with drifting clocks and leases of different lengths renew them over channels that delay or lose everything. The
-agreement on views is modelled: a view is committed when a majority of the voters of the last one has accepted it, and
-each site learns of that later, or never.
-
-Spec: Lease (ExclusionInv).
+The agreement on views is only modelled, and is as quick as can be: a view without a site is committed as soon as a
+majority of the voters has that site as excludable. Each site learns of the view later, or never.
 """
 
 from __future__ import annotations
 
 import heapq
 from collections.abc import Callable
-from functools import partial
 from itertools import count
+from typing import Any
 
-from attrs import define, field
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, rule
 
-from vsync.protocols.lease import LeaseEffect, LeaseMachine, Request, SendGrant, SendRequest
+from vsync.protocols.lease import Request, SendGrant, SendRequest
 from vsync.types import Address, ListedNode, NodeList, SiteView
-from vsync_dev.machines.lease.step_rules import DRIFT_PERCENT, LeaseRules, voters_of
+from vsync_dev.machines.lease.guarantees import Guarantees
+from vsync_dev.machines.lease.sites import NO_VIEW, Site
+from vsync_dev.machines.lease.step_rules import StepRules
 from vsync_dev.machines.state_machine import Search
 
 NODES = (1, 2, 3, 4, 5)
-STRANGER = Address.of_site(9)
-LEASE_MS = 800  # the usual length
-ROUND_MS = 300  # each site renews its lease and reviews its votes this often
-NEVER = 10**9
+TURN_MS = 300  # each site renews its lease and reviews its votes this often
+LONGEST_LEASE_MS = 1400
+NEVER = 10**6
 
-#: A place counts round the sites of the latest view.
-PLACES = st.integers(0, 11)
+#: The inputs of a site, each with its sentence for a report.
+INPUTS = {
+    "view_installed": "{0} installs a view whose sites take leases of {2} ms",
+    "renew": "{} renews its lease",
+    "request_received": "{} gets {}",
+    "grant_received": "{} gets the grant of {} for {}",
+    "site_ended": "{} learns that {} has ended",
+    "review": "{} reviews whom it may vote out",
+}
+
+Nodes = tuple[int, ...]
+PLACES = st.integers(0, 11)  # a place counts round the sites of the latest view
 SOME_NODES = st.sampled_from([(), (), (), *((node,) for node in NODES), (1, 2), (2, 3), (1, 4), (3, 5), (2, 3, 4)])
+LEASES_MS = st.sampled_from((700, 700, 400, LONGEST_LEASE_MS))
+VOTERS_MIN = st.sampled_from((0, 0, 1, 2, 3))
 DELAYS_MS = st.sampled_from((1, 100, 450, 1000, NEVER))
-WAITS_MS = st.sampled_from((0, 1, 150, 300, 600, 900))
-
-Input = Callable[[LeaseMachine | LeaseRules], list[LeaseEffect]]
-
-
-@define
-class Member:
-    """A running site."""
-
-    machine: LeaseMachine
-    rules: LeaseRules
-    is_fast: bool
-    unwanted: set[Address] = field(factory=set)
-    accepted: set[SiteView] = field(factory=set)  # in the view that it has installed
+SUSPICIONS_MS = st.sampled_from((400, 1100, 1700, NEVER))
+WAITS_MS = st.sampled_from((0, 1, 150, 300, 900, 1500))
 
 
 class LeaseSearch(Search):
-    """Sites with leases, the committed views, and a proposal for the next. Each rule ends by letting time pass."""
+    """The rules are the faults. Each ends by letting time pass, in which the sites take their steps."""
 
     protocols = ("Lease",)
-    steps = 15
-    runs = 150
-    runs_in_verify = 70
+    hard_situations = (
+        "an excluded site runs",
+        "a grant comes too late",
+        "a grant is for another site or view",
+        "a lease needs more voters than a majority",
+        "a site withholds a grant, as it is not in the view of the request",
+        "a site withholds a grant, as it has accepted a proposal for the next view",
+        "a site withholds a grant, as it wants the requester out of the view",
+    )
+    steps = 9
+    runs = 115
+    runs_in_verify = 50
     long_runs = 600
 
     def __init__(self) -> None:
         super().__init__()
-        self.now_ms = 1000
-        self.members: dict[Address, Member] = {}
-        self.lengths_ms: dict[Address, int] = {}  # of the leases of all sites that have ever run
-        self.voters_min = 0
-        self.views: list[SiteView] = []
-        self.proposal: SiteView | None = None
-        self.news_ms = 0  # how long it takes until the sites can learn of a committed view
-        self.delays_ms: dict[tuple[int, int], int] = {}  # from node to node, if not 1
-        self.grants: list[tuple[Address, Request]] = []  # all that were ever sent
-        self.agenda: list[tuple[int, int, Callable[[], None]]] = []
+        self.guarantees = Guarantees(self.only)
+        self.step_rules: dict[Address, StepRules] = {}
+        self.now_ms = 0
+        self.agenda: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
         self.serial = count()
-
-    # -- Steps ----------------------------------------------------------------------------------
-
-    def clock_ms(self, member: Member) -> int:
-        return self.now_ms * (100 + DRIFT_PERCENT * member.is_fast) // 100
-
-    def step(self, site: Address, give: Input) -> None:
-        """Give an input to a site if it runs, check the step, and send the packets."""
-        if site in self.members:
-            self.attempt(lambda: self.take_step(site, self.members[site], give))
-
-    def take_step(self, site: Address, member: Member, give: Input) -> None:
-        now_ms, unwanted = self.clock_ms(member), frozenset(member.unwanted)
-        for each in (member.machine, member.rules):
-            each.observe(now_ms, has_accepted=bool(member.accepted), unwanted=unwanted, voters_min=self.voters_min)
-        effects = give(member.machine)
-        if self.only is None:
-            member.rules.check(member.machine, effects, give(member.rules))
-        for effect in effects:
-            if type(effect) is SendRequest:
-                self.send(site, effect.to, partial(self.receive_request, effect.to, effect.request))
-            elif type(effect) is SendGrant:
-                self.grants.append((site, effect.request))
-                self.send(site, effect.to, partial(self.receive_grant, effect.to, site, effect.request))
-        self.check_exclusion(site)
-
-    def check_exclusion(self, site: Address) -> None:
-        member = self.members[site]
-        if site not in self.views[-1].sites and member.machine.view is not None:
-            self.situations.add("an excluded site runs")
-            left_ms = member.machine.active_until_ms() - self.clock_ms(member)
-            self.demand("ExclusionInv", left_ms <= 0, f"{site} is excluded, but holds a lease for {left_ms} more ms")
-
-    def receive_request(self, site: Address, request: Request) -> None:
-        self.step(site, lambda lease: lease.request_received(request))
-
-    def receive_grant(self, site: Address, by: Address, request: Request) -> None:
-        self.step(site, lambda lease: lease.grant_received(by, request))
-
-    def send(self, source: Address, to: Address, arrive: Callable[[], None]) -> None:
-        self.plan(self.delays_ms.get((source.site, to.site), 1), arrive)
-
-    def set_delays(self, node: int, others: tuple[int, ...], outward_ms: int, inward_ms: int) -> None:
-        for other in others:
-            self.delays_ms |= {(node, other): outward_ms, (other, node): inward_ms}
-
-    def plan(self, after_ms: int, event: Callable[[], None]) -> None:
-        heapq.heappush(self.agenda, (self.now_ms + after_ms, next(self.serial), event))
-
-    def start(self, node: int, lease_ms: int, *, is_fast: bool) -> Address:
-        who = Address.of_site(node, 1 + sum(site.site == node for site in self.lengths_ms))
-        self.lengths_ms[who] = lease_ms
-        self.members[who] = Member(LeaseMachine(who, lease_ms), LeaseRules(who, lease_ms, self.situations), is_fast)
-        self.plan(ROUND_MS + 20 * node, partial(self.take_turn, who))
-        return who
-
-    def take_turn(self, site: Address) -> None:
-        member = self.members.get(site)
-        if member and member.machine.view:
-            self.step(site, lambda lease: lease.renew())
-            self.review(site)
-        if member:
-            self.plan(ROUND_MS, partial(self.take_turn, site))
-
-    # -- Views ----------------------------------------------------------------------------------
-
-    def at(self, place: int) -> Address:
-        sites = self.views[-1].sites
-        return sites[place % len(sites)]
-
-    def view_of(self, sites: tuple[Address, ...], non_voters: tuple[int, ...]) -> SiteView:
-        """Return the next view, whose oldest site votes in any case."""
-        nodes = tuple(
-            ListedNode(
-                number=n, address="", machine="", role="non-voter" if n in {*non_voters} - {sites[0].site} else "voter"
-            )
-            for n in NODES
-        )
-        number = len(self.views) + 1
-        return SiteView(id=number, sites=sites, nodes=NodeList(version=number, nodes=nodes) if non_voters else None)
-
-    def install(self, site: Address, view: SiteView) -> None:
-        member = self.members.get(site)
-        if member and (member.machine.view is None or member.machine.view.id < view.id):
-            member.accepted.clear()
-            member.unwanted &= {*view.sites}
-            self.step(site, lambda lease: lease.view_installed(view, self.lengths_ms))
-
-    def review(self, site: Address) -> None:
-        """A site accepts the proposal if it may exclude those that it leaves out. The last vote commits it."""
-        self.step(site, lambda lease: lease.review())
-        member, latest, proposal = self.members[site], self.views[-1], self.proposal
-        if self.only is None:
-            self.attempt(lambda: member.rules.check_queries(member.machine))
-        if proposal is None or member.machine.view != latest:
-            return
-        if member.machine.excludable.issuperset({*latest.sites} - {*proposal.sites}):
-            member.accepted.add(proposal)
-            voters = voters_of(latest)
-            votes = sum(proposal in self.members[each].accepted for each in voters if each in self.members)
-            if 2 * votes > len(voters):
-                self.commit(site, proposal)
-
-    def commit(self, coordinator: Address, view: SiteView) -> None:
-        self.views.append(view)
-        self.proposal = None
-        for site in self.members:
-            self.attempt(partial(self.check_exclusion, site))
-        # The only site of a view acts without a lease, which is safe because it commits the next view itself.
-        if len(self.views) == 1 or len(self.views[-2].sites) == 1:
-            self.install(coordinator, view)
-        for site in view.sites:
-            self.plan(self.news_ms, partial(self.send, coordinator, site, partial(self.install, site, view)))
+        self.sites: dict[Address, Site] = {}  # all that have ever run
+        self.ended_ms: dict[Address, int] = {}
+        self.latest = NO_VIEW  # the latest committed view
+        self.non_voters: Nodes = ()
+        self.voters_min = self.voters_min_since_ms = 0
+        self.delays_ms: dict[tuple[int, int], int] = {}  # from node to node, if not 1
+        self.late: Nodes = ()  # the nodes that learn late of a view
+        self.voters_hesitate = False  # whether they vote a site out only if that would do harm
+        self.grants: list[tuple[Site, Request]] = []  # all that were ever sent
 
     # -- Rules ----------------------------------------------------------------------------------
 
     @initialize(
-        sites=st.sampled_from((3, 3, 4, 5, 2, 1)),
+        leases_ms=st.lists(LEASES_MS, min_size=3, max_size=5) | st.lists(LEASES_MS, min_size=1, max_size=4),
         fast=SOME_NODES,
-        short=SOME_NODES,
         non_voters=SOME_NODES,
-        voters_min=st.sampled_from((0, 0, 1, 2, 3)),
+        voters_min=VOTERS_MIN,
+        late=SOME_NODES,
     )
-    def bootstrap(
-        self, sites: int, fast: tuple[int, ...], short: tuple[int, ...], non_voters: tuple[int, ...], voters_min: int
-    ) -> None:
-        """The first sites install a view. Some have fast clocks, short leases or no vote."""
-        self.voters_min = voters_min
-        founders = [self.start(n, LEASE_MS // (1 + (n in short)), is_fast=n in fast) for n in NODES[:sites]]
-        self.commit(founders[0], self.view_of(tuple(founders), non_voters))
+    def bootstrap(self, leases_ms: list[int], fast: Nodes, non_voters: Nodes, voters_min: int, late: Nodes) -> None:
+        """The first sites install a view. Some have fast clocks or no vote, or will learn late of each view."""
+        self.non_voters, self.voters_min, self.late = non_voters, voters_min, late
+        founders = [self.start(node, ms, is_fast=node in fast) for node, ms in enumerate(leases_ms, 1)]
+        self.latest = self.next_view(founders)
+        self.heal(ms=0)
 
     @rule(ms=WAITS_MS)
     def wait(self, ms: int) -> None:
         """Time passes, in which the sites take their turns and packets arrive.  Spec: Lease!Tick."""
-        until_ms = self.now_ms + ms
-        while self.agenda and self.agenda[0][0] <= until_ms and not self.over:
-            self.now_ms, _, event = heapq.heappop(self.agenda)
-            event()
-        self.now_ms = until_ms
+        self.attempt(lambda: self.run_until(self.now_ms + ms))
 
     @rule(place=PLACES, others=SOME_NODES, outward_ms=DELAYS_MS, inward_ms=DELAYS_MS, ms=WAITS_MS)
-    def delay(self, place: int, others: tuple[int, ...], outward_ms: int, inward_ms: int, ms: int) -> None:
+    def delay(self, place: int, others: Nodes, outward_ms: int, inward_ms: int, ms: int) -> None:
         """The channels between a site and some others, or all, get these delays."""
-        self.set_delays(self.at(place).site, others or NODES, outward_ms, inward_ms)
+        node = self.at(place).who.site
+        for other in others or NODES:
+            self.delays_ms |= {(node, other): outward_ms, (other, node): inward_ms}
         self.wait(ms)
 
     @rule(ms=WAITS_MS)
     def heal(self, ms: int) -> None:
-        """All channels become fast, so that new packets overtake old ones. Nobody is suspected any more."""
+        """All channels become fast, so that new packets overtake old ones. All learn the view, and trust each other."""
         self.delays_ms.clear()
-        self.proposal = None
-        for member in self.members.values():
-            member.unwanted.clear()
+        for who in self.latest.sites:
+            self.sites[who].suspects.clear()
+            self.plan(0, self.install, self.sites[who], self.latest)
         self.wait(ms)
 
-    @rule(
-        place=PLACES,
-        trusting=SOME_NODES,
-        cut_off_ms=st.sampled_from((0, 1200, 1200, NEVER)),
-        news_ms=DELAYS_MS,
-        non_voters=SOME_NODES,
-        ms=WAITS_MS,
-    )
-    def exclude(
-        self, place: int, trusting: tuple[int, ...], cut_off_ms: int, news_ms: int, non_voters: tuple[int, ...], ms: int
-    ) -> None:
-        """All sites but the trusting ones suspect a site, which may be cut off, and a view without it is proposed."""
-        suspect, self.news_ms = self.at(place), min(news_ms, 1500)
-        if others := tuple(site for site in self.views[-1].sites if site != suspect):
-            self.proposal = self.view_of(others, non_voters)
-            for site in others:
-                if site in self.members and site.site not in trusting:
-                    self.members[site].unwanted.add(suspect)
-            self.set_delays(suspect.site, NODES, NEVER, NEVER)
-            self.plan(cut_off_ms, partial(self.set_delays, suspect.site, NODES, 1, 1))
-        self.wait(3 * ROUND_MS + ms)
-
-    @rule(place=PLACES, by=PLACES, suspects_ms=st.sampled_from((400, 1200, 1500)), ms=WAITS_MS)
-    def suspect(self, place: int, by: int, suspects_ms: int, ms: int) -> None:
-        """One site suspects another for a while, and then trusts it again."""
-        suspect, member = self.at(place), self.members.get(self.at(by))
-        if member and suspect != self.at(by):
-            member.unwanted.add(suspect)
-            self.wait(suspects_ms)
-            member.unwanted.discard(suspect)
+    @rule(place=PLACES, trusting=SOME_NODES, for_ms=SUSPICIONS_MS, hesitate=st.booleans(), ms=WAITS_MS)
+    def suspect(self, place: int, trusting: Nodes, for_ms: int, hesitate: bool, ms: int) -> None:
+        """All sites but the trusting ones suspect a site for a while. They may hesitate to vote it out."""
+        suspect, self.voters_hesitate = self.at(place).who, hesitate
+        self.history.add("all but the nodes {} suspect {} for {} ms", trusting, suspect, for_ms)
+        for who in self.latest.sites:
+            if who != suspect and who.site not in trusting:
+                self.sites[who].suspects[suspect] = self.now_ms + for_ms
         self.wait(ms)
 
-    @rule(joins=st.booleans(), lease_ms=st.sampled_from((LEASE_MS, 2000)), non_voters=SOME_NODES, ms=WAITS_MS)
-    def propose(self, joins: bool, lease_ms: int, non_voters: tuple[int, ...], ms: int) -> None:
-        """A view is proposed that changes who votes, and may add a site."""
-        sites = self.views[-1].sites
-        absent = [node for node in NODES if all(site.site != node for site in sites)]
-        joiners = [self.start(node, lease_ms, is_fast=node % 2 == 0) for node in absent[:joins]]
-        self.proposal = self.view_of((*sites, *joiners), non_voters)
+    @rule(place=PLACES, delay_ms=DELAYS_MS, hesitate=st.booleans(), for_ms=st.sampled_from((900, 1700)), ms=WAITS_MS)
+    def isolate(self, place: int, delay_ms: int, hesitate: bool, for_ms: int, ms: int) -> None:
+        """A site is slow or partitioned for a while, and all suspect it."""
+        self.delay(place, (), delay_ms, delay_ms, ms=0)
+        self.suspect(place, (), for_ms, hesitate, ms=for_ms)
+        self.delays_ms.clear()
+        self.wait(ms)
+
+    @rule(joiner_ms=st.none() | LEASES_MS, non_voters=st.none() | SOME_NODES, ms=WAITS_MS)
+    def reconfigure(self, joiner_ms: int | None, non_voters: Nodes | None, ms: int) -> None:
+        """A view may add a site, and changes who has no vote: these nodes, or else all that would exclude nobody."""
+        lenient = tuple(who.site for who in self.latest.sites if not self.sites[who].excludable)
+        self.non_voters = lenient if non_voters is None else non_voters
+        absent = [node for node in NODES if all(site.site != node for site in self.latest.sites)]
+        joiners = [self.start(absent[0], joiner_ms, is_fast=absent[0] % 2 == 0)] if absent and joiner_ms else []
+        self.attempt(lambda: self.propose([*self.latest.sites, *joiners]))
+        self.wait(ms)
+
+    @rule(voters_min=VOTERS_MIN, ms=WAITS_MS)
+    def require_voters(self, voters_min: int, ms: int) -> None:
+        """From now on, a lease needs so many voters."""
+        self.history.add("a lease now needs {} voters", voters_min)
+        self.voters_min, self.voters_min_since_ms = voters_min, self.now_ms
         self.wait(ms)
 
     @rule(place=PLACES, unaware=SOME_NODES, ms=WAITS_MS)
-    def end(self, place: int, unaware: tuple[int, ...], ms: int) -> None:
-        """A site ends, and all but the unaware ones know that at once.  Spec: Lease!Release."""
-        ended = self.at(place)
-        self.members.pop(ended, None)
-        for site in [site for site in self.members if site.site not in unaware]:
-            self.step(site, lambda lease: lease.site_ended(ended))
-        self.wait(ms)
+    def crash(self, place: int, unaware: Nodes, ms: int) -> None:
+        """A site ends. All but the unaware ones know that at once, and suspect it.  Spec: Lease!Crash."""
+        ended = self.at(place).who
+        self.history.add("{} crashes", ended)
+        self.ended_ms.setdefault(ended, self.now_ms)
+        for site in self.sites.values():
+            if site.who.site not in unaware:
+                self.plan(0, self.give, site, "site_ended", ended)
+        self.suspect(place, unaware, NEVER, hesitate=False, ms=ms)
 
     @rule(back=st.integers(1, 60), place=PLACES, ms=WAITS_MS)
     def repeat(self, back: int, place: int, ms: int) -> None:
-        """An earlier request and its grant arrive again, also at another site and from a stranger."""
+        """An earlier request and its grant arrive again. The grant also goes astray, and comes from an outsider."""
         if self.grants:
-            by, request = self.grants[-back % len(self.grants)]
-            for site in (by, self.at(place)):
-                self.receive_request(site, request)
-            for site in (request.site, self.at(place)):
-                self.receive_grant(site, by, request)
-            self.receive_grant(request.site, STRANGER, request)
+            grantor, request = self.grants[-back % len(self.grants)]
+            self.plan(0, self.give, grantor, "request_received", request)
+            for to in (request.site, self.at(place).who):
+                self.send(grantor, to, "grant_received", grantor.who, request)
+            self.send(grantor, request.site, "grant_received", Address.of_site(9), request)
         self.wait(ms)
+
+    def calm_down(self) -> None:
+        """Without faults, each site gets a lease. Then all suspect the youngest, and must be able to exclude it."""
+        self.heal(ms=2 * TURN_MS + 10)
+        view = self.latest
+        voters = [voter for voter in view.voters if voter not in self.ended_ms]
+        if 2 * len(voters) > len(view.voters) and len(voters) >= self.voters_min:
+            for who in sorted({*view.sites} - self.ended_ms.keys()):
+                self.guarantees.availability(self.sites[who], voters, self.now_ms)
+        if 2 * len({*voters} - {view.sites[-1]}) > len(view.voters):
+            self.suspect(-1, (), NEVER, hesitate=False, ms=0)
+            began_ms = self.now_ms
+            while self.latest == view and self.now_ms - began_ms < 2 * LONGEST_LEASE_MS:
+                self.run_until(self.now_ms + TURN_MS)
+            self.guarantees.progress(view.sites[-1], self.latest, self.now_ms - began_ms)
+
+    # -- The steps of a site --------------------------------------------------------------------
+
+    def give(self, site: Site, name: str, *arguments: object) -> None:
+        """Give a site the input of this name, check the step, and send its packets."""
+        self.history.add(INPUTS[name], site.who, *arguments)
+        site.observe(self.now_ms, self.voters_min)
+        effects = getattr(site.machine, name)(*arguments)
+        if name in ("review", "view_installed"):
+            site.excludable = site.machine.excludable
+        if self.checks_steps:
+            getattr(self.step_rules[site.who], name)(*arguments, effects)
+        for effect in effects:
+            if isinstance(effect, SendRequest):
+                self.send(site, effect.to, "request_received", effect.request)
+            elif isinstance(effect, SendGrant):
+                self.send(site, effect.to, "grant_received", site.who, effect.request)
+                self.grants.append((site, effect.request))
+        self.guarantees.exclusion(site, self.latest, self.now_ms)
+        if name == "grant_received":
+            self.try_to_exclude(site)
+
+    def take_turn(self, site: Site) -> None:
+        self.plan(TURN_MS, self.take_turn, site)
+        if site.view is not NO_VIEW:
+            self.review(site)
+            self.give(site, "renew")
+        if (since_ms := self.now_ms - site.lease_ms) >= self.voters_min_since_ms:
+            recent = [who for who in self.sites if self.ended_ms.get(who, NEVER) >= since_ms]
+            self.guarantees.restart(site, recent, self.now_ms)
+        # The worst moment for a vote is the last of the suspect's lease, so those that suspect it review then.
+        if 0 < (left_ms := site.acts_for_ms(self.now_ms)) < NEVER:
+            for other in self.sites.values():
+                if other.view is not NO_VIEW and site.who in other.unwanted:
+                    self.plan(int(left_ms) - 1, self.review, other)
+
+    def review(self, site: Site) -> None:
+        self.give(site, "review")
+        for suspect in sorted(site.excludable):
+            self.try_to_exclude(self.sites[suspect])
+
+    def install(self, site: Site, view: SiteView) -> None:
+        if site.view.id < view.id:
+            site.view, site.has_accepted = view, False
+            # As in a node, a site assumes that no other's lease is shorter than its own.
+            lengths_ms = {who: max(self.sites[who].lease_ms, site.lease_ms) for who in view.sites}
+            self.give(site, "view_installed", view, lengths_ms)
+
+    # -- Views ----------------------------------------------------------------------------------
+
+    def try_to_exclude(self, site: Site) -> None:
+        if site.who in self.latest.sites and (not self.voters_hesitate or site.acts_for_ms(self.now_ms)):
+            self.propose([who for who in self.latest.sites if who != site.who])
+
+    def propose(self, sites: list[Address]) -> None:
+        """Commit a view of these sites, if a majority may vote for it.  Spec: Lease!Accept, Commit."""
+        before = self.latest
+        left_out = {*before.sites} - {*sites}
+        running = [self.sites[voter] for voter in before.voters if voter not in self.ended_ms]
+        willing = [voter for voter in running if voter.view == before and left_out <= voter.excludable]
+        if 2 * len(willing) <= len(before.voters):
+            return
+        view = self.latest = self.next_view(sites)
+        votes = [voter.who for voter in willing]
+        self.history.add("the votes of {} commit view {} of {}, with the voters {}", votes, view.id, sites, view.voters)
+        for voter in willing:  # from now on only its vote keeps it from granting leases to those left out
+            voter.has_accepted = True
+            voter.suspects = {who: ms for who, ms in voter.suspects.items() if who not in left_out}
+        for who in sorted(left_out - self.ended_ms.keys()):
+            self.situations.add("an excluded site runs")
+            self.guarantees.exclusion(self.sites[who], view, self.now_ms)
+        # The only site of a view acts without a lease, which is safe because it commits the next view itself.
+        if len(before.sites) == 1:
+            self.install(willing[0], view)
+        for who in sites:
+            delay_ms = self.delays_ms.get((votes[0].site, who.site), 1) + 1500 * (who.site in self.late)
+            self.plan(delay_ms, self.install, self.sites[who], view)
+
+    def next_view(self, sites: list[Address]) -> SiteView:
+        """A view of these sites. If none of them would vote, all do."""
+        number = self.latest.id + 1
+        voters = [ListedNode(number=n, address="", machine="", role="voter") for n in NODES if n not in self.non_voters]
+        view = SiteView(id=number, sites=tuple(sites), nodes=NodeList(version=number, nodes=tuple(voters)))
+        return view if view.voters else SiteView(id=number, sites=tuple(sites))
+
+    # -- Sites and time -------------------------------------------------------------------------
+
+    def start(self, node: int, lease_ms: int, *, is_fast: bool) -> Address:
+        who = Address.of_site(node, 1 + sum(each.site == node for each in self.sites))
+        site = self.sites[who] = Site(who, lease_ms, is_fast=is_fast)
+        self.step_rules[who] = StepRules(site, self.situations)
+        self.plan(TURN_MS - 20 * node, self.take_turn, site)
+        return who
+
+    def at(self, place: int) -> Site:
+        return self.sites[self.latest.sites[place % len(self.latest.sites)]]
+
+    def send(self, source: Site, to: Address, name: str, *arguments: object) -> None:
+        self.plan(self.delays_ms.get((source.who.site, to.site), 1), self.give, self.sites[to], name, *arguments)
+
+    def plan(self, after_ms: int, step: Callable[..., None], site: Site, *arguments: object) -> None:
+        """Let a site take a step after some time, unless it has ended by then."""
+        heapq.heappush(self.agenda, (self.now_ms + after_ms, next(self.serial), step, (site, *arguments)))
+
+    def run_until(self, end_ms: int) -> None:
+        while self.agenda and self.agenda[0][0] <= end_ms:
+            self.now_ms, _, step, (site, *arguments) = heapq.heappop(self.agenda)
+            if site.who not in self.ended_ms:
+                step(site, *arguments)
+        self.now_ms = end_ms
