@@ -3,19 +3,27 @@
 The sentence follows from the operator of the false condition and from its values, so no conjunct has a text of its own.
 The legend quotes the comments on the definitions and variables that the sentence names.
 
+Two mistakes about packets have words of their own, because their conditions would mislead:
+
+- A step takes a packet that is not in its channel. TLC stops at the receiver, but the mistake may be the sender's.
+- A step sends to other nodes than its action does. The Trace modules compare that like a variable, but it is none.
+
 Spec: the Trace modules.
 """
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 import attrs
 
+from vsync.check.narration import listed
 from vsync.modelcheck.tla.comments import filled, has_own_comment, meanings_of_variables, sentences_on
 from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
+from vsync.modelcheck.tla.values import Function, Value
 from vsync.modelcheck.tlc.facts import Call, Obstacle, Term
 from vsync.modelcheck.validation.step_values import VALUE_LENGTH_MAX, StepValues, contrast, words_for
 
@@ -24,6 +32,8 @@ FACTS_MAX: Final = 3
 LEGEND_MAX: Final = 5
 NAME_LENGTH_MAX: Final = 40
 """A parameter with a longer value keeps its name."""
+RECIPIENTS: Final = "recipients"
+"""The `variable` of an obstacle about the recipients of a step."""
 
 _RELATIONS: Final = {
     "=": "is", "/=": "is not", "\\in": "is in", "\\notin": "is not in", "\\subseteq": "is a part of",
@@ -36,16 +46,44 @@ _CONNECTING: Final = ("Trace", "System")
 _EMPTY: Final = ("{}", "<<>>")
 #: The heading of a section, an aside, and a sentence that refers to the numbered steps in the head of its module.
 _SAYS_NOTHING_ALONE: Final = re.compile(r"\w+\.$|\(|.*\bstep \d")
+#: The ways in which an action asks for a packet. Their groups are the sender and the receiver.
+_POSITIONS: Final = re.compile(r"DOMAIN net\[([\w.]+)\]\[([\w.]+)\]|Arriving\(net, ([\w.]+), ([\w.]+)\)")
+_NOT_EMPTY: Final = re.compile(r"net\[([\w.]+)\]\[([\w.]+)\] # <<>>")
+_TYPE_OF_NEXT: Final = re.compile(r"net\[([\w.]+)\]\[([\w.]+)\]\[\w+\]\.type = \S+")
+
+
+@attrs.frozen(kw_only=True)
+class MissingPacket:
+    """A packet that a step takes, although it is not the next in its channel. `sender` is empty if unknown."""
+
+    sender: str
+    sentence: str
+
+    @property
+    def suspicion(self) -> str:
+        """A sentence on the sender's part."""
+        return (
+            f"The mistake may be at {self.sender or 'the sender'}, if it has left out the step that sends the packet."
+        )
 
 
 @attrs.frozen
 class ConditionTeller:
-    """Tells the obstacles of one step. `action` is that of its line, and `actors` are the addresses of who takes it."""
+    """Tells the obstacles of one step.
+
+    `action` is that of its line, and `actors` are the addresses of who takes it. `names_sender` says whether the line
+    has the sender of a packet.
+    """
 
     modules: Mapping[str, Module]
     values: StepValues
     action: str
     actors: Collection[str]
+    names_sender: bool = False
+
+    def missing_packet(self, obstacle: Obstacle) -> MissingPacket | None:
+        """Returns the packet that the step lacks, if that is the obstacle."""
+        return _missing_packet(obstacle, self.values, names_sender=self.names_sender)
 
     def sentences(self, obstacles: Sequence[Obstacle]) -> list[str]:
         """Returns what the specification has instead of the step."""
@@ -53,13 +91,15 @@ class ConditionTeller:
         sentences = [self._of_condition(each) for each in obstacles if each not in variables]
         for place, each in enumerate(variables):
             sentences.append(f"{'Also,' if place else 'It may take such a step, but'} {self._of_variable(each)}")
-        return [*sentences, *self._change(variables)]
+        return [*sentences, *self._change([each for each in variables if each.variable != RECIPIENTS])]
 
     def legend(self, obstacles: Sequence[Obstacle], sentences: str) -> list[str]:
         """Returns the comments on the definitions that have the conditions, and on what the sentences quote."""
         entries: dict[str, str] = {}
         quoted = re.findall(r"(?<![.\w\"])[A-Za-z]\w*", " ".join(re.findall(r"`[^`]*`", sentences)))
         for obstacle in obstacles:
+            if obstacle.variable == RECIPIENTS or self.missing_packet(obstacle):
+                continue  # their sentences quote nothing
             for name, meaning in self._entries(obstacle, quoted):
                 if meaning:
                     entries.setdefault(name, meaning)
@@ -71,6 +111,8 @@ class ConditionTeller:
     # -- the kinds of sentence
 
     def _of_condition(self, obstacle: Obstacle) -> str:
+        if packet := self.missing_packet(obstacle):
+            return packet.sentence
         if obstacle.operator == "=" and obstacle.sides and (sentence := self._of_argument(obstacle)):
             return sentence
         demand, facts = self._demand(obstacle)
@@ -78,6 +120,8 @@ class ConditionTeller:
 
     def _of_variable(self, obstacle: Obstacle) -> str:
         """The step is possible, but the trace has another result."""
+        if clause := _wrong_recipients(obstacle, self.values):
+            return clause
         specified, recorded = (self.values.value(each.value, obstacle.variable) for each in obstacle.sides)
         # A condition on all sites fails for one of them, which is the only name in it besides that of the actor.
         keys = {self.values.words(value) for key, value in obstacle.names.items() if len(key) == 1}
@@ -230,3 +274,57 @@ def _parts(term: Term) -> list[str]:
 def _is_short(words: str) -> bool:
     """Whether a value can stand in the place of a name. A record, or one that TLC could not compute, cannot."""
     return 0 < len(words) <= NAME_LENGTH_MAX and words[0] not in "[?"
+
+
+# -- Packets ---------------------------------------------------------------------------------------
+
+
+def _missing_packet(obstacle: Obstacle, values: StepValues, *, names_sender: bool) -> MissingPacket | None:
+    """Returns the packet that a step lacks, if that is the obstacle.
+
+    Unless the recorded step `names_sender`, TLC has tried each channel to the receiver, and the obstacle has any one.
+    """
+    if not obstacle.operands:
+        return None
+    first = obstacle.operands[0]
+    if obstacle.operator == "$BoundedExists" and first.value == "{}":
+        channel, instead = _POSITIONS.fullmatch(first.text), "no packet is"
+    elif channel := _TYPE_OF_NEXT.fullmatch(obstacle.text):
+        found, wanted = (values.words(each.value) for each in obstacle.operands)
+        instead = f"the next packet has the type {found}, and not {wanted}"
+    else:
+        channel, instead = _NOT_EMPTY.fullmatch(obstacle.text), "no packet is"
+    ends = [obstacle.names.get(name) for name in channel.groups() if name] if channel else []
+    if not ends or not all(ends):
+        return None
+    sender, receiver = (values.words(end) for end in ends if end)
+    sender = sender if names_sender else ""
+    demand = f"such a packet is on its way {sender and f'from {sender} '}to {receiver}"
+    return MissingPacket(sender=sender, sentence=f"The specification allows that only if {demand}. But {instead}.")
+
+
+def _wrong_recipients(obstacle: Obstacle, values: StepValues) -> str:
+    """Returns how the recipients of a step differ from those of its action; nothing for any other obstacle."""
+    if obstacle.variable != RECIPIENTS or not obstacle.sides:
+        return ""
+    specified, recorded = (_packets_by_node(values.value(side.value)) for side in obstacle.sides)
+    clauses = []
+    if missing := sorted(specified.keys() - recorded.keys()):
+        clauses.append(f"it must {'also ' * bool(specified.keys() & recorded.keys())}go to {listed(missing)}")
+    if surplus := sorted(recorded.keys() - specified.keys()):
+        clauses.append(f"it must not go to {listed(surplus)}")
+    for node in sorted(specified.keys() & recorded.keys()):
+        if specified[node] != recorded[node]:
+            clauses.append(f"it must go to {node} {_times(specified[node])}, and not {_times(recorded[node])}")
+    return f"what it sends has the wrong recipients: {'; '.join(clauses)}." if clauses else ""
+
+
+def _packets_by_node(recipients: Value) -> Counter[str]:
+    """Most Trace modules count the packets for each node, and that of state transfer has a set of nodes."""
+    if isinstance(recipients, Function):
+        return Counter({str(node): count for node, count in recipients.items()})
+    return Counter(map(str, recipients)) if isinstance(recipients, frozenset) else Counter()
+
+
+def _times(count: int) -> str:
+    return {1: "once", 2: "twice"}.get(count, f"{count} times")

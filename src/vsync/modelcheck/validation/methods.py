@@ -3,7 +3,7 @@
 Spec: the Trace modules.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from importlib import import_module
 from typing import Final
 
@@ -72,6 +72,42 @@ OTHER_METHODS: Final = {
     "CoordinatorCohort!Coordinates": ("vsync.tools.members.cohorts.CohortMachine.take_over",),
     "CoordinatorCohort!Unanswered": ("vsync.tools.rpc.replies.CallMachine.answered",),
 }
+#: For each action that takes one type of packet, the actions that usually send it.
+SENT_BY: Final = {
+    "Flush!Receive": ("Cbcast!Multicast", "Abcast!MulticastAtOnce", "Abcast!MulticastInOrder"),
+    "Flush!ReceiveFlush": ("Flush!Forward",),
+    "Flush!ReceiveReady": ("Flush!Confirm",),
+    "Cbcast!ReceiveAcknowledgement": ("Cbcast!Acknowledge",),
+    "CbcastLists!ReceiveAcknowledgement": ("CbcastLists!Acknowledge",),
+    "CbcastLists!ReceiveStability": ("CbcastLists!TellStability",),
+    "Abcast!ReceiveProposal": ("Abcast!Propose",),
+    "Abcast!ReceiveOrder": ("Abcast!Order",),
+    "Abcast!ReceiveNoted": ("Abcast!Note",),
+    "Abcast!ReceiveRelease": ("Abcast!Release",),
+    "Gbcast!ReceiveClose": ("Gbcast!Close", "Gbcast!MulticastAlone"),
+    "Gbcast!ReceiveHandover": ("Gbcast!HandOver", "Gbcast!MulticastAlone"),
+    "Gbcast!ReceiveTaken": ("Gbcast!ReceiveHandover",),
+    "Gbcast!ReceiveSettle": ("Gbcast!Settle",),
+    "Gbcast!ReceiveAllSettled": ("Gbcast!End",),
+    "SiteViews!ReceiveReport": ("SiteViews!Suspect", "SiteViews!Ask"),
+    "SiteViews!Respond": ("SiteViews!TakeOver",),
+    "SiteViews!ReceiveResponse": ("SiteViews!Respond",),
+    "SiteViews!Acknowledge": ("SiteViews!Propose",),
+    "SiteViews!ReceiveAcknowledgement": ("SiteViews!Acknowledge",),
+    "SiteViews!ReceiveRefusal": ("SiteViews!Refuse",),
+    "SiteViews!Install": ("SiteViews!Commit",),
+    "StateTransfer!ReceiveAsk": ("StateTransfer!Ask",),
+    "StateTransfer!ReceiveBlock": ("StateTransfer!SendBlock",),
+    "StateTransfer!ReceiveAcknowledgement": ("StateTransfer!ReceiveBlock",),
+    "StateTransfer!ReceiveDeclined": ("StateTransfer!Decline",),
+    "StateTransfer!ReceiveDone": ("StateTransfer!Complete",),
+}
+
+
+def senders_for(action: str, modules: Collection[str]) -> list[str]:
+    """Returns the methods that send the packet which an action takes, if their actions are in one of `modules`."""
+    senders = (each for each in SENT_BY.get(action, ()) if each.partition("!")[0] in modules)
+    return [method for sender in senders for method in methods_of(sender)]
 
 
 def methods_of(action: str, definitions: Iterable[str] = ()) -> list[str]:

@@ -114,6 +114,7 @@ class ProtocolResult:
         if self.line is None:
             return []
         headline = f"the specification does not allow the step at {place(self.line)}"
+        headline += self.rejection.remark if self.rejection else ""
         return [headline, *(self.rejection.lines(place) if self.rejection else [f"{self.module}: {self.reason}"])]
 
     def up_to_rejection(self) -> ProtocolResult:

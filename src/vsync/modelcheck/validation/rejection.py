@@ -38,8 +38,8 @@ from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
 from vsync.modelcheck.tlc.steps import ask_process
 from vsync.modelcheck.validation.by_value import line_in_original
-from vsync.modelcheck.validation.condition_words import ConditionTeller
-from vsync.modelcheck.validation.methods import OTHER_METHODS, methods_of
+from vsync.modelcheck.validation.condition_words import RECIPIENTS, ConditionTeller, MissingPacket
+from vsync.modelcheck.validation.methods import OTHER_METHODS, methods_of, senders_for
 from vsync.modelcheck.validation.mismatches import QUEUES, in_words
 from vsync.modelcheck.validation.piece_modules import Piece, write_modules
 from vsync.modelcheck.validation.recorded.writing import Line
@@ -66,6 +66,7 @@ class Rejection:
         legend: What the specification says about the names in the sentences.
         details: The false condition with its values, and the Python methods.
         names: What a replay calls the sites and messages.
+        missing: The packet that the step lacks, if that is why it is rejected.
     """
 
     sentences: tuple[str, ...]
@@ -73,11 +74,19 @@ class Rejection:
     legend: tuple[str, ...]
     details: tuple[str, ...]
     names: RunNames
+    missing: MissingPacket | None = None
+
+    @property
+    def remark(self) -> str:
+        """The end of the headline. It names the other node that may have the mistake, if there is one."""
+        sender = self.missing.sender if self.missing else ""
+        return self.names.substituted([f", which lacks a packet from {sender}"])[0] if sender else ""
 
     def lines(self, place: Callable[[int], str] = "line {}".format) -> tuple[str, ...]:
         """Returns the report without its headline. `place` says where the line with some number is."""
         related = self.related
-        texts = [*self.sentences, *([related.sentence] if related else []), *self.legend, *self.details]
+        causes = [*([related.sentence] if related else []), *([self.missing.suspicion] if self.missing else [])]
+        texts = [*self.sentences, *causes, *self.legend, *self.details]
         lines = self.names.substituted(texts)
         if related and related.line:  # only now, since the name of a file may look like an address
             lines[len(self.sentences)] = lines[len(self.sentences)].replace(related.PLACE, place(related.line))
@@ -135,24 +144,32 @@ def _rejection(piece: Piece, trace: Sequence[Line], obstacles: Sequence[Obstacle
     modules = modules_used(spec_file(f"{recorded.module}.tla"), module_folders())
     details = list(_details(piece, action, obstacles))
     related: Related | None = None
+    missing: MissingPacket | None = None
     legend: list[str] = []
     if obstacles and (sentence := in_words(recorded.steps, recorded.rejected_step, obstacles[0])):
         sentences = [sentence]
     else:
         actors = {str(line[key]) for key in ("process", "site", "node") if key in line}
-        teller = ConditionTeller(modules, StepValues(recorded.steps), action, actors)
+        names_sender = "q" in (line.get("arguments") or ())
+        teller = ConditionTeller(modules, StepValues(recorded.steps), action, actors, names_sender)
         instead = teller.sentences(obstacles[:SHOWN_MAX])
         sentences = [f"According to the trace, {step_sentence(line, modules)}", *instead]
         legend = [f"  {each}" for each in teller.legend(obstacles[:SHOWN_MAX], " ".join(instead))]
         related = related_step(trace, index, modules, obstacles)
+        if obstacles and not (related and related.is_repeated):  # then the packet was there, and is used up
+            missing = teller.missing_packet(obstacles[0])
+    if missing:
+        details += (f"Python: {method} (sends such a packet)" for method in senders_for(action, modules))
     if related and related.sender_action:
-        details += (f"Python: {method} (sends the packet)" for method in methods_of(related.sender_action))
+        role = "sends the next packet" if missing else "sends the packet"
+        details += (f"Python: {method} ({role})" for method in methods_of(related.sender_action))
     return Rejection(
         sentences=tuple(sentences),
         related=related,
         legend=tuple(legend),
         details=tuple(details),
         names=RunNames.of_lines(trace),
+        missing=missing,
     )
 
 
@@ -170,7 +187,10 @@ def _details(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterat
 def _described(obstacle: Obstacle) -> Iterator[str]:
     place = f"{obstacle.module}.tla, line {obstacle.line}"
     if obstacle.variable and obstacle.sides:
-        yield f"The variable {obstacle.variable} differs after the step ({place}):"
+        if obstacle.variable == RECIPIENTS:
+            yield f"The recipients of the step differ ({place}):"
+        else:
+            yield f"The variable {obstacle.variable} differs after the step ({place}):"
         yield from _compared("the specification", obstacle.sides[0].value, "the trace", obstacle.sides[1].value)
     else:
         # The definitions of a Trace module mostly dispatch, so they are named only if the condition is their own.

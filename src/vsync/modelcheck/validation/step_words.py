@@ -37,6 +37,7 @@ class Related:
     """A sentence on an earlier step. If it has a `line`, then `PLACE` stands for that in the sentence.
 
     `sender_action` is the action of that step, if it has sent the packet that the rejected one takes.
+    `is_repeated` says that the rejected step is that one again.
     """
 
     PLACE: ClassVar[str] = "<place>"
@@ -44,6 +45,7 @@ class Related:
     sentence: str
     line: int | None = None
     sender_action: str = ""
+    is_repeated: bool = False
 
 
 def actor_of(line: Line) -> str:
@@ -100,7 +102,8 @@ def related_step(
     if any(isinstance(value, str) and _MESSAGE.fullmatch(value) for value in arguments.values()):
         for number, earlier in enumerate(islice(trace, index), start=2):
             if all(earlier.get(key) == line.get(key) for key in ("action", "site", "process", "group", "arguments")):
-                return Related(sentence=f"{actor} has already taken the same step at {Related.PLACE}.", line=number)
+                sentence = f"{actor} has already taken the same step at {Related.PLACE}."
+                return Related(sentence=sentence, line=number, is_repeated=True)
     if not _takes_a_packet(line) or not any(_ABOUT_A_PACKET.search(each.text) for each in obstacles):
         return None
     in_flight = senders_of_packets(trace, index)

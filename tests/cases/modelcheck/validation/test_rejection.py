@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from cases.modelcheck.validation import test_boundary, test_contents
+from vsync.actions import ACTIONS
 from vsync.check.narration import Names
 from vsync.locate import module_folders, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import modules_used
@@ -18,13 +19,15 @@ from vsync.modelcheck.tlc.facts import Obstacle, Term
 from vsync.modelcheck.validation import protocol
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.condition_words import ConditionTeller
-from vsync.modelcheck.validation.methods import OTHER_METHODS
+from vsync.modelcheck.validation.methods import OTHER_METHODS, SENT_BY, methods_of
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.modelcheck.validation.recorded.writing import Steps
 from vsync.modelcheck.validation.run_names import RunNames
 from vsync.modelcheck.validation.step_values import StepValues
-from vsync.modelcheck.validation.step_words import senders_of_packets, step_sentence
+from vsync.modelcheck.validation.step_words import actor_of, senders_of_packets, step_sentence
 from vsync.protocols.flush import FlushMachine
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.scenario_runner import run_scenario
 
 FORBIDDEN = traces_directory() / "forbidden"
 
@@ -68,7 +71,7 @@ def test_every_forbidden_trace_is_explained() -> None:
     for name, result in told.items():
         assert result.explanation[0].startswith("According to the trace, "), name
         assert result.explanation[1].startswith(("The specification allows", "It may take", "But its")), name
-        assert result.rejection.details[0].startswith(("This is false", "The variable")), name
+        assert result.rejection.details[0].startswith(("This is false", "The variable", "The recipients")), name
         assert result.explanation[-1].startswith("Python: "), name
         assert not re.search(r"\d{6}", " ".join(result.rejection.sentences)), name
     assert "Flush!Confirm > Flush!HasFlushes" in told["confirms_too_early"].rejection.details[0]
@@ -125,23 +128,90 @@ def test_a_wrong_packet_is_traced_to_the_step_that_sent_it() -> None:
     assert method == "Python: vsync.protocols.abcast.AbcastMachine.order (sends the packet)"
 
 
-SENT_BY = {
-    "Flush!ReceiveFlush": "Flush!Forward",
-    "Abcast!ReceiveProposal": "Abcast!Propose",
-    "Abcast!ReceiveOrder": "Abcast!Order",
-    "Abcast!ReceiveNoted": "Abcast!Note",
-    "Abcast!ReceiveRelease": "Abcast!Release",
-}
-
-
 def test_the_sender_of_a_packet_is_found_by_counting() -> None:
     """In the correct sample traces, it is always a step that sends packets of that kind."""
+    counted = {action for action in SENT_BY if not action.startswith(("SiteViews!", "StateTransfer!"))}
     found = set()
     for lines in map(lines_of, (traces_directory() / "good").rglob("*.jsonl")):
         for index, line in enumerate(lines):
-            if line.get("action") in SENT_BY and (senders := senders_of_packets(lines, index)) is not None:
+            if line.get("action") in counted and (senders := senders_of_packets(lines, index)) is not None:
                 found.add((line["action"], lines[senders[0]]["action"]))
-    assert found == {*SENT_BY.items()}
+    assert found == {(action, sender) for action in counted for sender in SENT_BY[action]}
+
+
+def test_each_action_that_receives_a_packet_has_its_senders() -> None:
+    """A report on a missing packet names their methods."""
+    assert all(methods_of(name) for action, senders in SENT_BY.items() for name in (action, *senders))
+    modules = {action.partition("!")[0] for action in SENT_BY}
+    receiving = {name for name in ACTIONS if name.startswith(tuple(f"{module}!Receive" for module in modules))}
+    assert receiving <= SENT_BY.keys()
+
+
+def reports(runs: list[Any]) -> list[list[str]]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(protocol, "WRITERS", (protocol.TRACE_SYSTEM, protocol.TRACE_STATE_TRANSFER))
+        return [result.told() for result in check_protocol_with_tlc(runs, explain=True)]
+
+
+@pytest.mark.java
+def test_wrong_recipients_are_named_and_no_other_cause() -> None:
+    """The step does send, and no earlier one is missing."""
+    run = test_contents.lines_of()
+    cases = [
+        ("Abcast!Order", [], "it must go to 1.1"),
+        ("Abcast!Propose", ["2.1", "2.1"], "it must go to 2.1 once, and not twice"),
+        ("Abcast!ReceiveOrder", ["2.1"], "it must not go to 2.1"),
+        ("StateTransfer!Ask", [], "it must go to 1.1"),
+    ]
+    runs = [with_line(run, lambda line, to=to: [line | {"recipients": to}], action=name) for name, to, _ in cases]
+    for (_, _, instead, details, *_), (_, _, clause) in zip(reports(runs), cases, strict=True):
+        assert instead == f"It may take such a step, but what it sends has the wrong recipients: {clause}."
+        assert details.startswith("The recipients of the step differ")
+
+
+def without_sending(run: list[Any], sending: str, receiving: str) -> list[Any]:
+    """The run up to the first step of one action, and then the first of another, which takes its packet."""
+    at = next(at for at, line in enumerate(run) if line.get("action") == sending)
+    sender = actor_of(run[at])
+    takers = (line for line in run[at:] if line.get("action") == receiving)
+    return [*run[:at], next(line for line in takers if line["arguments"].get("q", sender) == sender)]
+
+
+@pytest.mark.java
+def test_a_missing_packet_names_its_sender_too() -> None:
+    """TLC stops at the receiver, which may be innocent. But one that takes a packet twice is not."""
+    run = test_contents.lines_of()
+    order, ask, block, repeated = reports(
+        [
+            without_sending(run, "Abcast!Order", "Abcast!ReceiveOrder"),
+            with_line(run, lost, action="StateTransfer!Ask"),
+            without_sending(run, "StateTransfer!SendBlock", "StateTransfer!ReceiveBlock"),
+            with_line(run, twice, action="Abcast!ReceiveOrder"),
+        ]
+    )
+    assert order[0].endswith(", which lacks a packet from 2.1")
+    assert order[2].endswith("only if such a packet is on its way from 2.1 to 1.1. But no packet is.")
+    assert "The mistake may be at 2.1, if it has left out the step that sends the packet." in order
+    assert order[-1] == "Python: vsync.protocols.abcast.AbcastMachine.order (sends such a packet)"
+    assert ask[0].endswith(", which lacks a packet from 2.1.1")
+    assert ask[-1] == "Python: vsync.protocols.state_transfer.joiner.Joiner.ask (sends such a packet)"
+    assert "lacks a packet from" not in block[0], "that step does not record its sender"
+    assert block[2].endswith("only if such a packet is on its way to 2.1.1. But no packet is.")
+    assert block[-1].endswith("send_block (sends such a packet)")
+    assert "has already taken the same step" in repeated[3]
+    assert not re.search("lacks a packet|The mistake may be|sends such", "".join(repeated))
+
+
+@pytest.mark.java
+def test_a_packet_of_another_type_names_the_senders_of_both() -> None:
+    """Either the sender has left out a step, or the receiver has skipped a packet."""
+    run = [*run_scenario(read_scenario(bundled_scenarios()["flush/handover"])).lines]
+    (report,) = reports([without_sending(run, "Flush!Confirm", "Flush!ReceiveReady")])
+    assert report[2].endswith("from 2.1 to 1.1. But the next packet has the type flush, and not ready.")
+    assert report[-2:] == [
+        "Python: vsync.protocols.flush.FlushMachine.confirm (sends such a packet)",
+        "Python: vsync.protocols.flush.FlushMachine.forward (sends the next packet)",
+    ]
 
 
 def test_the_sentence_on_a_step_names_who_takes_it_and_no_parameter() -> None:
