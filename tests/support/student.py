@@ -100,11 +100,12 @@ class Student:
         self.sees("Free play")
 
     def answers(self, answer):
-        if answer:
+        if answer and self.page.locator("input[name=none]").count():
+            self.press("input[name=none]")
             self.makes("Check")
             self.sees("Not quite.")
-        for choice in answer:
-            target = self.page.locator(selector := f'input[value="{choice}"]')
+        for selector in [f'input[value="{choice}"]' for choice in answer] or ["input[name=none]"]:
+            target = self.page.locator(selector)
             target.press("Space") if target.get_attribute("type") == "radio" else self.press(selector)
         self.makes("Check")
         self.sees("Right.")

@@ -28,6 +28,22 @@ def test_free_play_saved_runs_and_code():
         student.programs()
 
 
+@pytest.mark.parametrize("is_one", [True, False], ids=["one choice", "several"])
+def test_check_without_a_choice_does_not_give_the_answer_away(is_one):
+    """Where no choice may be the right answer, the student says so with a choice of its own."""
+    with serving(Server(ALL)) as server, student_at(server.address) as student:
+        page, place = student.page, 2 if is_one else 1
+        student.goes_to(f"4.{place + 1}", ALL[3].steps[place].title)
+        assert page.evaluate(f"DATA['lesson-4'][{place}].is_one") is is_one
+        student.makes("Check")
+        student.sees("Choose an answer first.")
+        student.looks(f"no-choice-{is_one}")
+        assert page.inner_text("#question [role=status]") == ""
+        student.answers(page.evaluate(f"DATA['lesson-4'][{place}].answer"))
+        assert "Choose an answer first." not in page.inner_text("#question")
+        student.looks(f"chosen-{is_one}")
+
+
 def test_a_second_click_on_grade_is_not_lost_and_a_listing_can_be_copied():
     with serving(Server(ALL)) as server, student_at(server.address) as student:
         page, held = student.page, []

@@ -51,6 +51,7 @@ _VISIT = """
     await null;  // the viewer shows its run once it has been placed
     look("at first", all("h1, #question > .box, .goal, #controls button[value]"));
     for (const check of all("button[name=Check]")) {
+      all("#question input")[0].click();
       check.click();
       await null;
       look("after the answer", all("#question [role=status] > .box"));

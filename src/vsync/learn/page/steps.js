@@ -5,17 +5,28 @@ const runs = new Map();  // by place, so that a look at another step loses no mo
 
 function question(step, reveal) {
   const boxes = step.choices.map(value => element("input", { type: step.is_one ? "radio" : "checkbox", name: "choice", value }));
+  // "None" is an answer that has to be ticked too. Otherwise a click on Check would give the answer away.
+  const none = element("input", { type: "checkbox", name: "none", onchange: () => boxes.forEach(each => { each.checked = false; }) });
+  boxes.forEach(each => each.addEventListener("change", () => { none.checked = false; }));
+  const hasChosen = () => none.checked || boxes.some(each => each.checked);
+  const reminder = element("span", { ariaLive: "polite" });
   const result = element("div", { role: "status" });
   const answer = (mood, title) => {
     fill(result, box(mood, title, ` The run shows: ${step.answer.join(", ") || "none of them"}.`, prose(step.why)));
+    reminder.textContent = "";
     reveal();
     result.scrollIntoView({ block: "nearest" });
   };
   const isRight = () => boxes.every(each => each.checked === step.answer.includes(each.value));
-  const check = () => (isRight() ? answer("good", "Right.") : answer("bad", "Not quite."));
-  result.showAnswer = () => (boxes.some(each => each.checked) ? check() : answer("plain", "The answer."));  // for a clicker
-  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Choose one." : "Tick all that fit. It may be none.",
-    row(boxes.map(each => element("label", {}, each, ` ${each.value}`))), row(button("Check", check, { className: "main" }))), result];
+  const check = () => {
+    if (!hasChosen()) reminder.textContent = "Choose an answer first.";
+    else if (isRight()) answer("good", "Right.");
+    else answer("bad", "Not quite.");
+  };
+  result.showAnswer = () => (hasChosen() ? check() : answer("plain", "The answer."));  // for a clicker
+  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Choose one." : "Tick all that fit.",
+    row(boxes.map(each => element("label", {}, each, ` ${each.value}`)), step.is_one ? [] : element("label", {}, none, " none")),
+    row(button("Check", check, { className: "main" }), reminder)), result];
 }
 
 function exercise(step, place) {
