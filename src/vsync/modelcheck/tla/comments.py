@@ -20,7 +20,8 @@ TITLE_WORDS_MAX: Final = 4
 """A first sentence of at most this many words is only the title of a formula, such as "Genuine Senders."."""
 
 _MARKS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
-_ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*@")
+_ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*(?:@|[\w ]+ definitions? @model[A-Z])")
+"""A comment for a program: a type for Apalache, or the Toolbox's `INIT definition @modelBehaviorInit:0`."""
 _CITATION: Final = re.compile(r"\s*\([^()]*\b(?:19|20)\d\d\b[^()]*\)")
 _SENTENCE_END: Final = re.compile(r"(?<=[.?])\s+")
 _APPLIED: Final = re.compile(
