@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from vsync.modelcheck.tla.tla_source import (
     UNNAMED_THEOREM,
     Module,
+    extended,
     hides_a_unit,
     outline,
     read_module,
@@ -41,6 +42,8 @@ _PROOF: Final = re.compile(
 _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 _FIELD: Final = re.compile(r"(?<=[\[,])\s*\w+\s*(?:\|->|:(?![>=]))")
 _DECLARATION: Final = re.compile(r"\b(?:CONSTANTS?|VARIABLES?)\s+(\w+(?:\s*,\s*\w+)*)")
+_LOCAL: Final = re.compile(r"\bLOCAL\s+(?!INSTANCE\b)(?:(\w+)\s*(?:==|\[|\(\s*\w))?")
+"""A LOCAL definition with its name, which is empty for a symbol such as `++`."""
 
 
 class _Span(NamedTuple):
@@ -56,7 +59,7 @@ def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[s
 
     Returns none if the model uses an INSTANCE, since that uses definitions without naming them.
     """
-    modules = _extended(main, {name: _without_theorems(read_module(path)) for name, path in files.items()})
+    modules = extended(main, {name: _without_theorems(read_module(path)) for name, path in files.items()})
     spans = {name: dict(_removable(module)) for name, module in modules.items()}
     removable = {
         (module, name): modules[module].text[span.start : span.end]
@@ -98,16 +101,6 @@ def definitions_in(text: str) -> dict[str, str]:
     return texts
 
 
-def _extended(top: str, modules: Mapping[str, Module]) -> dict[str, Module]:
-    """Returns a module, and those of `modules` that it extends, directly or not."""
-    found: dict[str, Module] = {}
-    for name in (waiting := [top]):
-        if name in modules and name not in found:
-            found[name] = modules[name]
-            waiting += found[name].extends
-    return found
-
-
 def _without_theorems(module: Module) -> Module:
     """Returns a module without its unnamed theorems, which would keep the definitions that they mention."""
     text = module.text
@@ -139,13 +132,19 @@ def _is_needed(name: str, mentioned: set[str]) -> bool:
 
 
 def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module]) -> bool:
-    """Whether an override can stand at a place in a module: it mentions nothing that is introduced only later."""
+    """Whether an override means the same at a place in a module as in the main one.
+
+    It must mention nothing that is introduced only later, and nothing to which a LOCAL definition gives another
+    meaning there. A LOCAL symbol counts as mentioned.
+    """
     introduced = {name for each in modules.values() for name in each.definitions}
     introduced |= _words(" ".join(names for each in modules.values() for names in _DECLARATION.findall(each.plain)))
-    earlier = [each.plain for name, each in _extended(module, modules).items() if name != module]
+    earlier = [each.plain for name, each in extended(module, modules).items() if name != module]
     known = _words(" ".join([*earlier, modules[module].plain[: place.start]]))
     body = _STRING.sub("", override.partition("==")[2])
-    return _words(_FIELD.sub(" ", body)) & introduced <= known
+    mentioned = _words(_FIELD.sub(" ", body))
+    local = set(_LOCAL.findall(modules[module].plain[: place.start]))
+    return mentioned & introduced <= known and not local & {*mentioned, ""}
 
 
 def _renamed(module: Module, override: _Span, name: str) -> str:

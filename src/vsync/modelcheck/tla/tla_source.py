@@ -26,6 +26,8 @@ _UNIT: Final = re.compile(
 )
 _LET_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|LET(?<!\wLET)\b|IN(?<!\wIN)\b')
 _FURTHER_UNIT: Final = re.compile(r"==|\b(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|INSTANCE|VARIABLES?)\b")
+_MENTION: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\.\.|\.\w+|[\[,]\s*\w+\s*\|->|(\w+)')
+"""Its group is a name. Strings and the fields of records are matched only to be skipped."""
 _NAMES: Final = r"\s+(\w+(?:\s*,\s*\w+)*)"
 _HEADER: Final = re.compile(rf"-{{4,}}\s*MODULE\s+\w+\s*-{{4,}}(?:\s*EXTENDS{_NAMES})?")
 
@@ -213,6 +215,31 @@ def modules_used(root: Path, library: Sequence[Path]) -> dict[str, Module]:
             modules[name] = read_module(path)
             waiting += modules[name].uses
     return modules
+
+
+def extended(top: str, modules: Mapping[str, Module]) -> dict[str, Module]:
+    """Returns a module, and those of `modules` that it extends, directly or not."""
+    found: dict[str, Module] = {}
+    for name in (waiting := [top]):
+        if name in modules and name not in found:
+            found[name] = modules[name]
+            waiting += found[name].extends
+    return found
+
+
+def definitions_behind(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> Iterator[str]:
+    """Yields the body of a definition and of all that it may use. A name stands for its definitions in all the modules.
+
+    `replacements` has the names that take the place of others, which count as well.
+    """
+    seen, waiting = {name}, [name]
+    for used in waiting:
+        bodies = [module.definitions[used].body for module in modules.values() if used in module.definitions]
+        for body in (*bodies, replacements.get(used, "")):
+            yield body
+            new = set(filter(None, _MENTION.findall(body))) - seen
+            seen |= new
+            waiting += new
 
 
 def resolve(modules: Mapping[str, Module], module: str, name: str) -> Definition | None:

@@ -73,6 +73,28 @@ def test_an_override_that_needs_the_main_module_stays_there(prune):
     assert "OVERRIDE_Max == Three" in texts["Main"]
 
 
+@pytest.mark.parametrize(
+    ("local", "main", "body"),
+    [
+        ("LOCAL Bound == 3", "Bound == 100", "Bound"),
+        ("LOCAL\nBound(i) == 3", "Bound(i) == 100", "Bound(1)"),
+        ("LOCAL Bound[i \\in {1}] == 3", "Bound[i \\in {1}] == 100", "Bound[1]"),
+        ("LOCAL a ++ b == a", "a ++ b == b", "3 ++ 100"),
+        ("LOCAL Len(s) == 3", "", "Len(<<>>)"),
+    ],
+)
+def test_an_override_stays_if_a_local_definition_would_capture_it(prune, local, main, body):
+    """In the main module, the name means that module's definition, or a standard one."""
+    texts = prune(f"{local}\nMax == 1\nInv == x < Max", f"{main}\nOVERRIDE_Max == {body}")
+    assert "Max == 1" in texts["Lib"]
+    assert f"OVERRIDE_Max == {body}" in texts["Main"]
+
+
+def test_a_local_definition_of_another_name_does_not_keep_an_override(prune):
+    """Apalache gets the same text as before, so the model's pin stays valid."""
+    assert "Max == 2" in prune("LOCAL Bound == 3\nMax == Bound\nInv == x < Max", "OVERRIDE_Max == 2")["Lib"]
+
+
 @pytest.mark.parametrize("body", ['"Max"', "[x |-> 1]", "[x : {1}]", "[y : {1}, x : {1}]", "<<0>>"])
 def test_an_override_replaces_a_definition_that_has_no_type(prune, body):
     """A string or a field is no mention of a later definition or variable."""
