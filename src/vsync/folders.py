@@ -10,6 +10,7 @@
 
 import glob
 import os
+from collections.abc import Callable
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Final
@@ -20,11 +21,18 @@ OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN
 """The folders that a file system keeps at the top of a volume."""
 
 
-def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwards: bool = False) -> list[Path]:
+def files_below(
+    folder: Path,
+    pattern: str = "*",
+    *,
+    hidden: bool = False,
+    upwards: bool = False,
+    on_skipped: Callable[[Path], None] = lambda _: None,
+) -> list[Path]:
     """Returns the sorted files in and below a folder whose names match a pattern, such as `*.tla`.
 
     A broken link counts as a file, so that reading it fails, and so does a link upwards that is not followed, so that a
-    report can name it. If `folder` is no folder, it has no files.
+    report can name it. If `folder` is no folder, it has no files. `on_skipped` gets each folder that is left out.
 
     Raises:
         InputError: If a folder cannot be read.
@@ -42,9 +50,12 @@ def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwar
                 folders.clear()
                 continue
             seen.add(real)
-            folders[:] = sorted(
-                name for name in folders if hidden or not (name[0] == "." or is_environment(Path(parent, name)))
-            )
+            skipped = {
+                name for name in folders if not hidden and (name[0] == "." or is_environment(Path(parent, name)))
+            }
+            for name in skipped:
+                on_skipped(Path(parent, name))
+            folders[:] = sorted(set(folders) - skipped)
             tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
             files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
     return sorted(files)
@@ -53,6 +64,15 @@ def files_below(folder: Path, pattern: str = "*", *, hidden: bool = False, upwar
 def is_environment(folder: Path) -> bool:
     """Whether a folder is a virtual environment of Python."""
     return os.path.isfile(folder / "pyvenv.cfg")
+
+
+def environments_below(folder: Path) -> list[Path]:
+    """Returns the sorted virtual environments below a folder, also in hidden folders. Errors: as for `files_below`."""
+    skipped: list[Path] = []
+    files_below(folder, on_skipped=skipped.append)
+    environments = [each for each in skipped if is_environment(each)]
+    within_hidden = (file.parent for each in skipped if each not in environments for file in each.rglob("pyvenv.cfg"))
+    return sorted([*environments, *within_hidden])
 
 
 def matching(pattern: str) -> list[Path]:

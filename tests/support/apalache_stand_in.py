@@ -33,6 +33,11 @@ SmallNotEight == x \in 0..4 /\ NotEight
 PositiveEven == x \in Int /\ x > 0 /\ Even
 GeneratedEven == x = Gen(1) /\ Even
 QuantifiedEven == \E n \in Int : x = 2 * n
+
+Grows == x' > x
+Shrinks == x' < x
+AlwaysShrinks == Shrinks
+Named == [Shrinks |-> "Shrinks'"].Shrinks # ""
 ====
 """
 _NUMBERS = range(-20, 20)
@@ -49,7 +54,16 @@ _PREDICATES = {
     "SmallNotEight": lambda x: 0 <= x <= 4,
     "PositiveEven": lambda x: x > 0 and x % 2 == 0,
     **dict.fromkeys(("Even", "AnyEven", "GeneratedEven", "QuantifiedEven"), lambda x: x % 2 == 0),
+    "Named": lambda x: True,
 }
+_ACTIONS = {"Grows": lambda x, after: after > x, "AlwaysShrinks": lambda x, after: after < x}
+
+
+def satisfies(run, invariant):
+    """Whether the last state of a run satisfies an invariant. One with a prime is about the last step, if any."""
+    if invariant in _ACTIONS:
+        return len(run) < 2 or _ACTIONS[invariant](*run[-2:])
+    return invariant != "GeneratedEven" and _PREDICATES[invariant](run[-1])
 
 
 def check(asked):
@@ -63,7 +77,7 @@ def check(asked):
                 return "ExecutionsTooShort", None, None
             return ("Deadlock", "violation0", shorter[0]) if shorter else ("Deadlock", None, None)
         for run in runs:
-            if asked["inv"] == "GeneratedEven" or not _PREDICATES[asked["inv"]](run[-1]):
+            if not satisfies(run, asked["inv"]):
                 return "Error", "violation1", run
         shorter, runs = runs, []
         for number, transition in enumerate(_TRANSITIONS[asked["next"]]):

@@ -6,9 +6,9 @@ Apalache gives no verdict or is not installed. If any model is not checked, the 
 violated.
 
 JSON with `--engine apalache`: a model has `model`, `checks`, `kind`, `note`, `expected`, `expected_by`, `proof`,
-`planted`, `fails`, `tlc` and `recorded` (the version of Apalache that gave that result on the present modules, or
-null). A run adds `verdict` (`holds`, `violated`, `deadlock reached` or null), `as_expected`, `reasons`, `assumed` (what
-Apalache could not check), `not_run`, `files` and `answers`, which are objects with `question`, `verdict`, `seconds`,
+`planted`, `fails`, `tlc`, `recorded` (the version of Apalache that gave that result on the present modules, or null)
+and `assumed` (what Apalache could not check). A run adds `verdict` (`holds`, `violated`, `deadlock reached` or null),
+`as_expected`, `reasons`, `not_run`, `files` and `answers`, which are objects with `question`, `verdict`, `seconds`,
 `counterexample_length`, `apalache` and `output`.
 
 Spec: `spec/checks/apalache/apalache.toml`.
@@ -63,9 +63,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return [attrs.evolve(model, sources=sources) for model in _select(models, arguments.name)]
 
     if arguments.export:
-        return _export(selected(all_models(path)), arguments, terminal)
+        return _export(selected(all_models(path, sources)), arguments, terminal)
     if arguments.list:
-        models = selected(_to_list(path))
+        models = selected(_to_list(path, sources))
         terminal.show(_list(models))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
     try:
@@ -74,10 +74,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.say(f"{missing}.", "yellow")
         for name in arguments.name:
             refuse_removed(name)
-        models = selected(_to_list(path)) if arguments.json else []
+        models = selected(_to_list(path, sources)) if arguments.json else []
         results = [SymbolicResult(model=model, not_run=str(missing)) for model in models]
         return Outcome(exit=Exit.NOT_CHECKED, fields=_fields(results, [], arguments), error=str(missing))
-    return _check(selected(all_models(path)), path, arguments, terminal)
+    return _check(selected(all_models(path, sources)), path, arguments, terminal)
 
 
 def _check(models: Sequence[SymbolicModel], path: Path, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -111,18 +111,18 @@ def _fields(results: Sequence[SymbolicResult], pinned: list[str], arguments: arg
     return fields
 
 
-def all_models(path: Path) -> tuple[SymbolicModel, ...]:
+def all_models(path: Path, sources: Sources | None = None) -> tuple[SymbolicModel, ...]:
     """Return the models of the proofs, and the others of `apalache.toml` at `path`."""
-    written = load_symbolic_models(path)
+    written = load_symbolic_models(path, sources)
     with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
         proofs: tuple[SymbolicModel, ...] = import_module("vsync.modelcheck.proofs.wrappers").proof_models(path)
     return (*proofs, *written)
 
 
-def _to_list(path: Path) -> tuple[SymbolicModel, ...]:
+def _to_list(path: Path, sources: Sources) -> tuple[SymbolicModel, ...]:
     """Return the same models as `all_models`, but quickly if their list is stored. They may then lack their input."""
     proofs = listed_models(path)
-    return all_models(path) if proofs is None else (*proofs, *load_symbolic_models(path))
+    return all_models(path, sources) if proofs is None else (*proofs, *load_symbolic_models(path, sources))
 
 
 def _export(models: Sequence[SymbolicModel], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -168,5 +168,6 @@ def _list(models: Iterable[SymbolicModel]) -> Table:
 
 def _recorded(model: SymbolicModel) -> str:
     if version := model.confirmed_by():
-        return f"{model.verdict} (Apalache {version})"
+        assuming = f", assuming {model.recorded.assumed}" if model.recorded and model.recorded.assumed else ""
+        return f"{model.verdict}{assuming} (Apalache {version})"
     return "not checked" + (": changed since the last verdict" if model.recorded else "")

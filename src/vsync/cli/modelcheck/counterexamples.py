@@ -46,6 +46,8 @@ def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> 
     """Return the command that checks only the model of this result."""
     model = result.model
     where = ("--spec-directory", arguments.spec_directory) if arguments.spec_directory else ()
+    if model.tlc_cache:
+        options = ("--tlc-cache", *options)
     if model.listed_in:
         return command("vsync", "models", model.name, *where, *options)
     names_its_module = f"{model.config.with_suffix('')}_".startswith(f"{model.module.with_suffix('')}_")

@@ -8,6 +8,7 @@ from pathlib import Path
 from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted, visible
+from vsync.cli.modelcheck import tlc_cache
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult, own_among
@@ -121,6 +122,7 @@ def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
     for warning, names in warned.items():
         which = ", ".join(names) if len(names) <= MODEL_LINES_MAX else counted(len(names), "model")
         yield Text(f"Warning for {which}: {visible(warning)}", style="yellow")
+    yield from tlc_cache.reliance(results)
     yield from _checked_by(results)
 
 
@@ -195,7 +197,11 @@ def listed(models: Sequence[Model]) -> Iterator[Text | Hanging]:
         by_module[model.checks].append(model)
     for module, own in by_module.items():
         yield Text(module, style="bold")
-        yield from in_columns((f"  {model.name}", model.note) for model in own)
+        yield from in_columns((f"  {model.name}", _with_pin(model)) for model in own)
+
+
+def _with_pin(model: Model) -> str:
+    return f"{model.note} (pinned with TLC's cache)" if model.pinned_with_cache else model.note
 
 
 def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[str], directory: Path | None) -> str:

@@ -11,11 +11,13 @@ A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own
 
 JSON: `models`, an object for each model, and `unread`, a sentence for each file that should have been read.
 `affected_not_run` names the models that an edit affects, and that this command has not checked.
-- With `--list`, a model has only `model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states` and `depth`.
+- With `--list`, a model has only `model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`
+  and `pinned_with_tlc_cache`.
 - A run adds `verdict`, `violated`, `as_expected`, `reasons` (if not), `pinned`, `generated`, `counterexample_length`,
   `runs` (if random), `seconds`, `workers`, `distributed`, `tlc` (its version), `formulas`, `bounds`, `files`, and the
   cases that were reached or not: `premises`, `unreached` and `never_reached`. `resumed` marks an earlier result.
   `warnings` has a text for each likely mistake in the model, and `printed` the values that the model has printed.
+  `tlc_cache` says that the result rests on TLC's cache.
 - If one model is checked and violated, `found` lists the states of its counterexample, with `state`, `action`,
   `changes`, `told`, `variables` and `forbidden`. `conclusion` then has `finding`, `rule`, `argument`, `source`,
   `legend` and `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
@@ -40,6 +42,7 @@ from vsync.cli.modelcheck import (
     model_report,
     model_runs,
     own_models,
+    tlc_cache,
     unread_files,
 )
 from vsync.cli.modelcheck.model_runs import check_models as check_models
@@ -94,6 +97,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--distributed", action="store_true", help="use TLC's distributed mode where possible, on this host only"
     )
+    parser.add_argument(
+        "--tlc-cache",
+        action="store_true",
+        help="turn on TLC's cache for your own models: recursive operators get faster, but TLC 2.15 can lose states",
+    )
     model_runs.add_arguments(parser)
     parser.add_argument("--engine", choices=("tlc", "apalache"), default="tlc", help="the model checker (default: tlc)")
     parser.add_argument(
@@ -131,14 +139,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     if ignored := unread_files.ignored_checkout(arguments.spec_directory):
         terminal.say(ignored, "yellow")
+    for skipped in unread_files.skipped_environments(arguments.spec_directory):
+        terminal.say(skipped, "yellow")
     of_checks = ["--pin", "--distributed", "--counterexamples", "--variables", "--resume", "--dask"]
     refuse_beside(arguments, "--list", of_checks, why="it checks nothing")
     refuse_beside(arguments, "--export", ["--resume", "--dask"], why="it checks nothing")
     refuse_beside(arguments, "--dask", ["--cores", "--distributed"], why="each model runs on one worker of the cluster")
     if arguments.engine == "apalache":
-        for option in ("changed", "distributed", "variables", "resume", "dask"):
+        for option in ("changed", "distributed", "variables", "resume", "dask", "tlc_cache"):
             if getattr(arguments, option):
-                raise InputError(f"--{option} requires --engine tlc")
+                raise InputError(f"--{option.replace('_', '-')} requires --engine tlc")
         return apalache_models.run(arguments, terminal)
     if any(map(own_models.is_file, arguments.name)):
         return own_models.run(arguments, terminal)
@@ -146,12 +156,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError("--time-limit requires --engine apalache")
     full = arguments.full or arguments.changed
     path = arguments.spec_directory or spec_directory()
-    known = load_models(path)
+    known = tlc_cache.turned_on(load_models(path)) if arguments.tlc_cache else load_models(path)
     selection = Selection(path, known)
     selected = _selected(known, selection, arguments)
     more = Text(model_report.skipped(known, selected, arguments.name, arguments.spec_directory), style="dim")
     if not selected and not arguments.list:
         raise InputError(f"{path} has no {'quick ' if known else ''}model. {more.plain or 'Add one to models.toml.'}")
+    if arguments.tlc_cache:
+        tlc_cache.say_where_ignored(selected, terminal)
     has_twins = arguments.changed or (full and not arguments.export and not arguments.list)
     models = including_twins(selected) if has_twins else selected
     if arguments.pin and not arguments.export and not arguments.list:
@@ -351,4 +363,5 @@ def _as_json(model: Model) -> dict[str, Any]:
         "by": model.by,
         "states": model.states,
         "depth": model.depth,
+        "pinned_with_tlc_cache": model.pinned_with_cache,
     }

@@ -11,6 +11,7 @@ JSON: `models`, as for `vsync models`.
 """
 
 import argparse
+import contextlib
 import os
 import re
 from collections.abc import Iterator, Sequence
@@ -18,7 +19,7 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli.modelcheck import bundled_checks, counterexamples, exported_models, model_report
+from vsync.cli.modelcheck import bundled_checks, counterexamples, exported_models, model_report, tlc_cache
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
@@ -33,7 +34,7 @@ from vsync.modelcheck.catalog.running import (
     modules_of,
     refuse_empty,
     refuse_other_text,
-    refuse_unshown_violation,
+    search_for_verdict,
     with_warnings_on,
 )
 from vsync.modelcheck.catalog.verdicts import verdict_of
@@ -65,12 +66,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
     models = [_model(*files, arguments.spec_directory) for files in _paired([*map(Path, arguments.name)])]
+    if arguments.tlc_cache:
+        models = list(tlc_cache.turned_on(models))
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
+    advice = tlc_cache.CacheAdvice(terminal)
     results = []
     for model in models:
         try:
-            results.append(_check(model, arguments, terminal))
+            results.append(_check(model, arguments, terminal, advice))
         except (EngineError, InputError) as error:
             if len(models) == 1:
                 raise
@@ -161,31 +165,40 @@ def _alternatives(config: Path) -> str:
     return f"The directory has {', '.join(others[:5])}." if others else "Create it, or correct the name."
 
 
-def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> ModelResult:
+def _check(
+    model: Model, arguments: argparse.Namespace, terminal: Terminal, advice: tlc_cache.CacheAdvice
+) -> ModelResult:
     """Run TLC on a model. Raises InputError or EngineError, with the cause, if it gets no verdict."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
     events = basic_events(model, library)
-    with terminal.progress(model.name, None) as meter:
-        tlc = run_tlc(
-            model.module,
-            model.checked_config,
-            workers=arguments.cores or usable_cores(),
-            heap_mb=model.heap_mb,
-            library=library,
-            premises=events,
-            on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
-        )
-    if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
-        failed = [ModelResult(model=model, tlc=tlc, reasons=())]
-        terminal.show(*model_report.messages(failed))
-        if tlc.counterexample:  # the run that leads to the error
-            counterexamples.report(failed, arguments, terminal)
-        raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
-    refuse_other_text(tlc, modules)
-    refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
-    refuse_empty(model, tlc)
-    refuse_unshown_violation(model, tlc, library)
+
+    def search(fingerprint: int) -> TlcResult:
+        with terminal.progress(model.name, None) as meter, contextlib.closing(advice):
+            advice.started(model)
+            tlc = run_tlc(
+                model.module,
+                model.checked_config,
+                workers=arguments.cores or usable_cores(),
+                heap_mb=model.heap_mb,
+                library=library,
+                premises=events,
+                on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
+                cache=model.tlc_cache,
+                fingerprint=fingerprint,
+            )
+        if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
+            failed = [ModelResult(model=model, tlc=tlc, reasons=())]
+            terminal.show(*model_report.messages(failed))
+            if tlc.counterexample:  # the run that leads to the error
+                counterexamples.report(failed, arguments, terminal)
+            raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
+        refuse_other_text(tlc, modules)
+        refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
+        refuse_empty(model, tlc)
+        return tlc
+
+    tlc = search_for_verdict(model, search, library)
     tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
         model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)

@@ -10,6 +10,7 @@ from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.unread import (
     edited_checkout,
     smallest_readers,
+    tables_in_environments,
     unlisted_configurations,
     unread_edits,
     unused_modules,
@@ -32,6 +33,15 @@ def ignored_source() -> str:
         return ""
     install = command("pip", "install", "-e", os.path.relpath(source.parent))
     return f"{source} differs from the installed vsync, and is not being run. To check it, first run {install}"
+
+
+def skipped_environments(directory: Path | None) -> Iterator[str]:
+    """Yield a sentence for each virtual environment in the directory that has a list of the author's models."""
+    for environment, table in tables_in_environments(directory).items() if directory else ():
+        yield (
+            f"{environment} is skipped, because its pyvenv.cfg makes it a virtual environment of Python. "
+            f"To check the models of {table}, move them out of it."
+        )
 
 
 def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:

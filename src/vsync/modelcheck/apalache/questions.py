@@ -1,7 +1,8 @@
 """Checks the keys of a table of `apalache.toml`, and turns the table into questions for Apalache.
 
 A bounded model is one question. An inductive one asks whether the invariant holds at first, whether it holds after each
-step from a state of `start`, and whether `start` implies the property.
+step from a state of `start`, and whether `start` implies the property. A property with a prime is about the steps from
+`start`, so its question takes one step: without any, Apalache would find nothing to check, and report success.
 
 Those answers prove nothing about the states outside `start`. With `x \\in 0..5` in it, `x # 7` seems inductive for a
 counter that begins at 0. So two more questions ask whether every run stays within `start`. They come last, and only if
@@ -10,12 +11,15 @@ the model is expected to hold, because a counterexample to an earlier question s
 Spec: `spec/checks/apalache/apalache.toml`. The rule is that of Apalache's manual ("Checking an inductive invariant").
 """
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from vsync.errors import InputError
 from vsync.modelcheck.apalache.apalache import NO_DEADLOCK, Question
 from vsync.modelcheck.catalog.table_keys import TableKeys
+from vsync.modelcheck.tla.pruned import OVERRIDE
+from vsync.modelcheck.tla.tla_source import Module, definitions_behind
 
 KINDS = ("bounded", "inductive")
 VERDICTS = ("holds", "violated")
@@ -23,7 +27,7 @@ AT_FIRST, STEP, IMPLIES = "at first", "step", "implies"
 START_AT_FIRST, START_STEP = "start at first", "start step"
 
 _REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "note")
-_OPTIONAL = ("module", "tlc", "apalache", "digest", "start", "implies", "fails")
+_OPTIONAL = ("module", "tlc", "apalache", "digest", "assumed", "start", "implies", "fails")
 _KEYS = TableKeys(
     types={**dict.fromkeys((*_REQUIRED, *_OPTIONAL), (str,)), "length": (int,), "deadlock": (bool,)},
     required=_REQUIRED,
@@ -31,16 +35,29 @@ _KEYS = TableKeys(
 )
 _NEEDED_BY_KIND = {"bounded": "length", "inductive": "start"}
 _REFUSED_BY_KIND = {"bounded": ("start", "implies", "fails"), "inductive": ("length",)}
+_STRING_OR_ACTION = re.compile(r""""(?:[^"\\]|\\.)*"|('|\bUNCHANGED\b|\]_|>>_)""")
+"""Its group is what makes a formula one about a step. Strings are matched only to be skipped."""
 
 
-def questions_of(table: Mapping[str, Any]) -> tuple[Question, ...]:
-    """Returns the questions about the invariant of a model."""
+def questions_of(table: Mapping[str, Any], modules: Mapping[str, Module]) -> tuple[Question, ...]:
+    """Returns the questions about the invariant of a model, which has these modules."""
     init, invariant, options = table["init"], table["invariant"], _options(table)
     if table["kind"] == "bounded":
         return (Question("bounded", init, invariant, table["length"], options),)
     start, implies = table["start"], table.get("implies")
     induction = (Question(AT_FIRST, init, invariant, 0), Question(STEP, start, invariant, 1, options))
-    return induction if implies is None else (*induction, Question(IMPLIES, start, implies, 0))
+    if implies is None:
+        return induction
+    if _is_about_a_step(implies, modules):
+        return (*induction, Question(IMPLIES, start, implies, 1, options))
+    return (*induction, Question(IMPLIES, start, implies, 0))
+
+
+def _is_about_a_step(name: str, modules: Mapping[str, Module]) -> bool:
+    """Whether a definition may refer to the next state, directly or not."""
+    names = (each for module in modules.values() for each in module.definitions)
+    overrides = {each.removeprefix(OVERRIDE): each for each in names if each.startswith(OVERRIDE)}
+    return any(any(_STRING_OR_ACTION.findall(body)) for body in definitions_behind(name, modules, overrides))
 
 
 def start_questions_of(table: Mapping[str, Any]) -> tuple[Question, ...]:

@@ -22,7 +22,8 @@ has `length`, the largest number of steps, instead of `start` and `implies`. Tab
 
 `record_verdict` stores Apalache's version (`apalache`) and a `digest` of what it was asked in `results.toml`. If there
 is none, or if the model's table has these keys itself, they go into that table. A verdict counts as Apalache's only
-while the digest is that of the present modules and questions.
+while the digest is that of the present modules and questions. If it rests on a `start` that Apalache could not check,
+`assumed` names that.
 
 Spec: `spec/checks/apalache/apalache.toml`.
 """
@@ -40,6 +41,7 @@ from rich.markup import escape
 from rich.table import Table
 
 from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.locate import module_folders
 from vsync.modelcheck.apalache.apalache import (
     ApalacheResult,
     ApalacheVerdict,
@@ -55,17 +57,19 @@ from vsync.modelcheck.catalog.results import APALACHE, find_results, read_result
 from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import modules_used
 
 PLANTED = "planted"
 """The variable that says which planted mistake a run has."""
 
 
 class Recorded(NamedTuple):
-    """A verdict that this version of Apalache gave on the input with this digest."""
+    """A verdict that this version of Apalache gave on the input with this digest, if need be on an `assumed` start."""
 
     verdict: str
     version: str
     digest: str
+    assumed: str | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -165,12 +169,14 @@ class SymbolicResult:
 # ----------------------------------------------------------------------------------------- reading the models
 
 
-def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
+def load_symbolic_models(path: Path, sources: Sources | None = None) -> tuple[SymbolicModel, ...]:
     """Returns the models of `apalache.toml` at `path` in its order, except those of the proofs.
 
-    Raises InputError with the name of the model if a table is not as described at the top of this module.
+    `sources` says where their modules are, by default beside it. Raises InputError with the name of the model if a
+    table is not as described at the top of this module.
     """
-    return tuple(_model(path.parent, name, table) for name, table in read_tables(path).items() if "proof" not in table)
+    tables = read_tables(path).items()
+    return tuple(_model(path.parent, name, table, sources) for name, table in tables if "proof" not in table)
 
 
 def read_tables(path: Path) -> dict[str, dict[str, Any]]:
@@ -189,7 +195,9 @@ def read_tables(path: Path) -> dict[str, dict[str, Any]]:
 def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
     """Returns the verdict that a table records, if it also says which Apalache gave it, and on what."""
     keys = ("verdict", "apalache", "digest")
-    return Recorded(*(str(table[key]) for key in keys)) if all(key in table for key in keys) else None
+    if not all(key in table for key in keys):
+        return None
+    return Recorded(str(table["verdict"]), str(table["apalache"]), str(table["digest"]), table.get("assumed"))
 
 
 def record_verdict(result: SymbolicResult, path: Path) -> bool:
@@ -198,7 +206,8 @@ def record_verdict(result: SymbolicResult, path: Path) -> bool:
     if version is None or result.digest is None:
         return False
     model = result.model
-    keys = {"verdict": model.verdict, "apalache": version, "digest": result.digest}
+    assumed = model.start_questions[0].invariant if result.assumed else None
+    keys = {"verdict": model.verdict, "apalache": version, "digest": result.digest, "assumed": assumed}
     entry = {model.name: {"proof": model.proof} | keys if model.proof else keys}
     results = find_results(path.parent)
     if results is None or "digest" in tables_in(path).get(model.name, {}):
@@ -206,13 +215,14 @@ def record_verdict(result: SymbolicResult, path: Path) -> bool:
     return bool(update_results(results, APALACHE, entry))
 
 
-def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
+def _model(directory: Path, name: str, table: Any, sources: Sources | None) -> SymbolicModel:
     """Returns the model of one table, or raises InputError."""
     check_keys(name, table)
     module = directory / f"{table.get('module', name)}.tla"
     if not module.is_file():
         raise InputError(f"{name}: there is no {module.name} beside apalache.toml: set `module`")
-    questions = questions_of(table)
+    folders = (sources or Sources.beside(module)).search_path(module_folders())
+    questions = questions_of(table, modules_used(module, folders))
     fails = table.get("fails", questions[-1].name if len(questions) == 1 else STEP)
     if fails not in {question.name for question in questions}:
         raise InputError(f"{name}: `fails` is {fails!r}, which is not one of its questions: correct it")
@@ -229,6 +239,7 @@ def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
         tlc=table.get("tlc", ""),
         note=table["note"],
         recorded=recorded_in(table),
+        sources=sources,
     )
 
 
@@ -477,6 +488,7 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
 def expected_json(model: SymbolicModel) -> dict[str, Any]:
     """Returns the expected result of a model as a JSON object."""
     version = model.confirmed_by()
+    start = model.recorded.assumed if version and model.recorded else None
     return {
         "model": model.name,
         "checks": model.checks,
@@ -485,6 +497,7 @@ def expected_json(model: SymbolicModel) -> dict[str, Any]:
         "expected": model.verdict,
         "expected_by": "apalache" if version else "z3" if model.proof else "tlc",
         "recorded": version,
+        "assumed": [f"Assumed, but not checked: every run stays within {start}."] if start else [],
         "proof": model.proof,
         "planted": list(model.planted),
         "fails": model.fails,

@@ -71,7 +71,9 @@ class CheckedModels:
             return
         self.pinned += update_pins([result])
         if self._results:
-            digest = {name: {"digest": self.digests[name]}}
+            digest: dict[str, dict[str, str | bool | None]] = {
+                name: {"digest": self.digests[name], results.WITH_CACHE: result.tlc.cache or None}
+            }
             self.renewed += results.update_results(self._results, results.MODELS, digest)
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})

@@ -3,7 +3,7 @@
 The digest covers only what can affect the result: no comments, no unnamed theorems, no definition that the model does
 not use, and no module that only such a definition instantiates. A definition counts as used if its name occurs in
 anything that is used, in whichever module. The digest of a model also covers the `tla2tools.jar` that checks it,
-and the theorem that it stands for, if any.
+whether TLC's cache is on, and the theorem that it stands for, if any.
 """
 
 import hashlib
@@ -14,6 +14,8 @@ from contextlib import suppress
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Final
+
+import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.models import Model
@@ -40,9 +42,10 @@ def model_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str,
 
 @reading_once()
 def edited_since(record: Mapping[str, object], models: Sequence[Model], library: Sequence[Path]) -> list[Model]:
-    """Returns the models whose text differs from that of their digests in `record`. Another jar is no edit.
+    """Returns the models whose text differs from that of their digests in `record`.
 
-    A model that lacks one of its modules counts as edited. The reason is reported when it is checked.
+    Another jar is no edit, and nor is another choice about TLC's cache. A model that lacks one of its modules counts as
+    edited. The reason is reported when it is checked.
     """
     jars = {(), _other_jar()}
     by_module: dict[Path, list[Model]] = defaultdict(list)
@@ -52,7 +55,8 @@ def edited_since(record: Mapping[str, object], models: Sequence[Model], library:
     for own in by_module.values():
         with suppress(InputError):
             for model, source in _with_sources(own, library):
-                if any(_digest(model, source, jar) == record.get(model.name) for jar in jars):
+                as_pinned = attrs.evolve(model, tlc_cache=model.pinned_with_cache)
+                if any(_digest(as_pinned, source, jar) == record.get(model.name) for jar in jars):
                     same.add(model.name)
     return [model for model in models if model.name not in same]
 
@@ -74,7 +78,7 @@ def premise_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[st
     digests = {}
     for model, source in _with_sources([each for each in models if each.claimed], library, HISTORY_PREMISES):
         settings = sorted(map(" ".join, model.configuration.settings.items()))
-        options = model.random.options if model.random else ()
+        options = _search_options(model)
         digests[model.name] = _hash(source, *settings, *options, *(each.formula for each in model.claimed))
     return digests
 
@@ -173,7 +177,7 @@ def _other_jar() -> tuple[str, ...]:
 
 def _digest(model: Model, source: _Source, jar: Sequence[str]) -> str:
     config = _compact(without_comments(model.config_text))
-    options = model.random.options if model.random else ()
+    options = _search_options(model)
     if model.reaching_runs > 1:
         options = (*options, str(model.reaching_runs))
     if model.theorem and model.checks in source.modules:
@@ -184,6 +188,12 @@ def _digest(model: Model, source: _Source, jar: Sequence[str]) -> str:
         except InputError:  # a result from before the table named this theorem says nothing about it
             options = (*options, "unchecked theorem")
     return _hash(source, config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options, *jar)
+
+
+def _search_options(model: Model) -> tuple[str, ...]:
+    """Returns the settings, other than the configuration, that decide which states TLC explores."""
+    options = model.random.options if model.random else ()
+    return (*options, "--tlc-cache") if model.tlc_cache else options
 
 
 def _hash(source: _Source, *texts: str) -> str:

@@ -9,7 +9,7 @@ from pathlib import Path
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.newer_features import for_tlc
-from vsync.modelcheck.tlc.tlc import find_jar, find_java
+from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
@@ -25,7 +25,8 @@ def exported_config(model: Model) -> str:
 
 def tlc_command(model: Model) -> tuple[str, ...]:
     """Returns the command that checks an exported model in its folder. The module `tlc` explains the options."""
-    java = (str(find_java()), "-Xss8m", "-Dtlc2.value.impl.LazyValue.off=true", "-cp", str(find_jar()))
+    cache = () if model.tlc_cache else (NO_CACHE,)
+    java = (str(find_java()), "-Xss8m", *cache, "-cp", str(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
     return (*java, "tlc2.TLC", *options, "-config", f"{model.name}.cfg", model.module.stem)
 

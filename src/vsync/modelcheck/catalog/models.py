@@ -19,6 +19,7 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     note = "3 processes, 1 crash"    # the bounds, in words
     length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
     heap_mb = 1024                   # bound on the Java heap, in megabytes; 1024 if left out
+    tlc_cache = false                # whether TLC's cache is on: see `vsync.modelcheck.tlc.tlc`; false if left out
 
     [MCSystemRandom]                 # too large to explore: TLC makes random runs, and no count is pinned
     ...
@@ -62,7 +63,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
 from vsync.modelcheck.catalog.premises import Premises
-from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, find_results, read_results
+from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, WITH_CACHE, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import Configuration, Listed, names_a_module, text_of
@@ -96,7 +97,8 @@ class Model:
 
     `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
     `recorded` is that of the text on which it last gave its expected result. For a planted bug, `planted` has the
-    definitions that it replaces, and its base does not.
+    definitions that it replaces, and its base does not. `tlc_cache` turns TLC's cache on, and `pinned_with_cache` says
+    that it was on for the pinned result.
     """
 
     name: str
@@ -123,6 +125,8 @@ class Model:
     note: str
     length: str
     heap_mb: int
+    tlc_cache: bool = False
+    pinned_with_cache: bool = False
     random: RandomRuns | None = None
     reaching_runs: int = 1
     base: str | None = None
@@ -285,7 +289,7 @@ _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length", "base", "spans"), (str,)),
     **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed", "reaching_runs", "theorem"), (int,)),
     "seconds": (int, float),
-    **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
+    **dict.fromkeys(("deadlock", "verify", "ci", "tlc_cache", WITH_CACHE), (bool,)),
     **dict.fromkeys(("reaches", "unreached"), (list,)),
     "fix": (dict,),
 }
@@ -357,6 +361,8 @@ class _Catalog:
             note=table["note"],
             length=_length(name, table),
             heap_mb=table.get("heap_mb", HEAP_MB),
+            tlc_cache=table.get("tlc_cache", False),
+            pinned_with_cache=bool((self._counts.get(name, {}) | table).get(WITH_CACHE)),
             random=random,
             reaching_runs=table.get("reaching_runs", 1),
             fix=_fix(name, table),

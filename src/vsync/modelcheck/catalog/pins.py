@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import attrs
 
 from vsync.modelcheck.catalog.models import TWIN
-from vsync.modelcheck.catalog.results import MODELS, is_results, update_results
+from vsync.modelcheck.catalog.results import MODELS, WITH_CACHE, is_results, update_results
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.tlc.tlc import TlcVerdict
@@ -19,8 +19,8 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
     """Pins the states and depth of each result, and returns the models whose counts changed.
 
     States and depth are pinned if the expected and actual verdict is "holds", the depth only after a run with one
-    worker. If a run with more workers changes the states, the depth is that of another model, and is removed. Raises
-    EngineError if a file cannot be written.
+    worker. If a run with more workers changes the states, the depth is that of another model, and is removed. A pin
+    says if TLC's cache was on. Raises EngineError if a file cannot be written.
     """
     changed: list[str] = []
     for result in results:
@@ -47,7 +47,7 @@ def _pins(result: ModelResult) -> dict[str, int | None]:
     if tlc is None:
         return {}
     if model.verdict != "holds" or model.random:
-        return {"states": None, "depth": None}
+        return {"states": None, "depth": None, WITH_CACHE: tlc.cache or None}
     pins: dict[str, int | None] = {}
     if tlc.verdict is TlcVerdict.HOLDS:
         if tlc.distinct is not None:
@@ -56,4 +56,5 @@ def _pins(result: ModelResult) -> dict[str, int | None]:
             pins["depth"] = tlc.depth
         elif tlc.distinct not in (None, model.states):
             pins["depth"] = None
+        pins[WITH_CACHE] = tlc.cache or None
     return pins

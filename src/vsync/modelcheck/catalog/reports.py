@@ -61,6 +61,7 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "distributed": result.distributed,
             "resumed": result.resumed,
             "tlc": result.tlc.version if result.tlc else None,
+            "tlc_cache": result.model.tlc_cache,
             "premises": [each.name for each in result.model.claimed if result.witnessed],
             "unreached": result.model.unclaimed | {each.name: each.guarantees for each in result.missed},
             "never_reached": None if result.never_reached is None else list(result.never_reached),

@@ -15,6 +15,9 @@
     [apalache]    # Apalache: its verdict, its version, and a digest of what it was asked
     APProveFlush = { verdict = "holds", apalache = "0.62.1", digest = "0123456789abcdef" }
 
+A result that says less than usual has a further key: `pinned_with_tlc_cache` if TLC's cache was on, and `assumed` with
+the `start` that Apalache could not check.
+
 The file serves its directory and all folders below it. A directory of your own gets one if you create it empty. Each
 model has one line, and the lines are sorted, so that changes of different models can be merged.
 
@@ -39,12 +42,14 @@ MODELS: Final = "models"
 PREMISES: Final = "premises"
 APALACHE: Final = "apalache"
 DEFERRED: Final = "deferred"
+WITH_CACHE: Final = "pinned_with_tlc_cache"
+"""The key that marks a result that rests on TLC's cache, here or beside the counts in a model's table."""
 
 Entry = dict[str, int | str]
 
 _KEYS: Final[Mapping[str, Mapping[str, type]]] = {
-    MODELS: {"states": int, "depth": int, "digest": str},
-    APALACHE: {"proof": str, "verdict": str, "apalache": str, "digest": str},
+    MODELS: {"states": int, "depth": int, "digest": str, WITH_CACHE: bool},
+    APALACHE: {"proof": str, "verdict": str, "apalache": str, "digest": str, "assumed": str},
     PREMISES: {"digest": str},
     DEFERRED: {"digest": str},
 }

@@ -18,7 +18,7 @@ import msgspec
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_unshown_violation, with_warnings_on
+from vsync.modelcheck.catalog.running import ModelResult, is_unshown, modules_of, with_warnings_on
 from vsync.modelcheck.catalog.toml_files import replace_file
 from vsync.modelcheck.tlc.caveats import with_caveats
 from vsync.modelcheck.tlc.reached import Premise
@@ -52,7 +52,8 @@ class OwnResults:
         """Returns the saved result of a model. A file that cannot be read is no result."""
         try:
             saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
-            refuse_unshown_violation(model, saved.tlc, self._library)  # releases up to 0.9.0 have saved those too
+            if is_unshown(model, saved.tlc, self._library):  # releases up to 0.9.0 have saved those too
+                return None
         except (OSError, msgspec.MsgspecError, EngineError):
             return None
         is_constrained = model.configuration.constraints or model.configuration.action_constraints

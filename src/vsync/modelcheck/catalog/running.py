@@ -8,6 +8,7 @@ Brief models whose result is known share a JVM for each core (see `vsync.modelch
 
 import contextlib
 import threading
+import time
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from functools import partial
@@ -24,9 +25,9 @@ from vsync.modelcheck.catalog.models import HEAP_MB, TWIN, Model, refuse_unknown
 from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_theorem
 from vsync.modelcheck.tla.older_copies import edited
 from vsync.modelcheck.tla.tla_source import Module, read_module
-from vsync.modelcheck.tlc.caveats import is_repeatable
+from vsync.modelcheck.tlc.caveats import is_repeatable, shadowing_warnings
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.newer_features import CONFIRM, advice_on, is_bundled, name_of_tlc
+from vsync.modelcheck.tlc.newer_features import advice_on, how_to_confirm, is_bundled, name_of_tlc
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
@@ -35,6 +36,13 @@ from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, 
 
 SHARING_MIN = 4
 """Fewer models than this do not repay the slower start of a shared JVM."""
+OTHER_FINGERPRINTS = (6, 7, 9)
+"""The fingerprint functions with which a search is repeated, if its run does not show the violation.
+
+In general none is better than another. These give a right loop for the one known model whose loop is mostly wrong.
+"""
+REPEATED_SECONDS_MAX = 60
+"""A search that has taken as long as this is not repeated."""
 
 
 @attrs.frozen(kw_only=True)
@@ -185,12 +193,14 @@ def run_models(
     return [results[model.name] for model in models if model.name in results]
 
 
-def run_model(model: Model, *, on_event: Callable[[ModelEvent], None], watches: bool = False) -> ModelResult:
+def run_model(
+    model: Model, *, on_event: Callable[[ModelEvent], None], watches: bool = False, is_own: bool | None = None
+) -> ModelResult:
     """Checks one model in this thread, with one worker. The arguments are those of `run_models`.
 
-    This is for another host, which cannot tell whose model it is. So the caller has to `refuse_unshown_violation`.
+    This is for another host, which cannot tell whose model it is. So `is_own` tells it.
     """
-    return _Runner(on_event=on_event, library=(), shares=False, watches=watches, is_remote=True).run(model, 1)
+    return _Runner(on_event=on_event, library=(), shares=False, watches=watches, is_own=is_own).run(model, 1)
 
 
 def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
@@ -227,29 +237,60 @@ def own_among(models: Sequence[Model]) -> list[Model]:
     return [model for model in models if not model.listed_in or written & {model.module, model.configured_in}]
 
 
-def refuse_unshown_violation(
-    model: Model, tlc: TlcResult, library: Sequence[Path], stop: threading.Event | None = None
-) -> None:
-    """Raises EngineError if the bundled TLC calls a user's temporal property violated, but its run does not show that.
+def is_unshown(model: Model, tlc: TlcResult, library: Sequence[Path]) -> bool:
+    """Whether `search_for_verdict` would not accept this result."""
+    return bool(_is_in_doubt(model, tlc, library, None) and _flaw(model, tlc, library, None))
 
-    That TLC has faults that do so. Its verdict stands if something else can explain the run, or if the formula cannot
-    be evaluated.
+
+def search_for_verdict(
+    model: Model,
+    search: Callable[[int], TlcResult],
+    library: Sequence[Path],
+    stop: threading.Event | None = None,
+    is_own: bool | None = None,
+) -> TlcResult:
+    """Returns the result of `search`, which has TLC check the model with the fingerprint function of a given number.
+
+    The bundled TLC can report a violation of liveness that is none, and it can print a wrong loop for a real one. So
+    for a model of the user's own, the run must show the violation. The loop depends on the fingerprints, so a short
+    search is repeated with others. `is_own` is for a caller that knows better than `own_among`.
+
+    Raises EngineError if no run shows the violation.
     """
-    if tlc.verdict is not TlcVerdict.TEMPORAL or not is_bundled() or not own_among([model]):
-        return
-    if not is_repeatable(model.configuration, text_used_by(model, library)):
-        return
+    began = time.monotonic()
+    tlc = search(0)
+    is_short = time.monotonic() - began < REPEATED_SECONDS_MAX
+    flaw = _is_in_doubt(model, tlc, library, is_own) and _flaw(model, tlc, library, stop)
+    if not flaw:
+        return tlc
+    for fingerprint in OTHER_FINGERPRINTS if is_short and not model.random else ():
+        again = search(fingerprint)
+        if again.verdict is TlcVerdict.TEMPORAL and not _flaw(model, again, library, stop):
+            return again
+    raise EngineError(
+        f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its run "
+        f"does not show that. {flaw} This TLC has known wrong results. {how_to_confirm(is_random=tlc.is_random)}"
+    )
+
+
+def _is_in_doubt(model: Model, tlc: TlcResult, library: Sequence[Path], is_own: bool | None) -> bool:
+    """Whether the bundled TLC calls a user's liveness violated, and nothing but its faults could explain a flaw."""
+    if tlc.verdict is not TlcVerdict.TEMPORAL or not is_bundled():
+        return False
+    if is_own is None:
+        is_own = bool(own_among([model]))
+    return is_own and is_repeatable(model.configuration, text_used_by(model, library))
+
+
+def _flaw(model: Model, tlc: TlcResult, library: Sequence[Path], stop: threading.Event | None) -> str:
     folders = model.sources.search_path(library)
-    if flaw := flaw_of(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop):
-        raise EngineError(
-            f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its "
-            f"run does not show that. {flaw} This TLC has known wrong results. {CONFIRM}"
-        )
+    return flaw_of(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop)
 
 
 def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
-    """Returns a result with the warnings about the parts of its modules that TLC does not look at."""
-    warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules))
+    """Returns a result with the warnings about the parts of its modules that TLC does not look at, or misreads."""
+    shadowing = shadowing_warnings(model.module.stem, modules)
+    warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules), *shadowing)
     return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
 
 
@@ -274,10 +315,11 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 def _count_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how the counts of a search that has found no violation differ from the pinned ones."""
     reasons = []
+    pinned = "pinned with TLC's cache" if model.pinned_with_cache else "pinned"
     if model.states is not None and tlc.distinct != model.states:
-        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
+        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are {pinned}")
     if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
-        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
+        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is {pinned}")
     return tuple(reasons)
 
 
@@ -316,7 +358,8 @@ def _has_reached(model: Model, library: Sequence[Path]) -> bool:
 def _can_be_confirmed(model: Model) -> bool:
     """Whether a model suits a shared JVM, and its result is known exactly."""
     is_known = model.verdict == "violated" or None not in (model.states, model.depth)
-    return is_known and model.brief and model.kind != "liveness" and not model.random and model.heap_mb == HEAP_MB
+    has_usual_jvm = model.brief and model.heap_mb == HEAP_MB and not model.tlc_cache
+    return is_known and has_usual_jvm and model.kind != "liveness" and not model.random
 
 
 def _names(tlc: TlcResult) -> str:
@@ -331,7 +374,7 @@ class _Runner:
     library: tuple[Path, ...]
     shares: bool
     watches: bool = False
-    is_remote: bool = False
+    is_own: bool | None = None
     jvms: dict[int, SharedJvm] = attrs.field(factory=dict)
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
@@ -382,22 +425,26 @@ class _Runner:
         events = basic_events(model, library) if is_watched else ()
         is_live = model.kind == "liveness"
         alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=(*due, *events), random=model.random)
-        confirmed = None if distributed else self._confirm(model, library, due, events)
-        tlc = confirmed or (run_distributed if distributed else alone)(
-            model.module,
-            model.checked_config,
-            workers=workers,
-            deadlock=model.deadlock,
-            heap_mb=model.heap_mb,
-            on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
-            library=library,
-            stop=self.stop,
-            brief=model.brief,
-        )
-        refuse_other_text(tlc, modules)
-        refuse_empty(model, tlc)
-        if not self.is_remote:
-            refuse_unshown_violation(model, tlc, library, self.stop)
+
+        def search(fingerprint: int) -> TlcResult:
+            confirmed = None if distributed else self._confirm(model, library, due, events)
+            tlc = confirmed or (run_distributed if distributed else partial(alone, fingerprint=fingerprint))(
+                model.module,
+                model.checked_config,
+                workers=workers,
+                deadlock=model.deadlock,
+                heap_mb=model.heap_mb,
+                on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
+                library=library,
+                stop=self.stop,
+                brief=model.brief,
+                cache=model.tlc_cache,
+            )
+            refuse_other_text(tlc, modules)
+            refuse_empty(model, tlc)
+            return tlc
+
+        tlc = search_for_verdict(model, search, library, self.stop, self.is_own)
         tlc = with_warnings_on(modules, model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)

@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 
 from vsync.errors import EngineError, InputError
-from vsync.folders import files_below
+from vsync.folders import environments_below, files_below
 from vsync.locate import PACKAGE, module_folders, spec_directory
 from vsync.modelcheck.catalog.export import exported_config
 from vsync.modelcheck.catalog.models import Model
@@ -44,6 +44,18 @@ def edited_checkout(start: Path) -> Path | None:
 def _written_files(spec: Path) -> dict[Path, list[bytes]]:
     paths = (path for pattern in ("*.tla", "*.cfg", "models.toml") for path in files_below(spec, pattern))
     return {path.relative_to(spec): path.read_bytes().splitlines() for path in paths if os.access(path, os.R_OK)}
+
+
+def tables_in_environments(directory: Path) -> dict[Path, Path]:
+    """Returns each virtual environment in a directory that has a list of the author's models, with one such list."""
+    found = {}
+    for environment in environments_below(directory):
+        lists = (path for path in environment.rglob("*.toml") if path.name in ("models.toml", "apalache.toml"))
+        # An installed vsync has such lists too, and may be of any release.
+        own = sorted(path for path in lists if "site-packages" not in path.relative_to(environment).parts)
+        if own:
+            found[environment] = own[0]
+    return found
 
 
 def unlisted_configurations(models: Sequence[Model], directory: Path | None = None) -> list[Path]:

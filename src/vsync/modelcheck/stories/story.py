@@ -20,7 +20,7 @@ from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_he
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.newer_features import CONFIRM, is_bundled
+from vsync.modelcheck.tlc.newer_features import how_to_confirm
 from vsync.modelcheck.tlc.steps import Evaluation, Taken
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
@@ -31,7 +31,7 @@ FOREVER = "for ever"
 """Stands in place of an action for the way in which an infinite run continues."""
 FORBIDDEN = "THE BUG: the correct module forbids this step."
 _DOUBT = (
-    "If the model has a VIEW, or uses TLCGet or random choices, check it again without these. "
+    "If the model has a VIEW, or uses TLCGet, random choices or CHOOSE among strings, check it again without these. "
     "Otherwise TLC may be wrong."
 )
 FIRST_VARIABLES_MAX = 80
@@ -165,7 +165,8 @@ class Counterexample:
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
         if evaluation.flaw:
             finding = f"TLC reports that {violated} is violated, but its run does not show that."
-            return without_formula(finding, evaluation.flaw, f"{_DOUBT} {CONFIRM}" if is_bundled() else _DOUBT)
+            advice = how_to_confirm(is_random=self.tlc.is_random and self.tlc.verdict is TlcVerdict.TEMPORAL)
+            return without_formula(finding, evaluation.flaw, f"{_DOUBT} {advice}".rstrip())
         argument = FormulaArgument(
             evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
         )

@@ -2,13 +2,23 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import attrs
 
 from vsync.modelcheck.tla.configurations import Configuration
-from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
+from vsync.modelcheck.tla.older_copies import edited
+from vsync.modelcheck.tla.tla_source import (
+    Module,
+    definitions_behind,
+    extended,
+    modules_used,
+    resolve,
+    up_to_end,
+    without_lets,
+)
 from vsync.modelcheck.tlc.reached import without_reports
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict, checks_temporal_properties
 
@@ -18,6 +28,12 @@ _ARM_OF_CASE: Final = re.compile(r"\[\](?=(?:(?!\[\]|\bCASE\b).)*?(?<![|+])->)",
 _STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*"')
 _NOT_REPEATABLE: Final = re.compile(r"\b(?:TLCGet|JavaTime|Random(?:Element|Subset|SubsetSet|SetOfSubsets))\b")
 """The standard operators that may have another value when they are evaluated again."""
+_STRING_OR_FIELD: Final = re.compile(r'"|\bToString\b|\[\s*\w+\s*(?:\|->|:(?!>))')
+"""What brings a string into a model. The fields of a record are strings too."""
+_DEFINED: Final = re.compile(r"\b(\w+)\s*(?:\[(?:[^\[\]]|\[[^\[\]]*\])*\]\s*)?==(?!=)")
+"""The head of a definition that has no parameters, or that defines a function."""
+_WITH_PARENTHESES: Final = re.compile(r"(?<![\w!])(\w+)\s*\((?=((?:[^()]|\([^()]*\))*\)\s*==)?)")
+"""An operator with its parameters, if the second group matches, or else with its arguments."""
 
 
 def with_caveats(
@@ -76,21 +92,67 @@ def without_constraint_warning(result: TlcResult, configuration: Configuration) 
 def is_repeatable(configuration: Configuration, definitions: str) -> bool:
     """Whether a run of a model with these definitions must look the same when it is evaluated again.
 
-    Under a VIEW, TLC may join the pieces of several runs. TLCGet or a random choice may give another value.
+    Under a VIEW, TLC may join the pieces of several runs. TLCGet or a random choice may give another value. So may a
+    CHOOSE in a model with strings, which TLC orders as it first meets them, in the text or during its search.
     """
-    return "VIEW" not in configuration.sections and not _NOT_REPEATABLE.search(_STRING.sub("", definitions))
+    formulas = _STRING.sub('""', " ".join([definitions, *configuration.constants.values()]))
+    if re.search(r"\bCHOOSE\b", formulas) and _STRING_OR_FIELD.search(formulas):
+        return False
+    return "VIEW" not in configuration.sections and not _NOT_REPEATABLE.search(formulas)
+
+
+def shadowed_definitions(root: str, modules: Mapping[str, Module]) -> list[tuple[str, str]]:
+    """Returns the module and the name of each definition in whose place TLC may read a variable of the model.
+
+    TLA+ allows the same name for both if the definition is LOCAL, in a LET, or in an instantiated module. Before
+    version 1.8.0, TLC looks for such a name in the state first (tlaplus issue 362). It does not for a LET without
+    parameters, nor for an operator that is only passed to another one.
+    """
+    variables = {name for module in extended(root, modules).values() for name in module.variables}
+    names = {name: _names_in(module) for name, module in modules.items()}
+    applied = {name for each in names.values() for name in each.applied}
+    return [
+        (module, name)
+        for module, each in names.items()
+        for name in sorted(variables & (each.values | (each.operators & applied)))
+    ]
+
+
+class _Names(NamedTuple):
+    """What a module defines without parameters outside any LET, what it defines with some, and what it applies."""
+
+    values: frozenset[str]
+    operators: frozenset[str]
+    applied: frozenset[str]
+
+
+@lru_cache(maxsize=512)
+def _names_in(module: Module) -> _Names:
+    text = up_to_end(module.plain)
+    found = _WITH_PARENTHESES.findall(text)
+    return _Names(
+        values=frozenset(_DEFINED.findall(without_lets(text))),
+        operators=frozenset(name for name, is_defined in found if is_defined),
+        applied=frozenset(name for name, is_defined in found if not is_defined),
+    )
+
+
+def shadowing_warnings(root: str, modules: Sequence[Module]) -> list[str]:
+    """Returns a warning for each of the `shadowed_definitions`. Those among the bundled modules alone are harmless."""
+    shadowed = shadowed_definitions(root, {module.path.stem: module for module in modules})
+    if not shadowed or not edited(module.path for module in modules):
+        return []
+    return [
+        f"The variable {name} has the name of a definition in the module {module}. A TLC before 1.8.0 can read the "
+        "variable in place of the definition, and then gives a wrong verdict. Rename one of them."
+        for module, name in shadowed
+    ]
 
 
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:
-    """Whether a definition may use a temporal operator, directly or not. A name stands for it in all the modules."""
-    seen, waiting = {name}, [name]
-    for used in waiting:
-        bodies = [module.definitions[used].body for module in modules.values() if used in module.definitions]
-        for body in (*bodies, replacements.get(used, "")):
-            before_case, _, after_case = body.partition("CASE")
-            if _TEMPORAL.search(before_case + _ARM_OF_CASE.sub("", after_case)):
-                return True
-            new = set(re.findall(r"\w+", body)) - seen
-            seen |= new
-            waiting += new
+    """Whether a definition may use a temporal operator, directly or not."""
+    for body in definitions_behind(name, modules, replacements):
+        before_case, _, after_case = body.partition("CASE")
+        if _TEMPORAL.search(before_case + _ARM_OF_CASE.sub("", after_case)):
+            return True
     return False

@@ -1,6 +1,6 @@
 """Runs TLC in its distributed mode: a server keeps the states, and workers compute them, each in its own JVM.
 
-All of them run on this machine and communicate over 127.0.0.1. (While a model is checked, Java's remote calls still
+All of them run on this machine and communicate over 127.0.0.1. (As in the ordinary mode, Java's remote calls still
 listen on every network interface, which cannot be configured.) The workers start when the server is ready, and end with
 it.
 
@@ -77,6 +77,7 @@ def run_distributed(
     library: Sequence[Path] = (),
     stop: threading.Event | None = None,
     brief: bool = False,
+    cache: bool = False,
 ) -> TlcResult:
     """Checks `module` under `config` with a server and `workers` workers, and returns TLC's verdict.
 
@@ -93,6 +94,7 @@ def run_distributed(
         library=tuple(library),
         stop=stop,
         brief=brief,
+        cache=cache,
     )
     began = time.monotonic()
     start = check_start(run)
@@ -109,7 +111,7 @@ def run_distributed(
         result = result_of(done, listed, workers, time.monotonic() - began)
         for output in of_workers:
             result = with_worker(result, output)
-        return with_start(result, start, is_random=False)
+        return with_start(attrs.evolve(result, cache=cache), start, is_random=False)
     named = run_tlc(
         module,
         config,
@@ -119,6 +121,7 @@ def run_distributed(
         library=library,
         stop=stop,
         brief=brief,
+        cache=cache,
     )
     if named.verdict is TlcVerdict.HOLDS:
         raise EngineError(

@@ -20,6 +20,10 @@ CONFIRM: Final = (
     'To confirm a verdict, set VSYNC_TLA2TOOLS to a current tla2tools.jar: see "Known wrong results of TLC" in '
     "docs/reference/models.md."
 )
+_CONFIRM_RANDOM: Final = (
+    "In random runs, a current TLC also errs on liveness. To confirm the verdict, check it in a full search: remove "
+    "`runs` from the model's table."
+)
 AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
 """The sections with formulas that TLC evaluates once, about its whole search."""
 _SECTIONS: Final = (*AT_THE_END, "_PERIODIC", "_RL_REWARD")
@@ -57,6 +61,13 @@ def advice_on(failure: str, modules: Iterable[Module]) -> str:
     if newer and re.search(r"TLC[GS]et|TLC cannot handle|Temporal formulas containing", failure):
         return f" A newer TLC may accept this.{newer}"
     return ""
+
+
+def how_to_confirm(*, is_random: bool) -> str:
+    """Returns what to do about a doubtful violation; nothing if the user has already chosen another TLC for it."""
+    if is_random:
+        return _CONFIRM_RANDOM
+    return CONFIRM if is_bundled() else ""
 
 
 def name_of_tlc(version: str) -> str:

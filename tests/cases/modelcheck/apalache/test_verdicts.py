@@ -142,6 +142,39 @@ def test_a_transition_that_is_never_enabled_fails_only_an_assumed_start(check, v
     assert vsync.out.count("are never enabled") == 1
 
 
+@pytest.mark.parametrize(("implies", "code"), [("Grows", 0), ("AlwaysShrinks", 1)])
+def test_a_property_with_a_prime_is_checked_on_the_steps(check, vsync, implies, code):
+    """Without a step, Apalache would find no error in either."""
+    assert check(INDUCTIVE | {"implies": implies}, "--json") == code
+    assert "implies" in questions(vsync)
+
+
+def test_a_property_without_a_prime_is_asked_without_a_step(check, vsync, tmp_path):
+    """So its pin stays valid. A string or a field is no mention of an action."""
+    assert check(INDUCTIVE | {"implies": "Named"}, "--export", tmp_path / "out") == 0
+    assert "--inv=Named --length=0" in " ".join(vsync.out.split())
+
+
+@pytest.mark.parametrize("has_results", [True, False], ids=["results.toml", "table"])
+def test_a_pin_says_what_was_assumed(check, vsync, tmp_path, monkeypatch, has_results):
+    """It stops saying so when a later pin has checked `start`."""
+    monkeypatch.setenv("COLUMNS", "400")
+    if has_results:
+        (tmp_path / "results.toml").touch()
+    models = ("models", "--engine", "apalache", "--spec-directory", tmp_path)
+    assert check(INDUCTIVE | {"start": "GeneratedEven"}, "--pin") == 0
+    assert vsync(*models, "--list") == 0
+    assert "holds, assuming GeneratedEven (Apalache" in vsync.out
+    assert vsync(*models, "--list", "--json") == 0
+    assert "GeneratedEven" in vsync.json["models"][0]["assumed"][0]
+
+    table = tmp_path / "apalache.toml"
+    table.write_text(table.read_text().replace('start = "GeneratedEven"', 'start = "AnyEven"'))
+    assert vsync(*models, "--pin") == 0
+    assert vsync(*models, "--list") == 0
+    assert "holds (Apalache" in vsync.out
+
+
 def test_an_export_has_every_question_with_its_options(check, vsync, tmp_path):
     """Plain Apalache then gives the same verdict."""
     assert check(INDUCTIVE | {"deadlock": False}, "--export", tmp_path / "out") == 0

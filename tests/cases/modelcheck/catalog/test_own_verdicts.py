@@ -1,6 +1,8 @@
 """The verdict on a user's own model names its TLC, and a violation that its run does not show is no verdict."""
 
 import json
+import math
+import re
 import shutil
 import textwrap
 from pathlib import Path
@@ -9,9 +11,12 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine
+from vsync.errors import EngineError
 from vsync.locate import docs_directory, spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tlc.caveats import is_repeatable
 from vsync.modelcheck.tlc.installation import find_jar
 from vsync.modelcheck.tlc.tlc import run_tlc
 
@@ -32,6 +37,7 @@ Same == finished
 Early == TLCGet("level") \in {0, 1, 2, 3, 4}
 Drawn == {RandomElement({2})}
 Named == "TLCGet" # ""
+Least == (CHOOSE p \in Workers : TRUE) = 1
 ====
 """
 TABLE = '[Work]\nchecks = "Work"\nkind = "liveness"\ntier = "quick"\nnote = "-"\nlength = "brief"\n'
@@ -82,6 +88,103 @@ def test_a_violation_that_its_run_does_not_show_is_no_verdict(vsync: CommandLine
     assert "Work has no verdict" in said(vsync)
     assert "AllFinish is true of this run" in said(vsync)
     assert "set VSYNC_TLA2TOOLS" in said(vsync)
+
+
+def test_a_choice_among_numbers_explains_nothing(vsync: CommandLine, tmp_path: Path) -> None:
+    """Their order is the same in every JVM."""
+    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANT Least"), "--cores", "1") == 2
+    assert "Work has no verdict" in said(vsync)
+
+
+@pytest.mark.parametrize(
+    ("definitions", "constants", "repeats"),
+    [
+        ("CHOOSE n \\in {1, 2} : \\A m, k : [i \\in S |-> n] = (m :> k)", "S = {a, b}", True),
+        ('x = "CHOOSE"', "S = {}", True),
+        ('CHOOSE n \\in {"a", "b"} : TRUE', "S = {}", False),
+        ("CHOOSE n \\in S : TRUE", 'S = {"a", "b"}', False),
+        ("CHOOSE n \\in {ToString(i) : i \\in S} : TRUE", "S = {}", False),
+        ("CHOOSE r \\in {[a |-> 1, b |-> 2], x} : TRUE", "S = {}", False),
+        ("CHOOSE r \\in [a : S, b : S] : TRUE", "S = {}", False),
+    ],
+)
+def test_a_choice_may_not_repeat_in_a_model_with_strings(definitions, constants, repeats) -> None:
+    """They may come from the module, from the configuration, from ToString, or be the fields of a record."""
+    assert is_repeatable(Configuration.parse(f"CONSTANT {constants}"), definitions) == repeats
+
+
+def test_a_violation_stands_if_choose_picks_a_computed_string(vsync: CommandLine, tmp_path: Path) -> None:
+    """The search chooses "n1", which is never the owner. The evaluator meets the strings of the run first."""
+    model = r"""
+        Nodes == {"n" \o ToString(i) : i \in 1..2}
+        Leader == CHOOSE n \in Nodes : TRUE
+        Spec == round = 0 /\ value = 0 /\ owner \in Nodes \ {Leader} /\ [][Turn]_vars
+        Goal == <>(owner = Leader)"""
+    text = BLINK.format(textwrap.dedent(model)).replace("Naturals", "Naturals, Sequences, TLC")
+    (tmp_path / "Blink.tla").write_text(text)
+    (tmp_path / "Blink.cfg").write_text("SPECIFICATION Spec\nPROPERTY Goal\n")
+    assert vsync("models", tmp_path / "Blink.cfg", "--cores", "1") == 1
+    assert "its run does not show that" in said(vsync)
+    assert "CHOOSE among strings" in said(vsync)
+
+
+# The fair run 0, 1, 2, 1, 2, ... violates Settles. With most fingerprint functions, TLC prints the loop 0, 1, 0, ...
+WALK = r"""---- MODULE Work ----
+VARIABLE x
+Go(a, b) == x = a /\ x' = b
+Up == Go(1, 2)
+Along == Go(0, 1) \/ Go(1, 0) \/ Go(2, 1) \/ Go(3, 2)
+Aside == Go(0, 3) \/ Go(1, 0) \/ Go(3, 0)
+Spec == x = 0 /\ [][Up \/ Along \/ Aside]_x /\ WF_x(Up) /\ WF_x(Along)
+Settles == <>[](x \in {1, 3} => [](x \in {0, 1}))
+====
+"""
+
+
+@pytest.mark.parametrize("where", ["file", "table", "cluster"])
+def test_a_real_violation_with_a_wrong_loop_is_searched_again(vsync: CommandLine, tmp_path, monkeypatch, where) -> None:
+    """The result is that of the search whose run shows the violation."""
+    config = work(tmp_path, expects='verdict = "holds"\n')
+    config.with_suffix(".tla").write_text(WALK)
+    config.write_text("SPECIFICATION Spec\nPROPERTY Settles\n")
+    if where == "cluster":
+        run_seeds = remote.run_seeds
+        monkeypatch.setattr(remote, "run_seeds", lambda *given, scheduler, **more: run_seeds(*given, cores=1, **more))
+        (result,) = remote.run_on_cluster(load_models(tmp_path), "", on_event=lambda _: None)
+        assert result.refutes
+    else:
+        assert vsync("models", *([config] if where == "file" else ["--spec-directory", tmp_path])) == 1
+        assert "Settles is violated. It says:" in said(vsync)
+
+
+@pytest.mark.parametrize(("seconds_max", "searches"), [(math.inf, 4), (0, 1)], ids=["short", "long"])
+def test_only_a_short_search_is_repeated_and_only_three_times(tmp_path: Path, monkeypatch, seconds_max, searches):
+    """Each has another fingerprint function. TLC is given it, and the first is always the same."""
+    monkeypatch.setattr(running, "REPEATED_SECONDS_MAX", seconds_max)
+    monkeypatch.setattr(running, "flaw_of", lambda *_, **__: "A flaw.")
+    config = work(tmp_path)
+    used = []
+
+    def search(fingerprint):
+        tlc = run_tlc(config.with_suffix(".tla"), config, brief=True, fingerprint=fingerprint)
+        used.append(int(re.search(r"with fp (\d+)", tlc.output)[1]))
+        return tlc
+
+    with pytest.raises(EngineError, match="has no verdict"):
+        running.search_for_verdict(load_models(tmp_path)[0], search, ())
+    assert used == [0, *running.OTHER_FINGERPRINTS][:searches]
+    assert len(set(used)) == searches
+
+
+def test_random_runs_without_a_verdict_call_for_a_full_search(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    """A newer TLC would not help."""
+    monkeypatch.setattr(running, "flaw_of", lambda *_, **__: "A flaw.")
+    work(tmp_path, "PROPERTY BrokenFinish")
+    table = TABLE.replace("liveness", "safety")
+    (tmp_path / "models.toml").write_text(f'{table}verdict = "holds"\nruns = 20\n')
+    assert vsync("models", "--spec-directory", tmp_path) == 2
+    assert "check it in a full search" in said(vsync)
+    assert "VSYNC_TLA2TOOLS" not in said(vsync)
 
 
 def test_a_table_does_not_pass_on_it_even_with_a_saved_result(
@@ -228,7 +331,7 @@ def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_pat
 
 @pytest.mark.parametrize("name", [".venv", "venv", ".tox/py"])
 def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: CommandLine, tmp_path: Path, name) -> None:
-    """Nor are its modules and configurations. A list in any other hidden folder counts."""
+    """Nor are its modules and configurations. It is named unless they are installed. Other hidden folders count."""
     work(tmp_path, "INVARIANT Named", expects='verdict = "holds"\n')
     installed = tmp_path / name / "lib"
     installed.mkdir(parents=True)
@@ -238,6 +341,10 @@ def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: Command
     assert "Work appears twice" in said(vsync)
     (tmp_path / name / "pyvenv.cfg").touch()
     assert vsync("models", "--spec-directory", tmp_path) == 0
+    assert f"{tmp_path / name}isskipped" in "".join(vsync.err.split())
+    installed.rename(installed.with_name("site-packages"))
+    assert vsync("models", "--spec-directory", tmp_path, "--list") == 0
+    assert "is skipped" not in said(vsync)
 
 
 def test_a_counterexample_shows_a_string_with_its_escapes(vsync: CommandLine, tmp_path: Path) -> None:

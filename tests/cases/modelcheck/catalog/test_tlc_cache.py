@@ -1,0 +1,176 @@
+"""TLC's cache is off unless the user turns it on, and then the report and the pin say so."""
+
+import json
+import tomllib
+
+import attrs
+import pytest
+
+from vsync.cli.modelcheck import tlc_cache
+from vsync.locate import docs_directory, spec_directory
+from vsync.modelcheck.catalog import remote, running
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.tlc.tlc import NO_CACHE
+
+pytestmark = pytest.mark.java
+
+# With the cache, r is drawn once, and so equals itself. That tells which setting TLC has really had.
+DRAW = r"""---- MODULE Draw ----
+EXTENDS Naturals, TLC
+VARIABLE x
+Init == x = 0
+Next == x' = 1 - x
+Once == \A i \in 1..40 : LET r == RandomElement(x..1000) IN r = r
+Stays == Once /\ x = 0
+====
+"""
+TABLE = '[{}]\nmodule = "Draw"\nchecks = "Draw"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\n'
+RESTS = "rests on TLC's cache"
+ADVICE = "can be far faster with --tlc-cache"
+
+
+@pytest.fixture(autouse=True)
+def own_state(monkeypatch, tmp_path):
+    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / ".state"))
+
+
+def draw(folder, checks="INVARIANT Once", keys="", names=("Draw",)):
+    (folder / "Draw.tla").write_text(DRAW)
+    for name in names:
+        (folder / f"{name}.cfg").write_text(f"INIT Init\nNEXT Next\n{checks}\n")
+    (folder / "models.toml").write_text("".join(f'{TABLE.format(name)}length = "brief"\n{keys}\n' for name in names))
+    return folder / "Draw.cfg"
+
+
+def said(vsync):
+    return " ".join((vsync.out + vsync.err).split())
+
+
+def test_the_cache_is_off_unless_the_option_turns_it_on(vsync, tmp_path):
+    """Only then does the report speak of it, and it names a passage that exists."""
+    config = draw(tmp_path)
+    assert vsync("models", config, "--cores", "1") == 1
+    assert "cache" not in said(vsync).replace(str(tmp_path), "")
+    assert vsync("models", config, "--cores", "1", "--tlc-cache") == 0
+    assert f"The verdict on Draw {RESTS}" in said(vsync)
+    assert "\n## TLC's cache\n" in (docs_directory() / "reference/models.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("keys", "options"),
+    [
+        ("tlc_cache = true", ["--cores", "1"]),
+        ("", ["--cores", "1", "--tlc-cache"]),
+        ("runs = 2", ["--cores", "1", "--tlc-cache"]),
+        ("", ["--cores", "2", "--tlc-cache", "--distributed"]),
+    ],
+    ids=["key", "option", "random runs", "distributed"],
+)
+def test_a_model_in_a_table_gets_the_cache(vsync, tmp_path, keys, options):
+    """So it does in each mode of TLC."""
+    draw(tmp_path, keys=keys)
+    assert vsync("models", "--spec-directory", tmp_path, *options) == 0
+    assert RESTS in said(vsync)
+
+
+def test_a_model_gets_the_cache_on_a_cluster(tmp_path, monkeypatch):
+    """The task runs in this process, as it would on a worker."""
+    draw(tmp_path, keys="tlc_cache = true")
+    run_seeds = remote.run_seeds
+    monkeypatch.setattr(remote, "run_seeds", lambda *given, scheduler, **more: run_seeds(*given, cores=1, **more))
+    (result,) = remote.run_on_cluster(load_models(tmp_path), "", on_event=lambda _: None)
+    assert result.as_expected
+
+
+def test_a_model_with_the_cache_shares_no_jvm(tmp_path, monkeypatch):
+    """The shared JVM has the cache off, and would confirm this expected violation."""
+    monkeypatch.setattr(running, "SHARING_MIN", 1)
+    draw(tmp_path, keys="tlc_cache = true")
+    (model,) = load_models(tmp_path)
+    (result,) = running.run_models([attrs.evolve(model, verdict="violated", by="Once")], cores=1)
+    assert result.tlc.verdict == "holds"
+
+
+def test_the_bundled_models_stay_without_it(vsync, tmp_path):
+    """No table of theirs has the key, and the option says that it is ignored."""
+    assert not any(model.tlc_cache or model.pinned_with_cache for model in load_models(spec_directory()))
+    assert vsync("models", "MCFlush", "--tlc-cache", "--export", tmp_path, "--json") == 0
+    assert NO_CACHE in vsync.json["commands"][0]
+    assert "--tlc-cache is ignored for MCFlush" in said(vsync)
+
+
+def test_an_exported_command_follows_the_choice(vsync, tmp_path):
+    """Plain TLC has the cache on unless it is told otherwise."""
+    config = draw(tmp_path)
+    assert vsync("models", config, "--export", tmp_path / "out", "--json") == 0
+    assert NO_CACHE in vsync.json["commands"][0]
+    assert vsync("models", config, "--export", tmp_path / "out", "--json", "--tlc-cache") == 0
+    assert NO_CACHE not in vsync.json["commands"][0]
+
+
+def test_the_explanation_follows_the_choice(vsync, tmp_path):
+    """Without the cache, it would blame `Once`. The command that it suggests keeps the option."""
+    assert vsync("models", draw(tmp_path, "INVARIANT Stays"), "--cores", "1", "--tlc-cache") == 1
+    assert "`x` is 1" in said(vsync)
+    assert "r = r" not in said(vsync)
+    assert "--tlc-cache --variables" in said(vsync)
+
+
+@pytest.mark.parametrize("file", ["models.toml", "results.toml"])
+def test_a_pin_says_that_it_rests_on_the_cache_until_one_without_replaces_it(vsync, tmp_path, file):
+    """The mark does not turn the cache on."""
+
+    def pin():
+        tables = tomllib.loads((tmp_path / file).read_text())
+        return tables.get("models", tables)["Draw"]
+
+    draw(tmp_path, checks="")
+    (tmp_path / file).touch()
+    models = ("models", "--spec-directory", tmp_path, "--cores", "1")
+    assert vsync(*models, "--pin", "--tlc-cache") == 0
+    assert pin()["pinned_with_tlc_cache"] is True
+    assert vsync(*models, "--list") == 0
+    assert "pinned with TLC's cache" in said(vsync)
+    assert vsync(*models, "--pin") == 0
+    assert "refuted the edit" not in said(vsync)
+    assert "pinned_with_tlc_cache" not in pin()
+
+
+def test_a_result_with_the_cache_does_not_stand_for_one_without(vsync, tmp_path):
+    """That holds for the pinned result and for the saved one."""
+    draw(tmp_path)
+    (tmp_path / "results.toml").touch()
+    changed = ("models", "--spec-directory", tmp_path, "--cores", "1", "--changed", "--json")
+    assert vsync(*changed, "--pin", "--tlc-cache") == 0
+    assert vsync.json["models"][0]["tlc_cache"] is True
+    assert vsync(*changed, "--tlc-cache") == 0
+    assert vsync.json["models"] == []
+    assert vsync(*changed, "--resume") == 1
+    assert vsync.json["models"][0]["tlc_cache"] is False
+
+
+@pytest.mark.parametrize("by_file", [True, False], ids=["files", "tables"])
+def test_long_models_name_the_option_once(vsync, tmp_path, monkeypatch, by_file):
+    """The advice goes to standard error, so the JSON stays valid."""
+    monkeypatch.setattr(tlc_cache, "LONG_SECONDS", 0)
+    config = draw(tmp_path, checks="", names=("Draw", "Draw_Again"))
+    arguments = [config, config.with_stem("Draw_Again")] if by_file else ["--spec-directory", tmp_path]
+    assert vsync("models", *arguments, "--cores", "1", "--json") == 0
+    assert said(vsync).count(ADVICE) == 1
+    assert len(json.loads(vsync.out)["models"]) == 2
+
+
+def test_no_advice_comes_with_the_cache_or_for_a_bundled_model(vsync, tmp_path, monkeypatch):
+    """The option would change nothing there."""
+    monkeypatch.setattr(tlc_cache, "LONG_SECONDS", 0)
+    assert vsync("models", draw(tmp_path), "--cores", "1", "--tlc-cache") == 0
+    assert ADVICE not in said(vsync)
+    assert vsync("models", "MCVirtualSynchronySmall", "--cores", "1") == 0
+    assert ADVICE not in said(vsync)
+
+
+def test_apalache_has_no_such_cache(vsync):
+    """The option is refused, like the others of TLC."""
+    assert vsync("models", "--engine", "apalache", "--tlc-cache") == 2
+    assert "--tlc-cache requires --engine tlc" in said(vsync)
