@@ -11,6 +11,9 @@ EXTENDS MCGbcast, StepsOfAbcast
 (* In place of Few: a view of three members is large.                       *)
 Two == 2
 
+(* In place of Audiences: the code hands over to no more than it must.      *)
+ContactsOnly(p) == {Contacts(p)}
+
 PathsInit == Init /\ step = <<"Init">>
 
 PathsReact(p) ==

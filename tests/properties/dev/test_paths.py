@@ -1,12 +1,13 @@
 """The code follows paths through TLC's state graph of the specification, and is compared in each state.
 
-These tests run a few paths of each model; `vsync dev paths` runs all of them.
+These tests run a few paths of each model, and all models in the long tier; `vsync dev paths` runs all paths.
 
 Spec: Paths*.
 """
 
 from __future__ import annotations
 
+import re
 from functools import cache
 from pathlib import Path
 
@@ -14,7 +15,9 @@ import pytest
 
 from support import effort
 from vsync.errors import EngineError, InputError
+from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tla.values import Function, as_text, function, read_value, record
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.protocols.flush import FlushMachine
 from vsync_dev.mutants.catalogue import MUTANTS
 from vsync_dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
@@ -23,7 +26,7 @@ from vsync_dev.paths.harness import Harness
 from vsync_dev.paths.lists import held_once
 from vsync_dev.paths.models import MODELS, PathModel
 
-QUICK = ("PathsSiteViewsJoin", "PathsAbcastUniform", "PathsAbcastSurvivors", "PathsGbcast", "PathsFlushSmall")
+IN_GATE = ("PathsSiteViewsJoin", "PathsAbcastUniform")
 FEW = 60
 
 DUMP = r"""
@@ -47,12 +50,35 @@ def few(name: str) -> Schedules:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("name", effort.sample(QUICK, *[*QUICK][:2]))
+@pytest.mark.parametrize("name", effort.sample(MODELS, *IN_GATE))
 def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     """In every state of a path, the variables and the possible steps are those of the specification."""
     schedules = few(name)
     assert len(schedules.walks) >= min(FEW, schedules.all) > 10
     assert first_difference(schedules) is None
+
+
+def size_of_base_model(model: PathModel, folder: Path, states_max: int) -> tuple[int, int]:
+    """How many states and transitions the model has with the specification's own `Next`, up to a limit."""
+    module, configuration, dump = folder / "Base.tla", folder / "Base.cfg", folder / "base.dot"
+    base = f'BaseNext == Next /\\ UNCHANGED step\nSmall == TLCGet("distinct") <= {states_max}'
+    module.write_text(f"---- MODULE Base ----\nEXTENDS {model.module}, TLC\n{base}\n====\n")
+    constants = spec_file(f"{model.name}.cfg").read_text().partition("SPECIFICATION")[0]
+    configuration.write_text(f"{constants}INIT PathsInit\nNEXT BaseNext\nCONSTRAINT Small\n")
+    result = run_tlc(module, configuration, library=module_folders(), dump=dump, brief=True)
+    assert result.verdict is TlcVerdict.HOLDS, result.message
+    edges = set(re.findall(r"^(-?\d+) -> (-?\d+)", dump.read_text(), re.MULTILINE))
+    return result.distinct, sum(before != after for before, after in edges)
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("name", effort.sample(MODELS, IN_GATE[0]))
+def test_the_paths_leave_out_no_action(name: str, tmp_path: Path) -> None:
+    """The modules in spec/checks/paths list the actions one by one. If this fails, add the new one there."""
+    graph = few(name).graph
+    states, transitions = size_of_base_model(MODELS[name], tmp_path, states_max=2 * len(graph.states))
+    assert len(graph.states) == states
+    assert sum(len({*steps.values()} - {state}) for state, steps in enumerate(graph.steps)) == transitions
 
 
 @pytest.mark.java
