@@ -35,7 +35,12 @@ class Lockstep:
         due = getattr(self.plain, name)(*arguments, **keywords)
         found = getattr(self.indexed, name)(*arguments, **keywords)
         source, who, plain = type(self.indexed).__name__, self.plain.who, type(self.plain)
-        require_equal(source, found, due, "at {}, its effects for {} are not those of {}", who, name, plain)
+        effects = self.comparable(found), self.comparable(due)
+        require_equal(source, *effects, "at {}, its effects for {} are not those of {}", who, name, plain)
         answers = self.answers(self.indexed), self.answers(self.plain)
         require_equal(source, *answers, "at {}, its answers after {} are not those of {}", who, name, plain)
         return found
+
+    def comparable(self, effects: Any) -> object:
+        """What counts of the effects. A subclass leaves out what is free, such as the order among destinations."""
+        return effects
