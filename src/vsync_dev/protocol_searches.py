@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from typing import Final
 
+from vsync_dev.machines.abcast.machine import AbcastSearch
 from vsync_dev.machines.cbcast.machine import CbcastSearch
+from vsync_dev.machines.cbcast_lists.machine import CbcastListsSearch
 from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
 from vsync_dev.machines.failure_detector.one_detector import DetectorSearch
 from vsync_dev.machines.flush.machine import FlushSearch
-from vsync_dev.machines.gbcast.machine import OrderingSearch
+from vsync_dev.machines.gbcast.machine import GbcastSearch
 from vsync_dev.machines.gbcast.one_member import OneMemberSearch
 from vsync_dev.machines.groups.machine import GroupsSearch
 from vsync_dev.machines.heartbeats.machine import HeartbeatsSearch
@@ -27,7 +29,9 @@ SEARCHES: Final[tuple[type[Search], ...]] = (
     # The multicasts
     FlushSearch,
     CbcastSearch,
-    OrderingSearch,
+    CbcastListsSearch,
+    AbcastSearch,
+    GbcastSearch,
     OneMemberSearch,
     # Views and their state
     SiteViewsSearch,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from vsync.sim.mutants.planting import Mutant
 from vsync_dev.machines.cbcast.machine import CbcastSearch
-from vsync_dev.machines.cbcast_lists.machine import FewKinds
+from vsync_dev.machines.cbcast_lists.machine import CbcastListsSearch
 from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
-from vsync_dev.machines.gbcast.machine import OrderingSearch
+from vsync_dev.machines.gbcast.machine import GbcastSearch
 from vsync_dev.machines.link.machine import LinkSearch
 from vsync_dev.machines.mutant_search import Kill, first_kill
 from vsync_dev.machines.site_model import STEPS, SystemSearch
@@ -19,8 +19,8 @@ KILLERS: dict[str, tuple[type[Search], int]] = {
     "cbcast": (CbcastSearch, CbcastSearch.steps),
     "site views": (SiteViewsSearch, SiteViewsSearch.steps),
     "system": (SystemSearch, STEPS),
-    "lists": (FewKinds, FewKinds.steps),
-    "ordering": (OrderingSearch, OrderingSearch.steps),
+    "lists": (CbcastListsSearch, CbcastListsSearch.steps),
+    "ordering": (GbcastSearch, GbcastSearch.steps),
     "failure detector": (FailureDetectorSearch, 30),
     "link": (LinkSearch, LinkSearch.steps),
     "state transfer": (StateTransferSearch, StateTransferSearch.steps),

@@ -1,1 +1,7 @@
-"""The state machine of Cbcast, with its guarantees and its step rules."""
+"""The state machine of Cbcast.
+
+- `machine`: which runs are made. Their rules and faults are in `multicast.machine`.
+- `step_rules`: what each action of the module may do, and when one is due.
+
+The guarantees are those of all multicasts, in `multicast.guarantees`.
+"""

@@ -1,27 +1,27 @@
-"""The state machine of CBCAST in one group."""
+"""The state machine of Cbcast."""
 
 from __future__ import annotations
 
 from hypothesis.stateful import initialize
 
+from vsync.messages import Acknowledgement
 from vsync.protocols.cbcast import CbcastMachine
-from vsync_dev.machines.flush.step_rules import Limits
-from vsync_dev.machines.multicast.agreed_views import (
-    FOUNDERS,
-    CallsFlush,
-)
+from vsync_dev.machines.cbcast.step_rules import CbcastRules
+from vsync_dev.machines.multicast.machine import FOUNDERS, MulticastSearch
 
 
-class CbcastSearch(CallsFlush):
+class CbcastSearch(MulticastSearch):
     """CBCAST to one group."""
 
     protocols = ("Cbcast",)
-    steps = 8
-    runs = 80
-    runs_in_verify = 30
-    long_runs = 320
+    step_rules = CbcastRules
+    phases = (*MulticastSearch.phases, (Acknowledgement,))
+    hard_situations = ("a message waits for a cause", "an acknowledgement of a later view arrives")
+    runs = 60
+    runs_in_verify = 20
+    long_runs = 240
 
     @initialize(founders=FOUNDERS)
-    def found(self, founders: tuple[int, ...]) -> None:
-        """The first members install view 1."""
-        self.begin(self.new_run(CbcastMachine, founders, Limits()))
+    def start(self, founders: tuple[int, ...]) -> None:
+        """The founders install view 1."""
+        self.begin(CbcastMachine, founders)

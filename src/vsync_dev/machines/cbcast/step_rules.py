@@ -1,82 +1,99 @@
-"""The rules for the steps of a process that multicasts to one group, with vector times.
+"""The step rules of Cbcast: vector timestamps and acknowledgements.
 
 Spec: Cbcast.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from operator import le
 from typing import Any
 
-from vsync.effects import Deliver, ProcessEffect, Send
 from vsync.messages import Acknowledgement, Data, Message, Packet
-from vsync.types import Address, MessageId, View
-from vsync_dev.machines.flush.step_rules import FlushRules, Request, Shared
+from vsync.protocols.cbcast import ACKNOWLEDGE, ACKNOWLEDGE_MS
+from vsync.types import Address, View
+from vsync_dev.machines.flush.step_rules import FlushRules
+from vsync_dev.machines.step_rules import require, require_equal
 
 
 class CbcastRules(FlushRules):
-    """It decides by sets of messages. A vector is only what the packets must show for such a set."""
+    """Checks the steps of a member that multicasts to one group."""
 
-    def __init__(self, who: Address, machine: Any, shared: Shared) -> None:
-        super().__init__(who, machine, shared)
-        self.seen: frozenset[MessageId] = frozenset()  # what it has delivered in this view
-        self.heard: dict[Address, frozenset[MessageId]] = {}  # what each member, this one too, has acknowledged
-        self.causes: dict[MessageId, frozenset[MessageId]] = {}  # of its own messages
-        self.reports: dict[Packet, frozenset[MessageId]] = {}  # what each of its own acknowledgements stands for
+    module, timer, delay_ms_max = "Cbcast", ACKNOWLEDGE, ACKNOWLEDGE_MS[1]
 
-    def peer(self, q: Address) -> CbcastRules:
-        peer = self.shared.members[q]
-        assert isinstance(peer, CbcastRules)
-        return peer
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.time: tuple[int, ...] = ()  # by rank: how many messages of the view it has delivered
+        self.heard: dict[tuple[int, Address], tuple[int, ...]] = {}  # by view and member: its last acknowledgement
+        self.early: set[int] = set()  # the views of which an acknowledgement has come too early, and may be lost
+        self.unaware: set[Address] = set()  # the members that it has not told of its latest delivery
 
-    def vector(self, ids: frozenset[MessageId]) -> tuple[int, ...]:
-        counts = Counter(id.sender for id in ids)
-        return tuple(counts[q] for q in self.members)
+    def learn(self, q: Address, packet: Packet) -> None:
+        super().learn(q, packet)
+        if isinstance(packet, Acknowledgement):
+            self.heard[packet.view, q] = packet.time
+            if packet.view > self.current:
+                self.reach("an acknowledgement of a later view arrives")
+                self.early.add(packet.view)
 
-    def receive(self, q: Address, packet: Packet) -> None:
-        if not isinstance(packet, Acknowledgement):
-            super().receive(q, packet)
-        elif packet.view == self.current:
-            self.heard[q] = self.peer(q).reports[packet]
-        else:
-            self.reach("an acknowledgement of a later view arrives", packet.view > self.current)
+    def is_stale(self, packet: Packet) -> bool:
+        return packet.view < self.current if isinstance(packet, Acknowledgement) else super().is_stale(packet)
 
-    def may_deliver(self, m: Message) -> bool:
-        if not super().may_deliver(m):
+    def counting(self, sender: Address) -> tuple[int, ...]:
+        """Its vector with one more message of this sender."""
+        return tuple(count + (q == sender) for q, count in zip(self.members, self.time, strict=True))
+
+    def is_next(self, m: Message) -> bool:
+        rank = self.members.index(m.id.sender)
+        if m.time[rank] != self.time[rank] + 1:
             return False
-        has_causes = self.peer(m.id.sender).causes[m.id] <= self.seen
+        has_causes = all(map(le, m.time, self.counting(m.id.sender)))
         self.reach("a message waits for a cause", not has_causes)
         return has_causes
 
-    def is_stable(self, m: Message) -> bool:
-        return m.id in self.seen and all(m.id in self.heard.get(q, ()) for q in self.members if q != self.who)
+    def deliverables(self) -> list[Message]:
+        return [m for m in self.held.values() if m.view == self.current and self.is_next(m)]
 
-    def acknowledgements(self) -> list[Send]:
-        if self.is_blocked or self.seen == self.heard.get(self.who, frozenset()):
-            return []
-        return [self.send_to(self.members, Acknowledgement(view=self.current, time=self.vector(self.seen)))]
+    def unconfirmed(self, m: Message) -> list[Address]:
+        rank = self.members.index(m.id.sender)
+        times = {q: self.time if q == self.who else self.heard.get((self.current, q)) for q in self.members}
+        return [q for q, time in times.items() if not time or time[rank] < m.time[rank]]
 
-    def record(self, effect: ProcessEffect) -> None:
-        super().record(effect)
-        if isinstance(effect, Send) and isinstance(effect.packet, Acknowledgement):
-            self.heard[self.who] = self.reports[effect.packet] = self.seen
+    def must_forget(self, m: Message) -> bool:
+        return self.may_forget(m) and (m.id.sender == self.who or self.current not in self.early)
 
-    def count_delivery(self, m: Message) -> None:
-        super().count_delivery(m)
-        self.seen |= {m.id}
+    def check_multicast(self, m: Message) -> None:
+        sentence = "{} gives {} another vector than that of its deliveries, with this message counted"
+        require_equal("Cbcast!Multicast", m.time, self.counting(self.who), sentence, self.who, m.id)
+        self.must_send("Cbcast!Multicast", self.members, Data(view=self.current, message=m))
 
-    def check_multicast(self, m: Message, request: Request) -> None:
-        id = MessageId(self.who, self.sent)
-        time = self.vector(self.seen | {id})
-        self.require_equal("the new message", m, Message(id=id, view=self.current, time=time, payload=request.payload))
-        self.causes[id] = self.seen
-        self.expected += [Deliver(message=m), self.send_to(self.members, Data(view=self.current, message=m))]
+    def check_delivery(self, m: Message) -> None:
+        sentence = "{} delivers {} with the vector {} when it has delivered {} of {}: again, or before a cause"
+        require("Cbcast!Deliverable", self.is_next(m), sentence, self.who, m.id, m.time, self.time, self.members)
+        self.time = self.counting(m.id.sender)
+        self.unaware = set(self.members) - {self.who}
 
-    def check_view(self, view: View) -> None:
-        super().check_view(view)
-        self.seen, self.heard = frozenset(), {}
+    def check_send(self, to: tuple[Address, ...], packet: Packet) -> None:
+        """An acknowledgement may be sent at any time, if it is true."""
+        if not isinstance(packet, Acknowledgement):
+            super().check_send(to, packet)
+            return
+        is_true = packet.view == self.current and all(map(le, packet.time, self.time))
+        sentence = "{} sends {}, but has delivered {} in {}"
+        require("Cbcast!Acknowledge", is_true, sentence, self.who, packet, self.time, self.where)
+        self.is_timed = False
+        if packet.time == self.time:
+            self.unaware.difference_update(to)
+
+    def check_install(self, view: View) -> None:
+        super().check_install(view)
+        self.time, self.unaware = (0,) * len(view.members), set()
 
     def check_variables(self) -> None:
         super().check_variables()
-        self.require_equal("time", self.machine.time, self.vector(self.seen))
-        self.require_equal("heard", self.machine.heard, {q: self.vector(ids) for q, ids in self.heard.items()})
+        sentence = "the vector of {} does not count its deliveries in {}"
+        require_equal(self.action, tuple(self.after["time"]), self.time, sentence, self.who, self.where)
+
+    def check_nothing_is_due_in_the_view(self) -> None:
+        super().check_nothing_is_due_in_the_view()
+        sentence = "{} has not acknowledged its deliveries {} to {}, and has no timer to do so"
+        require("Cbcast!Acknowledge", not self.unaware, sentence, self.who, self.time, self.unaware)

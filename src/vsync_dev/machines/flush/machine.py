@@ -2,24 +2,42 @@
 
 from __future__ import annotations
 
-from hypothesis.stateful import initialize
+from hypothesis import strategies as st
+from hypothesis.stateful import initialize, rule
 
-from vsync.protocols.flush import FlushMachine
-from vsync_dev.machines.flush.step_rules import Limits
-from vsync_dev.machines.multicast.agreed_views import FOUNDERS, AgreedViews
+from vsync.messages import Data, Flush, Ready
+from vsync.protocols.cbcast import CbcastMachine
+from vsync_dev.machines.cbcast.step_rules import CbcastRules
+from vsync_dev.machines.multicast.machine import BEATS, CHOICE, FOUNDERS, SLOW, Beats, MulticastSearch, Slow
 
 
-class FlushSearch(AgreedViews):
-    """Flush, below a protocol that delivers in any order."""
+class FlushSearch(MulticastSearch):
+    """Views that change before the last change is complete. Flush runs below the simplest protocol that uses it."""
 
     protocols = ("Flush",)
-    steps = 8
-    runs = 120
-    runs_in_verify = 50
-    long_runs = 480
-    are_timers_quick = True  # its timers are the actions of the flush
+    step_rules = CbcastRules
+    phases = ((object,), (Data,), (Data,), (Flush,), (Ready,), (Ready,))
+    hard_situations = (
+        "a flush carries a view that is not installed",
+        "a later flush completes a view",
+        "a packet of an excluded member arrives",
+        "a view change begins during another",
+    )
+    runs = 100
+    runs_in_verify = 35
+    long_runs = 400
 
     @initialize(founders=FOUNDERS)
-    def found(self, founders: tuple[int, ...]) -> None:
-        """The first members install view 1."""
-        self.begin(self.new_run(FlushMachine, founders, Limits()))
+    def start(self, founders: tuple[int, ...]) -> None:
+        """The founders install view 1."""
+        self.begin(CbcastMachine, founders)
+
+    @rule(who=st.none() | CHOICE, first=SLOW, slow=SLOW, beats=BEATS)
+    def change_twice(self, who: int | None, first: Slow, slow: Slow, beats: Beats) -> None:
+        """A member joins, and one is excluded soon after, while some are still in the first flush."""
+        self.join(first, beats)
+        self.exclude(who, slow, beats[:2])
+
+    def traffic(self, slow: Slow, beats: Beats) -> None:
+        """Few multicasts come between two faults."""
+        super().traffic(slow, beats[:4])

@@ -1,4 +1,11 @@
-"""The rules for the steps of one member that all multicast protocols share: views, the flush, and waiting calls.
+"""The step rules of Flush, and what the rules of all multicast protocols share.
+
+The rules follow one member. From its inputs they keep what it can know, and they ask of each of its actions and effects
+whether that knowledge allows it. The member runs with ``recording``, so each action comes with the variables after it,
+even an action that has no effect, such as forgetting a message.
+
+The member may take enabled actions in any order, split or repeat a packet, and put more messages into one. It may also
+put a step off until a timer fires, so a step is due only when none of its timers is running.
 
 Spec: Flush.
 """
@@ -6,294 +13,379 @@ Spec: Flush.
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Iterable
-from typing import Any, NamedTuple
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, ClassVar
 
-from attrs import Factory, define, frozen
+from attrs import frozen
+from msgspec.structs import replace
 
-from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, Send, SetTimer
-from vsync.messages import Data, Flush, Message, Packet, Ready
-from vsync.protocols.cbcast_lists import ACKNOWLEDGE_SITES, UNSTABLE_BYTES_MAX, UNSTABLE_MAX
+from vsync.actions import ActionTaken
+from vsync.effects import CompleteFlush, Deliver, InstallView, RecordMulticast, Send, SetTimer
+from vsync.messages import Close, Data, Flush, Handover, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
-from vsync_dev.machines.broken import Broken
+from vsync_dev.machines.multicast.wording import Brief
+from vsync_dev.machines.step_rules import WrongStep, require, require_equal
+from vsync_dev.machines.wording import filled
+
+Variables = Mapping[str, Any]
+"""A snapshot."""
 
 
-@frozen(kw_only=True)
-class Limits:
-    """The protocols' limits. A short run reaches them only if they are lowered."""
+@frozen
+class Sending:
+    """A packet that the definition ``source`` calls for. It has the messages that may not be left out."""
 
-    few: int = ACKNOWLEDGE_SITES  # a view with more members is large
-    unstable_max: int = UNSTABLE_MAX
-    unstable_bytes_max: int = UNSTABLE_BYTES_MAX
-
-
-@define
-class Shared:
-    """What the checkers of a run have in common."""
-
-    limits: Limits
-    situations: set[str]  # the hard cases that the run has reached
-    views: dict[int, View] = Factory(dict)
-    members: dict[Address, FlushRules] = Factory(dict)
-    multicasts: dict[MessageId, Message] = Factory(dict)
+    source: str
+    packet: Packet
+    to: frozenset[Address]
 
 
-class Request(NamedTuple):
-    """A multicast that the application has asked for."""
+def heading(packet: Packet) -> object:
+    """What identifies a packet, whichever copies of messages it has."""
+    if isinstance(packet, Data):
+        return packet.view, packet.message.id
+    if isinstance(packet, Close | Handover):
+        return type(packet), packet.view, packet.epoch
+    return (Flush, packet.view) if isinstance(packet, Flush) else packet
 
-    payload: str
-    to: Collection[Address] | None
-    kind: str
 
-
-def by_id(messages: Iterable[Message]) -> tuple[Message, ...]:
-    """The messages in the order in which packets list them."""
-    return tuple(sorted(messages, key=lambda m: m.id))
+def with_number(m: Message, number: int) -> Message:
+    """A copy of an ABCAST with this number in the total order, or with none for 0."""
+    return replace(m, stamp=replace(m.stamp, number=number))
 
 
 class FlushRules:
-    """Checks the steps of one member.
+    """Checks the steps of one member. The protocol above Flush adds when a message is deliverable, and when stable.
 
-    For each input of the member, call the method of the same name, and then ``check`` with the member's effects. These
-    must include a ``Send`` without destinations wherever the member would have sent a packet only to itself.
+    Args:
+        who: The member.
+        snapshot: Returns its variables.
+        views: The agreed views, by number.
+        situations: Where to note the hard cases.
     """
 
-    def __init__(self, who: Address, machine: Any, shared: Shared) -> None:
-        self.who, self.machine, self.shared = who, machine, shared
-        self.below = getattr(machine, "below", machine)  # the object that has the variables of Flush
+    #: The module above Flush, the timer for its acknowledgements, and the greatest delay that it promises for them.
+    module: ClassVar[str]
+    timer: ClassVar[str]
+    delay_ms_max: ClassVar[int]
+
+    def __init__(
+        self, who: Address, snapshot: Callable[[], Variables], views: Mapping[int, View], situations: set[str]
+    ) -> None:
+        self.who, self.snapshot, self.views, self.situations = who, snapshot, views, situations
+        self.action = "Flush!React"  # the action that is being checked
+        self.before = self.after = snapshot()  # the variables before and after it
         self.first = self.known = self.current = 0  # the numbers of its first, its last and its installed view
         self.members: tuple[Address, ...] = ()  # those of the installed view
         self.held: dict[MessageId, Message] = {}
         self.flushes: defaultdict[int, set[Address]] = defaultdict(set)  # by view: from whom it has Flush
         self.readies: defaultdict[int, set[Address]] = defaultdict(set)
-        self.waiting: deque[Request] = deque()
+        self.waiting: deque[tuple[Collection[Address] | None, str]] = deque()  # the lists and kinds of its requests
         self.sent = 0
-        self.delivered: set[MessageId] = set()
         self.tickets: dict[int, int] = {}  # for each waiting call of flush: how many multicasts came before it
         self.timers: set[str] = set()
-        self.expected: deque[ProcessEffect] = deque()  # the effects that must come next
+        self.is_timed = False  # whether its timer runs for deliveries that it has not acknowledged
+        self.sendings: dict[object, Sending] = {}  # by heading: all that it may send, or send again
+        self.unsent: dict[object, set[Address]] = {}  # by heading: who has yet to get that
 
-    # -- For the subclasses ---------------------------------------------------------------------
-
-    def require(self, holds: object, rule: str) -> None:
-        """Raise ``Broken`` unless the rule holds."""
-        if not holds:
-            raise Broken("AllowedStep", f"{self.who} breaks the rule that {rule}")
-
-    def require_equal(self, what: str, actual: object, expected: object) -> None:
-        """Raise ``Broken`` unless a variable or a field has the value that the rules give."""
-        if actual != expected:
-            raise Broken("AllowedStep", f"at {self.who}, {what} is\n    {actual}\nand should be\n    {expected}")
+    def check(self, method: str, arguments: tuple[Any, ...], effects: Iterable[object]) -> None:
+        """Check what the member has done for an input. The rules learn the input by their method of the same name."""
+        take_input = getattr(self, method)
+        # A packet or a view counts from the action that takes it, which need not be the first.
+        is_pending, has_acted = method in ("packet_received", "told"), False
+        if not is_pending:
+            take_input(*arguments)
+        for effect in effects:
+            if not isinstance(effect, ActionTaken):
+                self.check_effect(effect)
+                continue
+            if has_acted:
+                self.check_variables()
+            self.action, self.before, has_acted = effect.name, self.after, True
+            # Below Cbcast, an action of Flush records only the variables of Flush.
+            self.after = {**self.before, **effect.variables} if effect.name.startswith("Flush!") else effect.variables
+            if is_pending and effect.name.partition("!")[2].startswith(("Receive", "Discard", "Forward")):
+                is_pending = False
+                take_input(*arguments)
+            self.check_action(effect.arguments)
+        if has_acted:
+            self.check_variables()
+        if is_pending:
+            self.before, self.after = self.after, self.snapshot()
+            take_input(*arguments)
+            self.check_variables()
+        self.action = "Flush!React"
+        if not self.timers:
+            self.check_nothing_is_due()
 
     def reach(self, situation: str, is_reached: object = True) -> None:
         """Note a hard case."""
         if is_reached:
-            self.shared.situations.add(situation)
-
-    def send_to(self, to: Iterable[Address], packet: Packet) -> Send:
-        """The effect that sends a packet to those of these members that are not this one."""
-        return Send(to=tuple(sorted(q for q in to if q != self.who)), packet=packet)
-
-    def require_sent(self, send: Send, to: Iterable[Address], packet: Packet) -> None:
-        self.require_equal("the packet with its destinations", send, self.send_to(to, packet))
+            self.situations.add(situation)
 
     # -- Inputs ---------------------------------------------------------------------------------
 
     def multicast(self, payload: str, to: Collection[Address] | None = None, kind: str = "cbcast") -> None:
-        self.waiting.append(Request(payload, to, kind))
+        self.waiting.append((to, kind))
 
     def flush(self, ticket: int) -> None:
         self.tickets[ticket] = self.sent + len(self.waiting)
 
     def timer_fired(self, timer: str) -> None:
-        if timer in self.timers:
-            self.timers.remove(timer)
-            self.expected += self.acknowledgements()
+        self.timers.discard(timer)
+        self.is_timed &= timer != self.timer
 
     def told(self, view: View, continuing: tuple[Address, ...]) -> None:
         self.reach("a view change begins during another", self.known > self.current)
         self.first, self.known = self.first or view.id, view.id
         if self.who in continuing:
-            unstable = by_id(m for m in self.held.values() if m.view < view.id)
+            unstable = tuple(m for m in self.held.values() if m.view < view.id and not self.may_forget(m))
             self.reach("a flush carries a view that is not installed", any(m.view > self.current for m in unstable))
             self.flushes[view.id].add(self.who)
-            self.expected.append(self.send_to(continuing, Flush(view=view.id, unstable=unstable)))
+            self.must_send("Flush!Forward", continuing, Flush(view=view.id, unstable=unstable))
 
     def packet_received(self, q: Address, packet: Packet) -> None:
-        if packet.view <= self.known and q not in self.shared.views[self.known].members:
+        if packet.view <= self.known and q not in self.views[self.known].members:
             self.reach("a packet of an excluded member arrives")
+            sentence = "{} takes {} from {}, but must drop it, since it was told of view {} without that member"
+            require_equal(
+                "Flush!FromExcluded", self.after, self.before, sentence, self.who, Brief(packet), q, self.known
+            )
+        elif self.is_stale(packet):
+            sentence = "{} takes {} from {}, but must ignore it, since it is itself in {}"
+            require_equal(self.action, self.after, self.before, sentence, self.who, Brief(packet), q, self.where)
         else:
-            self.receive(q, packet)
+            self.learn(q, packet)
 
-    def receive(self, q: Address, packet: Packet) -> None:
-        """Learn what a packet tells."""
-        if isinstance(packet, Data):
-            self.hold((*packet.carried, packet.message))
-        elif isinstance(packet, Flush):
-            self.hold(packet.unstable)
-            if packet.view > self.current:
-                self.flushes[packet.view].add(q)
-        elif isinstance(packet, Ready) and packet.view > self.current:
-            self.readies[packet.view].add(q)
+    def is_stale(self, packet: Packet) -> bool:
+        """Whether the module leaves all variables as they are for this packet."""
+        if isinstance(packet, Flush | Ready):
+            return packet.view <= self.current
+        return isinstance(packet, Data) and packet.view < self.current
+
+    def learn(self, q: Address, packet: Packet) -> None:
+        """Note what a packet tells."""
+        if isinstance(packet, Data | Flush):
+            self.hold(messages_in(packet))
+        if isinstance(packet, Flush | Ready):
+            (self.flushes if isinstance(packet, Flush) else self.readies)[packet.view].add(q)
 
     def hold(self, messages: Iterable[Message]) -> None:
         for m in messages:
             if m.view >= self.current and (m.id not in self.held or m.stamp.number):
                 self.held[m.id] = m
 
-    # -- What is allowed ------------------------------------------------------------------------
+    # -- What the member knows ------------------------------------------------------------------
+
+    @property
+    def where(self) -> str:
+        return f"view {self.current}"
 
     @property
     def is_blocked(self) -> bool:
-        return not self.current or self.current < self.known
+        return not 0 < self.current == self.known
 
     def awaited_views(self) -> range:
         return range(max(self.first, self.current + 1), self.known + 1)
 
-    def continuing(self, k: int) -> set[Address]:
-        views = self.shared.views
-        return set(views[k].members).intersection(views[k - 1].members) if k > 1 else set()
-
-    def may_confirm(self, k: int) -> bool:
-        return self.who in self.flushes[k] - self.readies[k] and self.flushes[k] >= self.continuing(k)
+    def lacking(self, marks: Mapping[int, set[Address]], k: int) -> set[Address]:
+        """The members that continue into view k, and whose Flush or Ready it lacks."""
+        return set(self.views[k].members).intersection(self.views[k - 1].members if k > 1 else ()) - marks[k]
 
     def is_flushed(self) -> bool:
-        return self.current < self.known and any(self.readies[k] >= self.continuing(k) for k in self.awaited_views())
+        return any(not self.lacking(self.readies, k) for k in self.awaited_views())
 
-    def may_begin_next(self) -> bool:
+    def must_begin(self) -> bool:
+        """Whether nothing keeps the next multicast from beginning."""
         return bool(self.waiting) and not self.is_blocked
 
-    def may_return(self, ticket: int) -> bool:
-        """Whether all multicasts before a call of flush have begun, and none is held any more."""
-        count = self.tickets[ticket]
-        is_held = any(id.sender == self.who and id.number <= count for id in self.held)
-        return bool(self.current) and self.sent >= count and not is_held
+    def own(self) -> list[Message]:
+        return [m for m in self.held.values() if m.id.sender == self.who]
 
-    def may_deliver(self, m: Message) -> bool:
-        return m.view == self.current and m.id not in self.delivered
+    def number(self, m: Message) -> int:
+        """The number of a message in the total order, or 0 if the member does not know one."""
+        return m.stamp.number
 
-    def has_more_to_deliver(self) -> bool:
-        return any(map(self.may_deliver, self.held.values()))
-
-    def is_stable(self, m: Message) -> bool:
-        """Whether the member can know that all destinations have delivered a message of its view."""
+    def deliverables(self) -> list[Message]:
+        """The messages that may be delivered now."""
         raise NotImplementedError
 
-    def acknowledgements(self) -> list[Send]:
-        """The packets by which the member would report its deliveries now."""
-        return []
+    def unconfirmed(self, m: Message) -> Collection[Address]:
+        """The destinations of a message that are not known to have delivered it."""
+        raise NotImplementedError
 
-    def forget(self) -> None:
-        """Forget what is stable. That has no effect, so it is done wherever a later step may depend on it."""
-        for m in [m for m in self.held.values() if m.view == self.current and self.is_stable(m)]:
-            del self.held[m.id]
+    def may_forget(self, m: Message) -> bool:
+        return m.view == self.current and not self.unconfirmed(m)
 
-    # -- Effects --------------------------------------------------------------------------------
+    # -- Actions and effects --------------------------------------------------------------------
 
-    def check(self, effects: Iterable[ProcessEffect]) -> None:
-        """Check the effects of one input, and the state that they leave."""
-        for effect in effects:
-            if isinstance(effect, Send):
-                effect = Send(to=tuple(sorted(effect.to)), packet=effect.packet)
-            if self.expected:
-                self.require_equal("the next effect", effect, self.expected.popleft())
-                self.record(effect)
-            else:
-                self.check_effect(effect)
-        if self.expected:
-            self.require_equal("the next effect", None, self.expected[0])
-        self.forget()
-        self.check_variables()
-        self.check_nothing_is_due()
+    def check_action(self, arguments: Mapping[str, Any]) -> None:
+        """Check the guard of ``action``, unless its effect will be checked, and note which packets it must send."""
+        if self.action == "Flush!Confirm":
+            k = arguments["k"]
+            sentence = "{} sends Ready for view {}, although it has sent no Flush for that view"
+            require("Flush!Confirm", self.who in self.flushes[k], sentence, self.who, k)
+            lacking = self.lacking(self.flushes, k)
+            sentence = "{} sends Ready for view {}, but must first have the Flush of {}"
+            require("Flush!Confirm", not lacking, sentence, self.who, k, lacking)
+            self.readies[k].add(self.who)
+            self.must_send("Flush!Confirm", self.views[k].members, Ready(view=k))
 
-    def record(self, effect: ProcessEffect) -> None:
-        """Take note of an effect that was expected."""
-        if isinstance(effect, Deliver):
-            assert isinstance(effect.message, Message)
-            self.count_delivery(effect.message)
-
-    def count_delivery(self, m: Message) -> None:
-        self.require(m.id not in self.delivered, "a message is delivered once")
-        self.delivered.add(m.id)
-
-    def check_effect(self, effect: ProcessEffect) -> None:
+    def check_effect(self, effect: object) -> None:
         match effect:
             case Send():
-                self.check_send(effect)
+                require("Flush!SendTo", effect.to, "{} sends {} to nobody", self.who, Brief(effect.packet))
+                self.check_send(effect.to, effect.packet)
             case Deliver(message=Message() as m):
-                self.require(m.id in self.held, "only a message that is held is delivered")
+                is_held = m.id in self.held and m.view == self.current
+                sentence = "{} delivers {} of view {} in view {}, but may deliver only what it holds of its own view"
+                require("Flush!DeliverHeld", is_held, sentence, self.who, m.id, m.view, self.current)
                 self.check_delivery(m)
             case RecordMulticast(message=Message() as m):
-                self.forget()
-                self.require(self.may_begin_next(), "a multicast waits for a view change and for earlier multicasts")
+                sentence = "{} multicasts {} in view {}, but must wait until it has installed view {}"
+                require("Flush!Blocked", not self.is_blocked, sentence, self.who, m.id, self.current, self.known)
+                require(self.action, self.waiting, "{} multicasts {}, which nobody has asked for", self.who, m.id)
+                self.waiting.popleft()
                 self.sent += 1
-                self.check_multicast(m, self.waiting.popleft())
-                self.held[m.id] = self.shared.multicasts[m.id] = m
-            case InstallView(view=view):
-                self.check_view(view)
-            case SetTimer(timer=timer):
-                self.require(timer not in self.timers, "a timer is set once")
-                self.require(0 < effect.min_ms <= effect.max_ms, "a timer has a least and a greatest delay")
-                self.timers.add(timer)
-            case CompleteFlush(ticket=ticket):
-                self.forget()
-                self.require(ticket in self.tickets, "a call of flush returns once")
-                self.require(self.may_return(ticket), "a call of flush waits until earlier multicasts are stable")
-                del self.tickets[ticket]
-            case _:
-                self.require(False, f"the protocol has no effect such as {effect}")
+                due = replace(m, id=MessageId(self.who, self.sent), view=self.current)
+                require_equal(self.action, m, due, "{} gives its multicast a wrong identifier or view", self.who)
+                self.check_multicast(m)
+                self.held[m.id] = m
+            case InstallView():
+                self.check_install(effect.view)
+            case SetTimer():
+                self.check_timer(effect)
+            case CompleteFlush():
+                self.check_return(effect.ticket)
 
-    def check_send(self, send: Send) -> None:
-        k = send.packet.view
-        self.require(isinstance(send.packet, Ready), f"nothing calls for the packet {send.packet} now")
-        self.require(self.may_confirm(k), "Ready is sent once, when all continuing members have sent Flush")
-        self.require_sent(send, self.shared.views[k].members, Ready(view=k))
-        self.readies[k].add(self.who)
+    def must_send(self, source: str, to: Iterable[Address], packet: Packet) -> None:
+        """Note that an action calls for a packet to these members, except this one."""
+        key, others = heading(packet), frozenset(to) - {self.who}
+        self.sendings[key] = Sending(source, packet, others)
+        if others:
+            self.unsent[key] = set(others)
+
+    def check_send(self, to: tuple[Address, ...], packet: Packet) -> None:
+        key = heading(packet)
+        if (due := self.sendings.get(key)) is None:
+            facts = [f"due is {Brief(self.sendings[other].packet)}" for other in self.unsent]
+            sentence = filled("{} sends {} to {}, which no action calls for", (self.who, Brief(packet), to))
+            raise WrongStep(self.action, sentence, facts)
+        sentence = "{} sends {} to {}, but it is for {}"
+        require(due.source, due.to.issuperset(to), sentence, self.who, Brief(packet), to, due.to)
+        if self.unsent.get(key, set()).isdisjoint(to):
+            return  # it repeats the packet
+        self.check_copies(due, packet)
+        self.unsent[key].difference_update(to)
+        if not self.unsent[key]:
+            del self.unsent[key]
+
+    def check_copies(self, due: Sending, packet: Packet) -> None:
+        """Check the messages in a packet that goes to a member for the first time."""
+        copies = {m.id: m for m in messages_in(packet)}
+        for m in messages_in(due.packet):
+            if (copy := copies.get(m.id)) is None:
+                sentence = "{} sends {} in {}, but must also put {} into it, which it holds and which is not stable"
+                raise WrongStep(due.source, filled(sentence, (self.who, Brief(packet), self.where, Brief(m))))
+            if copy != m and copy != with_number(m, self.number(m)):
+                require_equal(due.source, copy, m, "{} sends {} with a wrong copy of {}", self.who, Brief(packet), m.id)
 
     def check_delivery(self, m: Message) -> None:
-        self.require(self.may_deliver(m), "a message is delivered once, in its view, and after its causes")
-        self.require_equal("the delivered message", m, self.held[m.id])
-        self.count_delivery(m)
-
-    def check_multicast(self, m: Message, request: Request) -> None:
-        """Check a new message, and say which effects must follow."""
+        """Check the delivery of a message of the view that the member holds."""
         raise NotImplementedError
 
-    def check_view(self, view: View) -> None:
-        self.require(self.is_flushed(), "a view is installed when all continuing members have sent Ready")
-        self.require(not self.has_more_to_deliver(), "the old view is delivered before the next is installed")
-        self.require_equal("the next view", view, self.shared.views[self.awaited_views()[0]])
-        self.reach("a later flush completes a view", self.readies[view.id] < self.continuing(view.id))
-        self.current, self.members = view.id, view.members
+    def check_multicast(self, m: Message) -> None:
+        """Check the stamp of a new message, and note which packet it needs."""
+        raise NotImplementedError
+
+    def check_install(self, view: View) -> None:
+        if not self.is_flushed():
+            sentence = "{} installs view {}, although no flush is complete: for view {}, it lacks the Ready of {}"
+            lacking = self.lacking(self.readies, self.known)
+            raise WrongStep("Flush!MayInstall", filled(sentence, (self.who, view.id, self.known, lacking)))
+        left = [m.id for m in self.deliverables()]
+        require(self.action, not left, "{} installs view {}, but must first deliver {}", self.who, view.id, left)
+        due = self.views[self.awaited_views()[0]]
+        require_equal("Flush!Advance", view, due, "{} installs another view than its next, {}", self.who, due.id)
+        self.reach("a later flush completes a view", self.lacking(self.readies, view.id))
+        self.current, self.members, self.is_timed = view.id, view.members, False
         self.held = {id: m for id, m in self.held.items() if m.view >= view.id}
         self.flushes.pop(view.id, None)
-        self.readies.pop(view.id, None)
+        kept = [mark for mark in self.after["flushes"] + self.after["readies"] if mark[1] <= view.id]
+        require("Flush!Advance", not kept, "{} installs view {}, but keeps the marks {}", self.who, view.id, kept)
 
-    # -- After each input, and at the end -------------------------------------------------------
+    def check_timer(self, timer: SetTimer) -> None:
+        self.timers.add(timer.timer)
+        if timer.timer == self.timer:
+            source, is_in_time = f"{self.module}Machine", 0 <= timer.min_ms <= timer.max_ms <= self.delay_ms_max
+            sentence = "{} will acknowledge after {} to {} ms, but must do so within {} ms"
+            require(source, is_in_time, sentence, self.who, timer.min_ms, timer.max_ms, self.delay_ms_max)
+            sentence = "{} restarts its running timer, and so may put off its acknowledgement beyond {} ms"
+            require(source, not self.is_timed, sentence, self.who, self.delay_ms_max)
+            self.is_timed = True
+
+    def check_return(self, ticket: int) -> None:
+        source, count = f"{self.module}!Flushed", self.tickets.pop(ticket, None)
+        if count is None or count > self.sent:
+            raise WrongStep(source, f"flush {ticket} returns at {self.who} twice, or before earlier multicasts begin")
+        for m in self.own():
+            sentence = "flush {} returns at {}, but must wait until {} are known to have delivered {}"
+            lacking = m.id.number <= count and self.unconfirmed(m)
+            require(source, not lacking, sentence, ticket, self.who, lacking, m.id)
+
+    # -- After an action, and after an input ----------------------------------------------------
 
     def check_variables(self) -> None:
-        below = self.below
-        self.require_equal("received", below.received, self.held)
-        if below.flushes or below.readies or self.flushes or self.readies:
-            self.require_equal("flushes", below.flushes, {(q, k) for k, each in self.flushes.items() for q in each})
-            self.require_equal("readies", below.readies, {(q, k) for k, each in self.readies.items() for q in each})
+        """The member holds what it has got, except for what it may forget."""
+        held, received = {str(id): m for id, m in self.held.items()}, self.after["received"]
+        if held.keys() == set(received):
+            return
+        extra = [id for id in received if id not in held]
+        sentence = "{} holds {} in {}, but must drop what is of an earlier view or epoch"
+        require(self.action, not extra, sentence, self.who, extra, self.where)
+        forgotten = [m for id, m in held.items() if id not in received]
+        for m in forgotten:
+            if not self.may_forget(m):
+                sentence = "{} does not keep {} in {}, although {}"
+                raise WrongStep(self.action, filled(sentence, (self.who, Brief(m), self.where, self.why_needed(m))))
+        for m in forgotten:
+            self.forget(m.id)
+
+    def why_needed(self, m: Message) -> str:
+        if m.view > self.current:
+            return "its view is yet to come"
+        return filled("{} are not known to have delivered it", (self.unconfirmed(m),))
+
+    def forget(self, id: MessageId) -> None:
+        del self.held[id]
 
     def check_nothing_is_due(self) -> None:
-        self.require(not self.has_more_to_deliver(), "a message is delivered as soon as it may be")
-        if self.current < self.known:
-            self.require(not any(map(self.may_confirm, self.awaited_views())), "Ready is sent as soon as it may be")
-            self.require(not self.is_flushed(), "a view is installed as soon as its flush is complete")
-        self.require(not self.may_begin_next(), "a multicast begins as soon as it may")
-        self.require(not any(map(self.may_return, self.tickets)), "a call of flush returns as soon as it may")
-        self.require(self.timers or not self.acknowledgements(), "a timer runs while there is something to acknowledge")
+        """During a view change, only the steps for the latest view are due, since those complete all others."""
+        for key, to in self.unsent.items():
+            due = self.sendings[key]
+            raise WrongStep(due.source, filled("{} does not send {} to {}", (self.who, Brief(due.packet), to)))
+        if not self.is_blocked:
+            self.check_nothing_is_due_in_the_view()
+        elif k := self.known:
+            is_due = self.who in self.flushes[k] - self.readies[k] and not self.lacking(self.flushes, k)
+            sentence = "{} has got Flush for view {} from all that continue, but sends no Ready"
+            require("Flush!Confirm", not is_due, sentence, self.who, k)
+            sentence = "{} has got Ready for view {} from all that continue, but stays in {}"
+            require("Flush!MayInstall", self.lacking(self.readies, k), sentence, self.who, k, self.where)
 
-    def destinations(self, m: Message) -> Collection[Address]:
-        return self.shared.views[m.view].members
+    def check_nothing_is_due_in_the_view(self) -> None:
+        who, module = self.who, self.module
+        for m in self.deliverables():
+            source = "Abcast!DeliverInOrder" if m.stamp.kind != "cbcast" else f"{module}!Deliver"
+            raise WrongStep(source, f"{who} does not deliver {Brief(m)}, which has nothing left to wait for")
+        stable = [m.id for m in self.held.values() if self.must_forget(m)]
+        require(f"{module}!Forget", not stable, "{} keeps {}, although it has heard that they are stable", who, stable)
+        sentence = "{} does not begin its next multicast, which has nothing left to wait for"
+        require(f"{module}!Multicast", not self.must_begin(), sentence, who)
+        for ticket, count in self.tickets.items():
+            must_wait = self.sent < count or any(m.id.number <= count for m in self.own())
+            sentence = "flush {} does not return at {}, although its earlier multicasts are stable"
+            require(f"{module}!Flushed", must_wait, sentence, ticket, who)
 
-    def check_end(self, owed: Collection[Message]) -> None:
-        """Check a member of the last view, when all is at rest. All destinations must have the ``owed`` messages."""
-        self.require_equal("the installed view", self.current, len(self.shared.views))
-        mine = {m.id for m in owed if self.who in self.destinations(m)}
-        self.require_equal("the set of deliveries", self.delivered, mine)
-        for views in (self.below.views, self.below._members, self.below._continuing):
-            self.require_equal("the list of views that it keeps", [*views], [self.current])
+    def must_forget(self, m: Message) -> bool:
+        return self.may_forget(m)

@@ -1,89 +1,53 @@
-"""The state machine of all kinds of multicast, to lists of members."""
+"""The state machine of Gbcast."""
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from functools import partial
 
-from hypothesis import strategies as st
-from hypothesis.stateful import initialize, rule
+from hypothesis.stateful import rule
 
-from vsync import messages
-from vsync.protocols.abcast import AbcastMachine
-from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.messages import AllSettled, Close, Data, Handover, NumberGiven, Ready, Settled, Taken
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
-from vsync_dev.machines.flush.step_rules import Limits
-from vsync_dev.machines.multicast.agreed_views import (
-    CHOICE,
-    FOUNDERS,
-    MASK,
-    TRAFFIC,
-    CallsFlush,
-    Traffic,
-    pick,
-)
+from vsync.types import Address
+from vsync_dev.machines.cbcast_lists.machine import CbcastListsSearch
+from vsync_dev.machines.gbcast.step_rules import GbcastRules
+from vsync_dev.machines.multicast.machine import BEATS, CHOICE, SLOW, Beats, Slow, pick
 
-_CAUSAL = ("cbcast",)
-_ORDERED = ("cbcast", "abcast", "abcast", "uniform")
-_MOSTLY_PLAIN = ("cbcast", "abcast")
 _ALL = ("cbcast", "cbcast", "abcast", "abcast", "uniform", "gbcast")
-_MANY_EPOCHS = ("cbcast", "abcast", "uniform", "gbcast", "gbcast")
-#: For each kind of multicast, the packets of its phases.
-_PHASES: dict[str, tuple[tuple[type, ...], ...]] = {
-    "cbcast": ((messages.Delivered, messages.Stability),),
-    "abcast": ((messages.NumberGiven,), (messages.NumberGiven,), (messages.NumberProposed,)),
-    "uniform": ((messages.NumberGiven,), (messages.NumberNoted, messages.Released)),
-    "gbcast": ((messages.Settled, messages.AllSettled), (messages.Settled, messages.AllSettled), (messages.Taken,)),
-}
-_USUAL = Limits()
+_MANY_EPOCHS = ("cbcast", "abcast", "gbcast")
 
 
-class OrderingSearch(CallsFlush):
-    """All kinds of multicast, to lists of members, in small and large views."""
+class GbcastSearch(CbcastListsSearch):
+    """All kinds of multicast. Some runs have the class with an index, which sites run."""
 
-    protocols: ClassVar[tuple[str, ...]] = ("CbcastLists", "Abcast", "Gbcast")
-    steps = 8
-    runs = 220
-    runs_in_verify = 90
-    long_runs = 880
-
-    #: The class of the members, and the kinds of multicast in a run. Each class replaces some methods of the one below,
-    #: so the lower ones run alone too. `IndexedMulticast` is what sites run.
-    setups: ClassVar[tuple[tuple[type, tuple[str, ...]], ...]] = (
-        (CbcastListsMachine, _CAUSAL),
-        (AbcastMachine, _ORDERED),
-        (AbcastMachine, _MOSTLY_PLAIN),
-        (GbcastMachine, _MOSTLY_PLAIN),
-        (GbcastMachine, _ALL),
-        (GbcastMachine, _ALL),
-        (GbcastMachine, _MANY_EPOCHS),
-        (IndexedMulticast, _ALL),
+    protocols = ("Flush", "CbcastLists", "Abcast", "Gbcast")
+    step_rules = GbcastRules
+    phases = (
+        (object,), (object,), (Data,), (Ready,), (NumberGiven,), (Close, Handover), (Close, Handover), (Taken, Ready),
+        (Settled, AllSettled), (Settled, AllSettled),
+    )  # fmt: skip
+    hard_situations = (
+        "a flush ends an epoch",
+        "a message of the next epoch is held at the end",
+        "a packet of a later epoch arrives",
+        "an epoch has several GBCASTs",
+        "an epoch is kept open",
     )
-    #: Views with more members than one of these are large.
-    few: ClassVar[tuple[int, ...]] = (_USUAL.few, _USUAL.few, 3, 1)
+    runs = 110
+    runs_in_verify = 40
+    long_runs = 440
+    setups = ((GbcastMachine, _ALL), (GbcastMachine, _MANY_EPOCHS), (GbcastMachine, _ALL), (IndexedMulticast, _ALL))
+    styles = ("any", "any", "overlapping", "short", "all")
 
-    @initialize(
-        data=st.data(),
-        founders=FOUNDERS,
-        unstable_max=st.sampled_from((*[_USUAL.unstable_max] * 5, 2)),
-        unstable_bytes_max=st.sampled_from((*[_USUAL.unstable_bytes_max] * 5, 11)),
-    )
-    def found(self, data: Any, founders: tuple[int, ...], unstable_max: int, unstable_bytes_max: int) -> None:
-        """Choose the protocol and its limits. The first members install view 1."""
-        protocol, kinds = data.draw(st.sampled_from(self.setups), label="class and kinds")
-        few = data.draw(st.sampled_from(self.few), label="members of a small view")
-        limits = Limits(few=few, unstable_max=unstable_max, unstable_bytes_max=unstable_bytes_max)
-        self.always_to = data.draw(st.sampled_from((0, 0, 0b11111)) | MASK, label="members of every list")
-        self.delayed += [packets for kind in kinds for packets in _PHASES[kind]]
-        self.begin(self.new_run(protocol, founders, limits), kinds)
-
-    @rule(who=CHOICE, traffic=TRAFFIC)
-    def keep_an_epoch_open(self, who: int, traffic: Traffic) -> None:
+    @rule(who=CHOICE, slow=SLOW, beats=BEATS)
+    def keep_an_epoch_open(self, who: int, slow: Slow, beats: Beats) -> None:
         """For a while, the layer above a member keeps it from closing an epoch.  Spec: Gbcast!HasBegun."""
         p = pick(self.run.stayers(), who)
-        has_epochs = issubclass(self.run.protocol, GbcastMachine)
-        if has_epochs:
-            self.attempt(lambda: self.run.give(p, "keep_epoch_open", True))
-        self.work(traffic)
-        if has_epochs and p in self.run.running:
-            self.attempt(lambda: self.run.give(p, "allow_close"))
+        self.attempt(partial(self.ask, p, "keep_epoch_open", (True,), "is asked to keep its epoch open"))
+        self.traffic(slow, beats)
+        self.attempt(partial(self.ask, p, "allow_close", (), "may close its epoch again"))
+
+    def ask(self, p: Address, method: str, arguments: tuple[bool, ...], words: str) -> None:
+        if p in self.run.running:
+            self.run.carry_out(p, self.run.running[p].give(method, arguments, words))

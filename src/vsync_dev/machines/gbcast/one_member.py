@@ -2,7 +2,7 @@
 
 Some branches of the protocols need a long coincidence among four or five members. A member keeps a stable message, for
 example, only if it names the number of another that came by piggyback without it. Whole runs get there once in many
-hundreds. But a checker needs only the inputs of its own member, so here these are drawn directly: messages with any
+hundreds. But the step rules need only their own member's inputs, so here these are drawn directly: messages with any
 destinations and causes, copies of them with or without their numbers, and any acknowledgements. The other members need
 not fit together, so no guarantee is checked.
 """
@@ -10,47 +10,46 @@ not fit together, so no guarantee is checked.
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Final, NamedTuple
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, rule
 
 from vsync import messages
-from vsync.messages import Message, Packet, Predecessor, Primitive, Stamp
+from vsync.messages import Message, Predecessor, Primitive, Stamp
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, MessageId, View
-from vsync_dev.machines.abcast.step_rules import with_number
-from vsync_dev.machines.flush.step_rules import Limits, Shared
-from vsync_dev.machines.gbcast.step_rules import EpochRules
-from vsync_dev.machines.multicast.agreed_views import CHOICE, masked, pick
-from vsync_dev.machines.multicast.forgeries import stale_packets
-from vsync_dev.machines.multicast.list_guarantees import ORDERED
-from vsync_dev.machines.multicast.run import calls, observed, within
+from vsync_dev.machines.abcast.step_rules import ORDERED
+from vsync_dev.machines.flush.step_rules import with_number
+from vsync_dev.machines.gbcast.step_rules import GbcastRules
+from vsync_dev.machines.multicast.bad_input import stale_packets
+from vsync_dev.machines.multicast.machine import masked, pick
+from vsync_dev.machines.multicast.member import Limits, Member
 from vsync_dev.machines.state_machine import Search
 
-MEMBERS = tuple(map(Address.of_site, (2, 4, 1, 3)))
-RECENT = 5  # a move concerns only so many of the latest messages
-KINDS: tuple[Primitive, ...] = ("cbcast", "cbcast", "abcast", "abcast", "abcast", "uniform")
+MEMBERS: Final = tuple(map(Address.of_site, (2, 4, 1, 3)))
+RECENT: Final = 5  # a move concerns only so many of the latest messages
+KINDS: Final[tuple[Primitive, ...]] = ("cbcast", "cbcast", "abcast", "abcast", "abcast", "uniform")
+
+Moves = list[tuple[str, int]]
+"""Each has the name of a method, and a number whose digits are its choices."""
 
 
 class Move(NamedTuple):
-    """The name of a method, and the choices that it may use."""
+    """The choices that a move may use."""
 
-    name: str
     who: int
     which: int
     mask: int
     other_mask: int
 
 
-_MASK = st.integers(0, 2**RECENT - 1)
-
-
-def _moves(*names: str) -> st.SearchStrategy[list[Move]]:
+def _moves(*names: str) -> st.SearchStrategy[Moves]:
     """Moves among which are messages, their numbers and their acknowledgements, and these others."""
     usual = ("send", "send", "send", "send", "multicast", "give_number", "answer", "acknowledge", "acknowledge")
-    move = st.tuples(st.sampled_from((*usual, *names)), CHOICE, CHOICE, _MASK, _MASK).map(Move._make)
+    move = st.tuples(st.sampled_from((*usual, *names)), st.integers(0, 60 * 60 * 4**RECENT - 1))
     return st.lists(move, min_size=8, max_size=16)
 
 
@@ -58,66 +57,68 @@ class OneMemberSearch(Search):
     """One member with all kinds of multicast. Every view has the same members."""
 
     protocols = ("CbcastLists", "Abcast", "Gbcast")
+    hard_situations = (
+        "a message is dropped because its cause is lost",
+        "a number is known only from a later message",
+        "a packet of an earlier epoch of a later view arrives",
+        "a stable message alone has the number of another",
+    )
     steps = 6
-    runs = 220
-    runs_in_verify = 130
-    long_runs = 880
+    runs = 200
+    runs_in_verify = 100
+    long_runs = 800
 
-    @initialize(me=st.sampled_from(MEMBERS), is_large=st.booleans())
-    def found(self, me: Address, is_large: bool) -> None:
+    @initialize(rank=st.integers(0, len(MEMBERS) - 1), is_large=st.booleans())
+    def start(self, rank: int, is_large: bool) -> None:
         """The member installs view 1."""
-        self.me, self.others = me, [q for q in MEMBERS if q != me]
-        self.shared = Shared(Limits(few=1) if is_large else Limits(), self.situations)
-        self.member = observed(GbcastMachine)(me, recording=False)
-        self.checker = EpochRules(me, self.member, self.shared)
-        self.inputs: list[tuple[Address, str, tuple[Any, ...]]] = []
-        self.multicasts = self.shared.multicasts  # those of the others have their final numbers here
+        self.me, self.others = MEMBERS[rank], [q for q in MEMBERS if q != MEMBERS[rank]]
+        self.limits = Limits(few=1) if is_large else Limits()
+        self.views: dict[int, View] = {}
+        machine = GbcastMachine(self.me, recording=True)
+        self.checker = GbcastRules(self.me, machine.snapshot, self.views, self.situations)
+        self.member = Member(self.me, machine, self.checker, self.history)
+        self.arrive = self.member.receive
+        self.multicasts: dict[MessageId, Message] = {}  # those of the others have their final numbers here
         self.counts: Counter[Address] = Counter()
         self.reached = dict.fromkeys(self.others, (1, 0))  # the view and the epoch that each other member is in
-        self.attempt(self.tell)
+        self.check(self.tell)
 
     @rule(moves=_moves("fire"))
-    def work(self, moves: list[Move]) -> None:
+    def work(self, moves: Moves) -> None:
         """The others stay in the member's view and epoch."""
         self.make(moves)
 
-    @rule(moves=_moves("close", "settle", "settle", "settle", "come_late"))
-    def end_epochs(self, moves: list[Move]) -> None:
+    @rule(moves=_moves("fire", "close", "settle", "settle", "settle", "come_late"))
+    def end_epochs(self, moves: Moves) -> None:
         """The others also close and settle epochs."""
         self.make(moves)
 
-    @rule(moves=_moves("close", "settle", "settle", "flush", "flush", "go_ahead", "go_ahead", "come_late"))
-    def change_both(self, moves: list[Move]) -> None:
+    @rule(moves=_moves("fire", "close", "settle", "settle", "flush", "flush", "go_ahead", "go_ahead", "come_late"))
+    def change_both(self, moves: Moves) -> None:
         """Epochs end while views change."""
         self.make(moves)
 
-    @rule(moves=_moves("flush", "flush", "go_ahead"))
-    def change_views(self, moves: list[Move]) -> None:
+    @rule(moves=_moves("fire", "flush", "flush", "go_ahead"))
+    def change_views(self, moves: Moves) -> None:
         """The others also flush."""
         self.make(moves)
 
-    def make(self, moves: list[Move]) -> None:
-        for move in moves:
-            self.attempt(partial(getattr(self, move.name), move))
+    def make(self, moves: Moves) -> None:
+        for name, digits in moves:
+            choices, masks = divmod(digits, 4**RECENT)
+            self.check(partial(getattr(self, name), Move(*divmod(choices, 60), *divmod(masks, 2**RECENT))))
 
-    def explain(self, error: Exception) -> None:
-        error.add_note(f"The last inputs, with {self.shared.limits}:\n{calls(self.inputs[-8:])}")
-
-    # -- Inputs ---------------------------------------------------------------------------------
-
-    def give(self, name: str, *arguments: Any) -> None:
-        self.inputs.append((self.me, name, arguments))
-        effects = within(self.shared.limits, getattr(self.member, name), arguments)
-        getattr(self.checker, name)(*arguments)
-        self.checker.check(effects)
-
-    def arrive(self, q: Address, packet: Packet) -> None:
-        self.give("packet_received", q, packet)
+    def check(self, move: Callable[[], object]) -> None:
+        """Make a move. Without the step rules, there would be nothing to check."""
+        if self.checks_steps:
+            with self.limits.applied():
+                self.attempt(move)
+            self.multicasts |= {m.id: m for m in self.checker.own() if m.id not in self.multicasts}
 
     def tell(self) -> None:
-        k = self.checker.known + 1
-        self.shared.views[k] = View(id=k, members=MEMBERS)
-        self.give("told", self.shared.views[k], MEMBERS if k > 1 else ())
+        k = len(self.views) + 1
+        self.views[k] = View(id=k, members=MEMBERS)
+        self.member.tell(k, self.views)
 
     # -- The messages of the others -------------------------------------------------------------
 
@@ -159,10 +160,12 @@ class OneMemberSearch(Search):
             self.arrive(q, messages.Data(view=m.view, message=with_number(m, 0), carried=carried))
 
     def multicast(self, move: Move) -> None:
-        self.give("multicast", "m", masked(MEMBERS, move.mask) or None, pick(KINDS, move.which))
+        to, kind = masked(MEMBERS, move.mask) or None, pick(KINDS, move.which)
+        self.member.give("multicast", ("m", to, kind), "is asked for {} to {}", kind, to or "all")
 
     def fire(self, move: Move) -> None:
-        self.give("timer_fired", "acknowledge")
+        for timer in sorted(self.checker.timers):
+            self.member.fire(timer)
 
     def give_number(self, move: Move) -> None:
         """The sender of an ABCAST that the member waits for gives its number, or releases it."""

@@ -1,4 +1,4 @@
-"""The rules for the steps of a member with GBCAST: closing, settling and ending an epoch.
+"""The step rules of Gbcast: closing, settling and ending an epoch.
 
 Spec: Gbcast.
 """
@@ -6,29 +6,35 @@ Spec: Gbcast.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from vsync.effects import BeginEpoch, Deliver, ProcessEffect, Send
+from vsync.effects import BeginEpoch
 from vsync.messages import AllSettled, Close, Handover, Message, Packet, Settled, Taken
-from vsync.types import Address
-from vsync_dev.machines.abcast.step_rules import OrderRules
-from vsync_dev.machines.flush.step_rules import Shared, by_id
+from vsync.types import Address, MessageId, View
+from vsync_dev.machines.abcast.step_rules import AbcastRules
+from vsync_dev.machines.step_rules import require
 
 
-class EpochRules(OrderRules):
+class GbcastRules(AbcastRules):
     """Checks the steps of a member with all kinds of multicast."""
 
-    def __init__(self, who: Address, machine: Any, shared: Shared) -> None:
-        super().__init__(who, machine, shared)
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
         self.closes: defaultdict[tuple[int, int], set[Address]] = defaultdict(set)  # by view and epoch: who has closed
         self.settles: defaultdict[tuple[int, int], set[Address]] = defaultdict(set)
         self.reached: set[Address] = set()  # the destinations of its multicasts in this epoch
         self.awaited: set[Address] = set()  # who has yet to acknowledge its handover
         self.is_kept_open = False
+        self.turn: list[MessageId] | None = None  # while it ends the epoch: the GBCASTs that it has yet to deliver
 
     @property
     def now(self) -> tuple[int, int]:
         return self.current, self.epoch
+
+    @property
+    def where(self) -> str:
+        return f"epoch {self.epoch} of view {self.current}"
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -36,153 +42,183 @@ class EpochRules(OrderRules):
         self.is_kept_open = wanted
 
     def allow_close(self) -> None:
+        self.reach("an epoch is kept open", self.closes[self.now] and not self.is_frozen)
         self.is_kept_open = False
 
-    def receive(self, q: Address, packet: Packet) -> None:
-        if not isinstance(packet, Close | Handover | Taken | Settled | AllSettled):
-            super().receive(q, packet)
-            return
-        then = packet.view, packet.epoch
-        self.reach("a packet of a later epoch arrives", then > self.now)
-        self.reach(
-            "a packet of an earlier epoch of a later view arrives", then > self.now and packet.epoch < self.epoch
-        )
-        if isinstance(packet, Close | Handover):
-            self.hold(m for m in packet.messages if (m.view, m.stamp.epoch) >= self.now)
-            self.closes[then].add(q)
-            if isinstance(packet, Handover):
-                self.expected.append(self.send_to((q,), Taken(view=packet.view, epoch=packet.epoch)))
-        elif isinstance(packet, Settled):
-            self.settles[then].add(q)
-        elif then == self.now and isinstance(packet, Taken):
-            self.awaited.discard(q)
-        elif then == self.now:
-            self.settles[then].update(self.members)
+    def is_stale(self, packet: Packet) -> bool:
+        if isinstance(packet, Taken | AllSettled):
+            return (packet.view, packet.epoch) != self.now
+        return super().is_stale(packet)
+
+    def learn(self, q: Address, packet: Packet) -> None:
+        match packet:
+            case Close(view=k, epoch=e) | Handover(view=k, epoch=e):
+                self.reach("a packet of a later epoch arrives", (k, e) > self.now)
+                self.reach("a packet of an earlier epoch of a later view arrives", k > self.current and e < self.epoch)
+                self.hold(m for m in packet.messages if (m.view, m.stamp.epoch) >= self.now)
+                self.closes[k, e].add(q)
+                if isinstance(packet, Handover):
+                    self.must_send("Gbcast!ReceiveHandover", (q,), Taken(view=k, epoch=e))
+            case Settled():
+                self.settles[packet.view, packet.epoch].add(q)
+            case Taken():
+                self.awaited.discard(q)
+            case AllSettled():
+                self.settles[self.now].update(self.members)
+            case _:
+                super().learn(q, packet)
+
+    def may_forget(self, m: Message) -> bool:
+        """A Flush may bring a message of an epoch that is over here. It is of no use."""
+        return (m.view, m.stamp.epoch) < self.now or super().may_forget(m)
+
+    def must_forget(self, m: Message) -> bool:
+        return super().may_forget(m)
 
     # -- Closing and settling -------------------------------------------------------------------
 
-    def may_follow(self, kind: str, to: frozenset[Address]) -> bool:
-        return kind == "gbcast" or super().may_follow(kind, to)
+    def check_action(self, arguments: Mapping[str, Any]) -> None:
+        match self.action:
+            case "Gbcast!Close" | "Gbcast!HandOver":
+                self.check_close([q for q in self.members if not self.is_large or str(q) in arguments.get("Q", ())])
+            case "Gbcast!Settle":
+                self.check_settle()
+            case "Gbcast!End":
+                self.check_end()
+            case _:
+                super().check_action(arguments)
 
-    def expect_packets(self, m: Message) -> None:
+    def disseminate(self, m: Message) -> None:
         if m.stamp.kind == "gbcast":
             self.held[m.id] = m
-            self.expected.append(self.closing(set(self.members)))
+            self.close(self.members, m)
         else:
             self.reached |= m.to
-            super().expect_packets(m)
+            super().disseminate(m)
 
-    def closing(self, to: set[Address]) -> Send:
-        """Close the epoch, and return the packet that must tell these members."""
+    def check_close(self, to: list[Address]) -> None:
+        who, sentence = self.who, "{} closes {}, although {}"
+        require(self.action, self.closes[self.now], sentence, who, self.where, "no other member has closed it")
+        require(self.action, not self.is_frozen, sentence, who, self.where, "it has sent its Close or Flush before")
+        require("Gbcast!HasBegun", not self.is_kept_open, sentence, who, self.where, "it was asked to keep it open")
+        require("Gbcast!HasBegun", not self.must_begin(), sentence, who, self.where, "a multicast can begin first")
+        contacts = self.reached.union(id.sender for id, by in self.proposals.items() if who in by) - {who, *to}
+        sentence = "{} does not hand over to {}, to which it has multicast or proposed a number in {}"
+        require("GbcastMachine.contacts", not contacts, sentence, who, contacts, self.where)
+        self.close(to)
+
+    def close(self, to: Iterable[Address], *gbcast: Message) -> None:
         self.is_closing = True
         self.closes[self.now].add(self.who)
-        messages = by_id(m for m in self.held.values() if m.view == self.current)
-        if not self.is_large:
-            return self.send_to(to, Close(view=self.current, epoch=self.epoch, messages=messages))
-        self.awaited = to - {self.who}
-        return self.send_to(to, Handover(view=self.current, epoch=self.epoch, messages=messages))
+        self.awaited = set(to) - {self.who} if self.is_large else set()
+        held = tuple(m for m in self.held.values() if m.view == self.current and not self.may_forget(m))
+        packet = Handover if self.is_large else Close
+        self.must_send("Gbcast!TellAll", to, packet(view=self.current, epoch=self.epoch, messages=(*held, *gbcast)))
 
-    def may_close(self) -> bool:
-        if not self.closes[self.now] or self.is_frozen:
-            return False
-        self.reach("an epoch is kept open", self.is_kept_open)
-        return not self.is_kept_open and not self.may_begin_next()
+    def unanswered(self) -> set[Address]:
+        """The members whose Close it lacks, or in a large view, whose Taken."""
+        return self.awaited if self.is_large else set(self.members) - self.closes[self.now]
 
-    def may_settle(self) -> bool:
-        if not self.is_closing or self.is_blocked or self.who in self.settles[self.now]:
-            return False
-        return not self.awaited if self.is_large else self.closes[self.now].issuperset(self.members)
-
-    def check_send(self, send: Send) -> None:
-        if isinstance(send.packet, Close | Handover):
-            self.require(self.may_close(), "a member joins in closing an epoch after its waiting multicasts")
-            contacts = self.reached | {id.sender for id in self.proposals}
-            to = contacts.union(send.to).intersection(self.members) if self.is_large else set(self.members)
-            self.require_equal("the packet that closes the epoch", send, self.closing(to))
-        elif isinstance(send.packet, Settled):
-            self.require(self.may_settle(), "a member settles once, when all have answered")
-            listeners = self.members[:1] if self.is_large else self.members
-            self.require_sent(send, listeners, Settled(view=self.current, epoch=self.epoch))
-            self.settles[self.now].add(self.who)
-        else:
-            super().check_send(send)
+    def check_settle(self) -> None:
+        who, source = self.who, "Gbcast!MaySettle"
+        sentence = "{} settles {} before it has closed it, or during a view change"
+        require(source, self.is_closing and not self.is_blocked, sentence, who, self.where)
+        sentence = "{} settles {}, but must wait for the {} of {}"
+        answer = "Taken" if self.is_large else "Close"
+        require(source, not self.unanswered(), sentence, who, self.where, answer, self.unanswered())
+        self.settles[self.now].add(who)
+        listeners = self.members[:1] if self.is_large else self.members
+        self.must_send("Gbcast!Settle", listeners, Settled(view=self.current, epoch=self.epoch))
 
     # -- Ending ---------------------------------------------------------------------------------
 
-    def have_all_settled(self) -> bool:
-        return bool(self.current) and self.settles[self.now].issuperset(self.members)
+    def unsettled(self) -> set[Address]:
+        return set(self.members) - self.settles[self.now]
 
     def is_complete(self) -> bool:
-        return self.have_all_settled() or super().is_complete()
+        return bool(self.current) and (not self.unsettled() or super().is_complete())
 
     def gbcasts(self) -> list[Message]:
         held = [m for m in self.held.values() if m.stamp.kind == "gbcast" and self.is_present(m)]
         return sorted(held, key=lambda m: self.members.index(m.id.sender))
 
-    def must_end(self) -> bool:
-        """Whether the epoch ends as soon as its other messages are delivered."""
-        if not self.is_complete():
-            return False
-        has_next_begun = any(m.view == self.current and m.stamp.epoch > self.epoch for m in self.held.values())
-        self.reach("a message of the next epoch is held at the end", has_next_begun)
-        return self.have_all_settled() or has_next_begun or bool(self.gbcasts())
+    def beginnings(self) -> list[Message]:
+        return [m for m in self.held.values() if m.view == self.current and m.stamp.epoch > self.epoch]
 
-    def has_more_to_deliver(self) -> bool:
-        return super().has_more_to_deliver() or self.must_end()
+    def announce(self) -> None:
+        """Note that the gatherer must tell the others, if all have settled."""
+        packet = AllSettled(view=self.current, epoch=self.epoch)
+        if self.is_large and self.who == self.members[0] and not self.unsettled() and packet not in self.sendings:
+            self.must_send("Gbcast!End", self.members, packet)
 
-    def check_effect(self, effect: ProcessEffect) -> None:
-        match effect:
-            case Deliver(message=Message(stamp=stamp)) if stamp.kind == "gbcast":
-                self.check_ending(effect)
-            case Send(packet=AllSettled()) | BeginEpoch():
-                self.check_ending(effect)
-            case _:
-                super().check_effect(effect)
+    def check_send(self, to: tuple[Address, ...], packet: Packet) -> None:
+        if isinstance(packet, AllSettled):
+            self.announce()  # the gatherer may say so before it ends the epoch itself
+        super().check_send(to, packet)
 
-    def check_ending(self, first: ProcessEffect) -> None:
-        """Check the first effect of the end of an epoch, and say which others must follow."""
-        self.require(self.must_end(), "an epoch ends when all have settled, or with a flush if it had a GBCAST")
-        self.require(not super().has_more_to_deliver(), "the other messages of an epoch come before its GBCASTs")
-        self.note_lost_causes()
-        self.reach("a flush ends an epoch", not self.have_all_settled())
+    def check_end(self) -> None:
+        who, source, unsettled = self.who, "Gbcast!End", self.unsettled()
+        sentence = "{} ends {}, but must wait for a complete flush, or until {} have settled"
+        require("Gbcast!Closed", self.is_complete(), sentence, who, self.where, unsettled)
+        sentence = "{} ends {} after a flush, although it holds no GBCAST of it, and no message of a later epoch"
+        require(source, not unsettled or self.gbcasts() or self.beginnings(), sentence, who, self.where)
+        left = [m.id for m in self.deliverables()]
+        require(source, not left, "{} ends {}, but must first deliver {}", who, self.where, left)
+        self.reach("a flush ends an epoch", unsettled)
         self.reach("an epoch has several GBCASTs", len(self.gbcasts()) > 1)
-        if self.is_large and self.who == self.members[0] and self.have_all_settled():
-            self.expected.append(self.send_to(self.members, AllSettled(view=self.current, epoch=self.epoch)))
-        self.expected += [Deliver(message=m) for m in self.gbcasts() if self.who in m.to]
-        self.expected.append(BeginEpoch(epoch=self.epoch + 1))
-        self.require_equal("the first effect of the end of the epoch", first, self.expected.popleft())
-        self.record(first)
+        self.reach("a message of the next epoch is held at the end", self.beginnings())
+        self.turn = [m.id for m in self.gbcasts() if who in m.to]
+        self.announce()
 
-    def record(self, effect: ProcessEffect) -> None:
-        floor = self.floor
-        super().record(effect)
-        if (
-            isinstance(effect, Deliver)
-            and isinstance(effect.message, Message)
-            and effect.message.stamp.kind == "gbcast"
-        ):
-            self.floor = floor  # the order of ABCASTs begins again with each epoch, so a GBCAST need not move the clock
-        elif isinstance(effect, BeginEpoch):
-            self.held = {id: m for id, m in self.held.items() if not self.is_present(m)}
-            self.begin_epoch(effect.epoch)
+    def check_delivery(self, m: Message) -> None:
+        if m.stamp.kind != "gbcast":
+            super().check_delivery(m)
+            return
+        turn = self.turn or []
+        sentence = (
+            "{} delivers the GBCAST {}, but due are {}: those for it, as it ends their epoch, oldest sender first"
+        )
+        require("Gbcast!InTurn", turn[:1] == [m.id], sentence, self.who, m.id, turn)
+        self.hear(self.who, m.id.sender, turn.pop(0).number)
+
+    def check_effect(self, effect: object) -> None:
+        if not isinstance(effect, BeginEpoch):
+            super().check_effect(effect)
+            return
+        sentence = "{} begins epoch {}, but must first end {} and deliver its GBCASTs {}"
+        is_next = self.turn == [] and effect.epoch == self.epoch + 1
+        require("Gbcast!End", is_next, sentence, self.who, effect.epoch, self.where, self.turn or [])
+        self.held = {id: m for id, m in self.held.items() if not self.is_present(m)}
+        self.begin_epoch(effect.epoch)
+
+    def check_install(self, view: View) -> None:
+        left = [m.id for m in self.gbcasts() + self.beginnings()]
+        sentence = "{} installs view {}, but must first end {}, since it holds the GBCASTs or later messages {}"
+        require("Gbcast!InstallNext", not left, sentence, self.who, view.id, self.where, left)
+        super().check_install(view)
 
     def begin_epoch(self, epoch: int) -> None:
         super().begin_epoch(epoch)
-        self.reached, self.awaited = set(), set()
-        for marks in (self.closes, self.settles):
-            for then in [then for then in marks if then < self.now]:
-                del marks[then]
-
-    # -- After each input -----------------------------------------------------------------------
+        self.reached, self.awaited, self.turn = set(), set(), None
+        for name, marks in (("closes", self.closes), ("settles", self.settles)):
+            # A repeated packet may have left a mark of an earlier view, which the module keeps until the next view.
+            kept = [[q, k, e] for q, k, e in self.after[name] if (k, e) < self.now and (k == self.current or not epoch)]
+            require(self.action, not kept, "{} begins {}, but keeps {} in `{}`", self.who, self.where, kept, name)
+            lost = [q for q in marks[self.now] if [str(q), *self.now] not in self.after[name]]
+            sentence = "{} begins {}, but drops from `{}` what {} have already said about it"
+            require(self.action, not lost, sentence, self.who, self.where, name, lost)
 
     def check_variables(self) -> None:
+        require("Gbcast!End", self.turn is None, "{} ends {}, but has no effect BeginEpoch", self.who, self.where)
         super().check_variables()
-        self.require_equal("awaited", self.machine.awaited, self.awaited)
-        for name, marks in (("closes", self.closes), ("settles", self.settles)):
-            expected = {(q, *then) for then, each in marks.items() for q in each}
-            self.require_equal(name, getattr(self.machine, name), expected)
 
-    def check_nothing_is_due(self) -> None:
-        super().check_nothing_is_due()
-        self.require(not self.may_close(), "a member joins in closing an epoch as soon as it may")
-        self.require(not self.may_settle(), "a member settles as soon as all have answered")
+    def check_nothing_is_due_in_the_view(self) -> None:
+        super().check_nothing_is_due_in_the_view()
+        who, where, closers = self.who, self.where, self.closes[self.now]
+        is_due = closers and not self.is_closing and not self.is_kept_open
+        require(
+            "Gbcast!ToClose", not is_due, "{} does not join in closing {}, which {} have closed", who, where, closers
+        )
+        is_due = self.is_closing and who in self.unsettled() and not self.unanswered()
+        require("Gbcast!Settle", not is_due, "{} does not settle {}, although all have answered", who, where)
+        require("Gbcast!End", self.unsettled(), "{} does not end {}, although all have settled", who, where)

@@ -15,19 +15,22 @@ SYSTEM_RULES: Final = {
     "Accuracy": "a site is excluded only if it has crashed, was suspected, or was partitioned",
     "Admission": "a new member has shown the credentials of the group, has created it, or was added",
     "Backpressure": "a site says when too many of its multicasts are unacknowledged",
+    "AgeOrder": "who stays keeps the rank among those who stay; who comes is younger, and comes but once",
     "Batching": "small ABCASTs wait for the one in flight, to be sent together",
     "CallOrder": "the calls of a process take effect in the order in which it made them",
     "Fairness": "the GBCASTs of others do not starve a multicast",
     "Kill": "a kill stops the members of its group, and nobody else",
     "LastWords": "a multicast that waits only for its batch is sent even if its sender stops",
+    "LeaveIsClean": "who leaves has multicast all that was asked of it before",
     "Lookup": "a process that looks up a group, or has cached it, is shown what it has been told",
     "Monitors": "a monitor reports each change once, in order, and behind the messages before it",
     "Refusal": "a call is refused only for a true reason, and an invalid call always",
     "Replies": "a reply arrives once, after the failures that its sender knew of",
     "SameMembership": "all who deliver a message to a group have the view of it in which it was sent",
+    "Silence": "who has crashed or left does nothing more",
     "Votes": "a view has the stored votes of a majority, and each was cast within its site's restrictions",
 }
-"""The rules of these oracles, besides the guarantees of VSProperties and ``oracle.OWN_RULES``."""
+"""The rules of these oracles, besides the guarantees of VSProperties and ``multicast.guarantees.OWN_RULES``."""
 
 NO_VIEW: Final = View(id=0, members=())
 
