@@ -87,7 +87,7 @@ def documented() -> list[tuple[str, ...]]:
 
 
 def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path: Path) -> None:
-    """They run in a folder that `vsync examples` has written."""
+    """They run in a folder that `vsync examples` has written, beside a sample run."""
     (tmp_path / "logs").mkdir()
     shutil.copy(ROOT / "traces/good/service/virtual_synchrony.jsonl", tmp_path / "logs/alpha.jsonl")
     shutil.copy(ROOT / "traces/scenarios/flush/join_during_a_flush.story", tmp_path / "my.story")
@@ -96,7 +96,7 @@ def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path
     subprocess.run([sys.executable, "app.py"], cwd=tmp_path, check=True, capture_output=True)
     commands = documented()
     assert len(commands) > 10
-    run_installed(installed, tmp_path, ("examples", "."), *commands)
+    run_installed(installed, tmp_path, ("examples", "."), ("scenario", "handover", "-o", "run.jsonl"), *commands)
 
 
 def test_nothing_needs_the_checkout(installed: Path, tmp_path: Path) -> None:
