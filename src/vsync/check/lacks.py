@@ -106,6 +106,11 @@ class Lacks:
         for spans in groups:
             self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, lacks_more, numbered=numbered))
 
+    def inherit(self, whole: Lacks) -> None:
+        """Adds what is known of the whole trace, of which this is a part. The part may lack the views that show it."""
+        for process, lack in whole.by_process.items():
+            self._add(lack, [process])
+
     def of(self, process: str) -> Lack:
         """Returns why the log of a process may lack events."""
         own = self.by_process.get(process, Lack.NOTHING)

@@ -298,6 +298,22 @@ def test_any_delivery_that_no_missing_log_explains_shows_a_late_start(header, ev
     assert check_file("t.jsonl", allow=["missing-logs", "gaps"]).holds
 
 
+@pytest.mark.parametrize("header", [{}, {"incomplete": ["q"]}])
+@pytest.mark.parametrize(("sender", "holds"), [("p", True), ("stranger", False)])
+def test_a_missing_log_explains_a_delivery_although_only_views_after_a_gap_name_its_process(header, sender, holds):
+    """The log of q begins late, that of p is missing, and a client gets a reply. No view is left before the gaps."""
+    lines = [
+        {"format": "vsync-trace", "version": 1, **header},
+        {"event": "install", "process": "q", "group": "g", "view": {"id": 5, "members": [*"pq"]}},
+        {"event": "deliver", "process": "q", "group": "g", "message": "a", "sender": "q"},
+        {"event": "multicast", "process": "client", "message": "request", "to": ["p"]},
+        {"event": "deliver", "process": "client", "message": "reply", "sender": sender},
+    ]
+    Path("t.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    result = check_file("t.jsonl", allow=["missing-logs", "gaps"])
+    assert (result.holds, [each.guarantee for each in result.violations]) == (holds, ["DeliveryIntegrity"][holds:])
+
+
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
