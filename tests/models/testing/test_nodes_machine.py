@@ -250,6 +250,29 @@ def test_a_string_or_number_from_a_bundle_is_that_of_the_run_at_hand(new_job, ar
         exec("\n".join(program), globals() | {"Jobs": machine})
 
 
+class Connection:
+    """It must not be copied, since the end of a copy would close it."""
+
+    closed = 0
+
+    def __deepcopy__(self, memo):
+        return self
+
+    def __del__(self) -> None:
+        Connection.closed += 1
+
+    def __repr__(self) -> str:
+        return "Connection()"
+
+
+def test_an_object_that_forbids_copies_gets_none() -> None:
+    connection, closed = Connection(), Connection.closed
+    with pytest.raises(AssertionError, match="planted") as caught:
+        cancelling(str, lambda jobs: st.tuples(jobs, st.just(connection)), lambda order: order[0]).search(RUNS)
+    assert program_of(caught.value)[-1] == "    state.cancel(order=(jobs_0, Connection()))"
+    assert Connection.closed == closed
+
+
 def test_shrinking_makes_only_runs_that_hypothesis_could_have_made() -> None:
     """Without `prepare`, or without the `add` of the key that it draws, `pick` would fail too."""
 
