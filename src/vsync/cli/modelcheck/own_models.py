@@ -188,7 +188,7 @@ def _check(
                 fingerprint=fingerprint,
             )
         if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
-            failed = [ModelResult(model=model, tlc=tlc, reasons=())]
+            failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
             terminal.show(*model_report.messages(failed))
             if tlc.counterexample:  # the run that leads to the error
                 counterexamples.report(failed, arguments, terminal)

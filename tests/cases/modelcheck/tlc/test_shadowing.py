@@ -55,6 +55,13 @@ def test_the_report_names_the_variable_and_the_module(vsync, tmp_path):
     assert "The variable v has the name of a definition in the module Inner" in warning
 
 
+@pytest.mark.java
+def test_the_warning_also_comes_if_tlc_cannot_evaluate_what_it_has_misread(vsync, tmp_path):
+    """TLC's own message, about applying a number to an argument, makes no sense without it."""
+    assert vsync("models", write(tmp_path, "a function"), "--cores", "1") == 2
+    assert "The variable v has the name of a definition" in " ".join(vsync.out.split())
+
+
 @reading_once()
 def test_no_bundled_model_has_a_pair_that_matters():
     """In the only pair, both are always false: no step sets the variable, and the definition compares {} with {}."""
