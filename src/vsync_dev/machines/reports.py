@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
+from vsync.actions import SENDING
 from vsync.modelcheck.validation.methods import methods_of
 from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.step_rules import WrongStep
@@ -49,7 +50,10 @@ def _details(error: Exception) -> Iterator[str]:
             yield f"Python: {'/'.join(Path(frame.filename).parts[-2:])}:{frame.lineno}: {frame.line}"
         return
     if isinstance(error, WrongStep):
-        yield from (f"Python: {method}" for method in methods_of(error.source))
+        # An action is registered under its whole module: SiteViewsAgreement!Propose is SiteViews!Propose.
+        whole = max((module for module in SENDING if error.source.startswith(module)), key=len, default="")
+        methods = methods_of(error.source) or methods_of(f"{whole}!{error.source.partition('!')[2]}")
+        yield from (f"Python: {method}" for method in methods)
     yield from (f"  {fact}" for fact in error.facts[:FACTS_SHOWN])
     if len(error.facts) > FACTS_SHOWN:
         yield f"  and {len(error.facts) - FACTS_SHOWN} more"
