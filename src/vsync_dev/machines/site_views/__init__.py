@@ -1,1 +1,7 @@
-"""The state machine of SiteViews, with its guarantees and its step rules."""
+"""The state machine of the agreement on site views, with witnesses and evictions.
+
+``machine`` has the faults and the calls, and ``cluster`` the sites on which they act, with their network and drivers.
+``guarantees`` and ``step_rules`` check a run. ``definitions`` has what those two share.
+
+Spec: SiteViews, SiteViewsNodes.
+"""

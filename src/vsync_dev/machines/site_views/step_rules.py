@@ -1,366 +1,505 @@
-"""What one site must do for each input in the agreement on views: the actions of SiteViews, without any shortcut.
+"""The step rules of SiteViews: what one site may do, and what it must have done at the end of each input.
 
-The model shares no code with the protocol. It remembers every view and every response, where a site keeps summaries.
-It leaves open which earlier views a packet includes, since `decided_views` has a rule for that.
-
-Spec: SiteViews, SiteViewsNodes, Lease!MayExclude.
+A `Voter` follows the variables of one site. It reads the site's inputs, and notes which packets the specification makes
+*due* for them. Those may go out in any order, and be repeated. It does not predict what the site does as a coordinator:
+it sees that in the effects, and checks the guard of the action. At the end no such action may be left enabled.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
-from typing import Any
+from collections import deque
+from collections.abc import Collection, Iterable, Sequence
 
-from vsync.effects import Cease, InstallSiteView
-from vsync.messages import (
-    Accepted,
-    Change,
-    Commitment,
-    Dismissal,
-    Interrogation,
-    JoinRequest,
-    Proposal,
-    Refusal,
-    Report,
-    Response,
-    SiteMessage,
-    ViewProposal,
-    ViewsMessage,
-)
+from vsync.actions import as_json
+from vsync.effects import Cease, InstallSiteView, SendToSite, SiteViewsEffect
+from vsync.messages import Change, Dismissal, JoinRequest, Proposal, SiteMessage, ViewProposal, ViewsMessage
+from vsync.protocols.site_views import SiteViewsMachine, WitnessMachine
 from vsync.types import Address, NodeList, SiteView
+from vsync_dev.machines.site_views.definitions import (
+    Packet,
+    Short,
+    is_majority,
+    owner,
+    replaces,
+    version,
+    voters,
+    was_added,
+)
+from vsync_dev.machines.step_rules import WrongStep, require, require_equal
 
-Outcome = tuple[Address, SiteMessage] | InstallSiteView | Cease
-"""An effect. A packet is a pair of its receiver and its message, which has only the last of its views."""
+Machine = SiteViewsMachine | WitnessMachine
+
+HANDLERS = {
+    "Report": "SiteViewsChanges!ReceiveReport",
+    "Interrogation": "SiteViewsAgreement!Respond",
+    "Response": "SiteViewsAgreement!ReceiveResponse",
+    "ViewProposal": "SiteViewsAgreement!Acknowledge",
+    "Accepted": "SiteViewsAgreement!ReceiveAcknowledgement",
+    "Refusal": "SiteViewsAgreement!ReceiveRefusal",
+}
 
 
-def voters(sites: Iterable[Address], nodes: NodeList | None) -> set[Address]:
-    """The sites whose nodes vote. Without a list, all do."""
-    return {s for s in sites if nodes is None or any(n.number == s.site and n.role == "voter" for n in nodes.nodes)}
-
-
-def is_majority(part: Iterable[Address], view: SiteView) -> bool:
-    voting = voters(view.sites, view.nodes)
-    return 2 * len(voting.intersection(part)) > len(voting)
-
-
-def owner(view: SiteView, ballot: int) -> Address:
-    return view.sites[(ballot - 1) % len(view.sites)]
-
-
-def replaces(new: Address, old: Address) -> bool:
-    """Whether one site is a later incarnation of the other."""
-    return new.site == old.site and new.incarnation > old.incarnation
-
-
-class Voter:
-    """A site, or its witness after a crash. Each input appends what must follow to ``outcomes``."""
+class Variables:
+    """The variables of one site, and the guards of its actions as a coordinator."""
 
     def __init__(self, who: Address, view: SiteView | None) -> None:
         self.who = who
-        self.outcomes: list[Outcome] = []
-        self.known = [view] if view else []
-        self.forgotten: list[SiteView] = []
-        self.contacts: tuple[Address, ...] = ()
-        self.has_ceased = False
-        self.wanted: list[Change] = []
+        self.known = [view] if view else []  # none is forgotten here
+        self.wanted: set[Change] = set()
         self.promised = 1
         self.accepted: Proposal | None = None
-        self.replies: dict[Address, Proposal | None] = {}  # in the present phase, with what each has accepted before
-        self.dismissed: dict[int, Address] = {}
+        self.replies: dict[Address, Proposal | None] = {}  # with what each has reported as accepted
+        # What the driver has said.
         self.witnesses: set[Address] = set()
         self.evicted: set[Address] = set()
         self.excludable: set[Address] | None = None
         self.spared: set[Address] = set()
         self.voters_min = 0
-        self.postponed: list[tuple[Address, ViewsMessage]] = []
-
-    # -- Definitions ----------------------------------------------------------------------------
 
     @property
     def view(self) -> SiteView:
         return self.known[-1]
 
-    def whom(self, kind: str) -> list[Address]:
-        return [c.who for c in self.wanted if c.change == kind]
+    def whom(self, kind: str) -> set[Address]:
+        return {c.who for c in self.wanted if c.change == kind}
 
-    def gone(self, sites: Iterable[Address]) -> set[Address]:
-        """Those of the sites that are suspected, or whose node has restarted."""
-        failed, joining = self.whom("fail"), self.whom("join")
-        return {s for s in sites if s in failed or any(replaces(new, s) for new in joining)}
+    def gone(self) -> set[Address]:
+        """The sites and joiners that are suspected, or whose node has restarted."""
+        joining = self.whom("join")
+        return self.whom("fail") | {s for new in joining for s in (*self.view.sites, *joining) if replaces(new, s)}
 
     def coordinator(self) -> Address | None:
-        gone = self.gone(self.view.sites)
+        gone = self.gone()
         return next((s for s in self.view.sites if s not in gone), None)
 
-    def is_open(self, c: Change, views: list[SiteView]) -> bool:
-        """Whether a change can still be made after these views."""
-        view, who = self.view, c.who
-        is_new = all(who not in each.members for each in views)
-        match c.change:
-            case "fail":
-                return who in view.sites
-            case "join":
-                return not any(s == who or replaces(s, who) for each in views for s in each.sites)
-            case "start":
-                return who.at in view.sites and is_new
-            case "stop":
-                return who.at in view.sites and (is_new or who in view.members)
-            case "relist":
-                follows = c.nodes is not None and c.nodes.version == (view.nodes.version if view.nodes else 0) + 1
-                return follows and bool(voters(view.sites, c.nodes))
+    def is_open(self, c: Change) -> bool:
+        if c.change == "fail":
+            return c.who in self.view.sites
+        if c.change == "join":
+            return not was_added(c.who, self.known)
+        if c.nodes:
+            return c.nodes.version == version(self.view) + 1 and bool(voters(self.view.sites, c.nodes))
+        is_new = all(c.who not in view.members for view in self.known)
+        return c.who.at in self.view.sites and (is_new or (c.change == "stop" and c.who in self.view.members))
 
-    def successor(self) -> SiteView:
-        view, candidates = self.view, [*self.view.sites, *self.whom("join")]
-        gone = self.gone(candidates)
-        sites = tuple(s for s in candidates if s not in gone)
-        members = [x for x in view.members if x.at not in gone and x not in self.whom("stop")]
-        if members or not view.members:
-            members += [x for x in self.whom("start") if x.at not in gone]
-        lists = [c.nodes for c in self.wanted if c.nodes and voters(sites, c.nodes)]
-        group = view.group + (tuple(members) != view.members)
-        return SiteView(id=view.id + 1, sites=sites, group=group, members=(*members,), nodes=[*lists, view.nodes][0])
+    def successors(self) -> tuple[set[Address], set[Address], list[NodeList | None]]:
+        """The sites and the members of the view with the wanted changes, and the lists of nodes that it may have."""
+        sites = {*self.view.sites, *self.whom("join")} - self.gone()
+        members = {x for x in self.view.members if x.at in sites} - self.whom("stop")
+        if members or not self.view.members:
+            members |= {x for x in self.whom("start") if x.at in sites}
+        lists: list[NodeList | None] = [c.nodes for c in self.wanted if c.nodes and voters(sites, c.nodes)]
+        return sites, members, lists or [self.view.nodes]
+
+    def found(self) -> Proposal | None:
+        return max(filter(None, self.replies.values()), key=lambda each: each.ballot, default=None)
 
     def bound(self) -> Proposal | None:
-        """The latest proposal among the responses, unless its owner has replied, too, and had chosen freely."""
-        found = max(filter(None, self.replies.values()), key=lambda each: each.ballot, default=None)
+        found = self.found()
         return None if found and found.free and owner(self.view, found.ballot) in self.replies else found
 
     def own_proposal(self) -> Proposal | None:
-        leads = owner(self.view, self.promised) == self.who
-        return self.accepted if leads and self.accepted and self.accepted.ballot == self.promised else None
+        return self.accepted if self.replies and self.accepted and self.accepted.ballot == self.promised else None
 
-    def left_out(self, view: SiteView) -> set[Address]:
-        return set(self.view.sites) - set(view.sites)
+    def left_out(self, sites: Iterable[Address]) -> set[Address]:
+        return set(self.view.sites).difference(sites)
 
-    def voted_out_by(self, message: ViewsMessage) -> set[Address]:
-        if isinstance(message, ViewProposal) and message.views[-1] == self.view:
-            return self.left_out(message.proposal.view) if message.proposal.ballot >= self.promised else set()
-        return set()
+    def may_hold_lease(self, sites: set[Address]) -> bool:
+        return self.excludable is not None and not sites <= self.excludable
 
-    def has_no_lease(self, sites: set[Address]) -> bool:
-        return self.excludable is None or not sites - self.excludable
+    def may_take_over(self) -> bool:
+        return owner(self.view, self.promised) in self.gone() and self.coordinator() == self.who
 
-    def unwanted(self) -> set[Address]:
-        """The sites that get no further lease."""
-        bound = self.bound()
-        waiting = [self.voted_out_by(message) for _, message in self.postponed]
-        return self.gone(self.view.sites).union(*waiting, self.left_out(bound.view) if bound else ())
+    def may_reconsider(self) -> bool:
+        own = self.own_proposal()
+        if not (own and own.free):
+            return False
+        out, suspects = self.left_out(own.view.sites), self.gone().intersection(self.view.sites)
+        return bool(out - suspects or (out & self.witnesses and suspects - out))
 
-    def may_resume(self) -> bool:
-        senders = [q for q, _ in self.postponed]
-        return any(self.has_no_lease(self.voted_out_by(self.postponed[senders.index(q)][1])) for q in senders)
+    def may_overrule(self) -> bool:
+        is_short = self.evicted and self.replies and not is_majority(self.replies, self.view)
+        return bool(is_short) and self.left_out(self.replies) <= self.evicted & self.gone()
+
+    def why_not_propose(self) -> str:
+        """The guard of Propose that is false; nothing if all hold."""
+        if owner(self.view, self.promised) != self.who or self.own_proposal():
+            return "it has promised another's ballot, or has proposed under its own already"
+        if not (self.wanted if self.promised == 1 else is_majority(self.replies, self.view)):
+            return "it wants no change" if self.promised == 1 else "no majority has responded to that ballot"
+        if bound := self.bound():
+            if bound.free and owner(self.view, bound.ballot) not in self.gone():
+                return "it trusts the owner of the free proposal that it has found, and must await its response"
+            sites = set(bound.view.sites)
+        else:
+            sites, _, lists = self.successors()
+            if not is_majority(sites | self.witnesses | self.evicted, self.view) or not voters(sites, lists[0]):
+                return "the changes that it wants keep no majority of the voters"
+            if self.left_out(sites) & self.spared:
+                return "the driver spares a site that it leaves out"
+        return "a site that it leaves out may hold a lease" if self.may_hold_lease(self.left_out(sites)) else ""
+
+    def why_not_commit(self) -> str:
+        """The guard of Commit that is false; nothing if all hold."""
+        own = self.own_proposal()
+        if not own or not is_majority(self.replies, self.view):
+            return "no majority has accepted a proposal under its ballot"
+        if own.free and self.left_out(own.view.sites) - self.gone():
+            return "that view leaves out a site that it trusts again"
+        is_short = own.view.nodes != self.view.nodes and len(voters(self.replies, self.view.nodes)) < self.voters_min
+        return "fewer than voters_min voters have accepted the new list of nodes" if is_short else ""
+
+
+class Voter(Variables):
+    """A site, or its witness after a crash. The inputs have the names of those of ``SiteViewsMachine``."""
+
+    def __init__(self, who: Address, view: SiteView | None) -> None:
+        super().__init__(who, view)
+        self.contacts: tuple[Address, ...] = ()
+        self.may_give_up = self.has_ceased = False
+        self.keeps_from = 0  # it must keep the views from this one on
+        self.oldest = 0  # the first view that it does keep
+        self.dismissed: set[Address] = set()
+        self.postponed: list[tuple[Address, ViewsMessage]] = []  # they wait for a lease
+        self.resumed: deque[tuple[Address, ViewsMessage]] = deque()  # the site tries them again during this input
+        self.due: dict[tuple[Address, Packet], str] = {}  # in this input, each with its source
+        self.allowed: set[tuple[Address, Packet]] = set()  # all that were ever due
+        self.action = "SiteViewsDefinitions!SiteViewsInit"  # the last that has changed a variable, for reports
+
+    def owe(self, source: str, to: Iterable[Address], packet: Packet) -> None:
+        due = dict.fromkeys([(site, packet) for site in to if site != self.who], source)
+        self.due |= due
+        self.allowed.update(due)
 
     # -- Inputs ---------------------------------------------------------------------------------
 
     def update_suspicions(self, suspected: Collection[Address], trusted: Collection[Address]) -> None:
-        if withdrawn := [c for c in self.wanted if c.change == "fail" and c.who in trusted]:
-            self.wanted = [c for c in self.wanted if c not in withdrawn]
-            self._report()
-        self.ask(*(Change(change="fail", who=s) for s in suspected))
+        new = {Change(change="fail", who=site) for site in suspected}
+        self.want({c for c in self.wanted if c.change != "fail" or c.who not in trusted} | new)
 
-    def ask(self, *changes: Change) -> None:
-        views = self.forgotten + self.known
-        if new := [c for c in changes if self.known and c not in self.wanted and self.is_open(c, views)]:
-            self.wanted += new
-            self._report()
-        self._coordinate()
+    def ask(self, c: Change) -> None:
+        if self.known and self.is_open(c):
+            self.want(self.wanted | {c})
+
+    def want(self, wanted: set[Change]) -> None:
+        if wanted != self.wanted:
+            self.wanted, self.action = wanted, "SiteViewsChanges!Want"
+            self.report()
+
+    def report(self) -> None:
+        self.due = {(to, packet): source for (to, packet), source in self.due.items() if packet.kind != "Report"}
+        if self.wanted and (to := self.coordinator()):
+            self.owe("SiteViewsChanges!Reported", [to], Packet("Report", self.view.id, wanted=frozenset(self.wanted)))
 
     def join(self, contacts: tuple[Address, ...]) -> None:
         self.contacts = contacts
-        self.outcomes += [(contact, JoinRequest()) for contact in contacts]
 
     def timer_fired(self, timer: str) -> None:
-        if timer == "join" and not self.known:
-            self.join(self.contacts)
+        """Nothing is due at once: the guarantees notice a joiner that stops asking."""
 
     def heard(self, q: Address) -> None:
-        is_outsider = self.known and q not in self.view.sites and q not in self.whom("join")
-        if is_outsider and self.dismissed.get(q.site) != q:
-            self.dismissed[q.site] = q
-            past = any(s == q or replaces(s, q) for view in self.forgotten for s in view.sites)
-            self._send([q], Dismissal, past=past)
+        if self.known and q not in {*self.view.sites, *self.whom("join"), *self.dismissed}:
+            self.dismissed.add(q)
+            self.owe("SiteViewsHistory!Dismiss", [q], Packet("Commitment", self.view.id))
 
     def count_on(self, witnesses: Collection[Address], evicted: Collection[Address]) -> None:
         self.witnesses, self.evicted = set(witnesses), set(evicted)
-        self._coordinate()
 
     def restrict(self, excludable: Collection[Address], spared: Collection[Address]) -> None:
         self.excludable, self.spared = set(excludable), set(spared)
-        postponed, self.postponed = self.postponed, []
-        for q, message in postponed:
-            if not self.has_ceased:
-                self.message_received(q, message)
-        self._coordinate()
+        self.resume()
 
     def require_voters(self, voters_min: int) -> None:
         self.voters_min = voters_min
-        self._coordinate()
 
     def summon(self) -> None:
-        silent = sorted(s for s in self.witnesses if self.replies and s in self.view.sites and s not in self.replies)
-        if silent and (proposal := self.own_proposal()):
-            self._send(silent, ViewProposal, proposal=proposal)
-        else:
-            self._send(silent, Interrogation, ballot=self.promised)
+        if self.replies:
+            self.owe("SiteViewsWitnesses!Summon", self.witnesses & self.left_out(self.replies), self.request())
 
     def view_installed(self, k: int) -> None:
-        self.forgotten += [view for view in self.known if view.id < k - 1]
-        self.known = [view for view in self.known if view.id >= k - 1]
+        self.keeps_from = k - 1
 
     def message_received(self, q: Address, message: SiteMessage) -> None:
         if isinstance(message, JoinRequest):
             self.ask(Change(change="join", who=q))
-        elif isinstance(message, Dismissal) and self._is_foreign(message.views[-1]):
+        elif isinstance(message, Dismissal) and self.is_of_another_system(message.views[-1]):
             pass
         elif q in dict(self.postponed):
             self.postponed.append((q, message))
         else:
-            self._learn(q, message)
-            if self.known and self.has_no_lease(self.voted_out_by(message)):
-                self._answer(q, message)
-            elif self.known:
+            self.learn(q, message)
+            if self.known and self.may_hold_lease(self.voted_out_by(message)):
                 self.postponed.append((q, message))
-            self._coordinate()
+            elif self.known:
+                self.handle(q, Packet.of(message))
 
-    def summoned(self, q: Address, message: Interrogation | ViewProposal) -> None:
-        """Vote as a witness, which leads no ballot any more."""
+    def summoned(self, q: Address, message: ViewsMessage) -> None:
+        self.wanted, self.replies, self.postponed = set(), {}, []
         if not self.known or self.view.id < message.views[-1].id:
             self.known, self.promised, self.accepted = [*message.views], 1, None
-        if message.views[-1] != self.view:
-            self._send([q], Commitment)
-        else:
-            self._vote(q, message, is_running=False)
+        self.handle(q, Packet.of(message))
+        self.action = "SiteViewsWitnesses!Testify"
+        self.due = dict.fromkeys(self.due, self.action)
 
-    # -- Views ----------------------------------------------------------------------------------
+    # -- Packets that arrive --------------------------------------------------------------------
 
-    def _is_foreign(self, view: SiteView) -> bool:
+    def is_of_another_system(self, view: SiteView) -> bool:
         if not self.known or view.id <= self.view.id:
             return False
         pairs = [(mine, other) for mine in self.view.sites for other in view.sites if mine.site == other.site]
         return not pairs or any(replaces(mine, other) for mine, other in pairs)
 
-    def _is_out(self, q: Address, message: ViewsMessage) -> bool:
-        """Whether the message shows that the site is excluded, or will never be added."""
+    def voted_out_by(self, message: ViewsMessage) -> set[Address]:
+        if isinstance(message, ViewProposal) and message.views[-1].id == self.view.id:
+            return self.left_out(message.proposal.view.sites) if message.proposal.ballot >= self.promised else set()
+        return set()
+
+    def may_resume(self) -> bool:
+        firsts = dict(reversed(self.postponed)).values()
+        return bool(self.known) and any(not self.may_hold_lease(self.voted_out_by(message)) for message in firsts)
+
+    def resume(self) -> None:
+        self.resumed, self.postponed = deque([*self.postponed, *self.resumed]), []
+
+    def learn(self, q: Address, message: ViewsMessage) -> None:
+        """Spec: SiteViews!Install, Cease."""
         last = message.views[-1]
-        if self.known:
-            return self.who not in last.sites and last.id > self.view.id
-        if isinstance(message, Dismissal):
-            has_no_contact = not set(self.contacts) & set(last.sites)
-            if message.past or (has_no_contact and any(replaces(q, contact) for contact in self.contacts)):
-                return True
-        return self.who not in last.sites and any(self.who in view.sites for view in message.views)
-
-    def _learn(self, q: Address, message: ViewsMessage) -> None:
-        if self._is_out(q, message):
-            self.has_ceased, self.known, self.contacts = True, [], message.views[-1].sites
-            self.outcomes.append(Cease())
+        if self.known and last.id <= self.view.id:
             return
-        if not self.known and self.who in message.views[-1].sites:
-            self.known = [view for view in message.views if self.who not in view.sites]
-        for view in message.views:
-            if self.known and view.id == self.view.id + 1:
-                self._install(q, view)
+        if self.who in last.sites:
+            self.known = self.known or [view for view in message.views if self.who not in view.sites]
+            for view in message.views[self.view.id + 1 - message.views[0].id :]:
+                self.install(q, view)
+            return
+        is_out = bool(self.known) or any(self.who in view.sites for view in message.views)
+        if isinstance(message, Dismissal) and not is_out:
+            self.may_give_up = not set(self.contacts) <= set(last.sites)
+            is_unheard = set(self.contacts).isdisjoint(last.sites) and any(replaces(q, c) for c in self.contacts)
+            is_out = message.past or is_unheard
+        if is_out:
+            self.cease(last)
 
-    def _install(self, q: Address, view: SiteView) -> None:
-        previous = self.view
+    def cease(self, shown: SiteView) -> None:
+        self.has_ceased, self.known, self.contacts = True, [], shown.sites
+        self.resumed.clear()
+
+    def install(self, q: Address, view: SiteView) -> None:
+        told = self.left_out(view.sites).union(() if q in view.sites else view.sites)
         self.known.append(view)
-        self.wanted = [c for c in self.wanted if self.is_open(c, self.known)]
+        self.action = "SiteViewsHistory!Install"
+        self.wanted = {c for c in self.wanted if self.is_open(c)}
         self.promised, self.accepted, self.replies = 1, None, {}
-        self.dismissed, self.witnesses, self.evicted = {}, set(), set()
+        self.dismissed, self.witnesses, self.evicted = set(), set(), set()
         self.excludable = None if self.excludable is None else set()
-        self.outcomes.append(InstallSiteView(view=view, previous=previous))
-        if q != self.who:  # it may crash before these have the view, and no later view would tell them
-            excluded = [s for s in previous.sites if s not in view.sites]
-            self._send([s for s in (*excluded, *(() if q in view.sites else view.sites)) if s != q], Commitment)
-        self._report()
+        if q != self.who:
+            self.owe("SiteViewsHistory!PassedOn", told - {q}, Packet("Commitment", view.id))
+        self.report()
 
-    # -- Ballots --------------------------------------------------------------------------------
+    def handle(self, q: Address, packet: Packet) -> None:
+        """Spec: SiteViews!Handle."""
+        kind, view, ballot = packet.kind, self.view.id, packet.ballot
+        is_request = kind in ("Interrogation", "ViewProposal")
+        self.action = HANDLERS.get(kind, self.action)
+        if packet.view < view:
+            if is_request or kind == "Report":
+                self.owe("SiteViewsHistory!Inform", [q], Packet("Commitment", view))
+        elif kind == "Report":
+            self.wanted |= {c for c in packet.wanted if c.change != "fail"}
+        elif is_request and ballot < self.promised:
+            self.owe("SiteViewsAgreement!Refuse", [q], Packet("Refusal", view, self.promised))
+        elif kind == "Interrogation":
+            self.follow(ballot)
+            self.owe(self.action, [q], Packet("Response", view, ballot, self.accepted))
+        elif kind == "ViewProposal":
+            self.follow(ballot)
+            self.accepted = packet.proposal
+            self.owe(self.action, [q], Packet("Accepted", view, ballot))
+        elif kind == "Refusal" and ballot > self.promised:
+            self.follow(ballot)
+        elif ballot == self.promised and kind == ("Accepted" if self.own_proposal() else "Response"):
+            self.replies[q] = packet.proposal
 
-    def _answer(self, q: Address, message: ViewsMessage) -> None:
-        is_current = message.views[-1] == self.view
-        match message:
-            case Report() | Interrogation() | ViewProposal() if not is_current:
-                self._send([q], Commitment)
-            case Report(wanted=wanted):
-                self.wanted += [c for c in wanted if c.change != "fail" and c not in self.wanted]
-            case Interrogation() | ViewProposal():
-                self._vote(q, message, is_running=True)
-            case Response(ballot=ballot) if is_current and ballot == self.promised and not self.own_proposal():
-                self.replies[q] = message.proposal
-            case Accepted(ballot=ballot) if is_current and ballot == self.promised:
-                self.replies[q] = None
-            case Refusal(ballot=ballot) if is_current and ballot > self.promised:
-                self._promise(ballot, is_running=True)
-            case _:
-                pass
-
-    def _vote(self, q: Address, message: Interrogation | ViewProposal, *, is_running: bool) -> None:
-        ballot = message.ballot if isinstance(message, Interrogation) else message.proposal.ballot
-        if ballot < self.promised:
-            self._send([q], Refusal, ballot=self.promised)
-            return
-        self._promise(ballot, is_running=is_running)
-        if isinstance(message, Interrogation):
-            self._send([q], Response, ballot=ballot, proposal=self.accepted)
-        else:
-            self.accepted = message.proposal
-            self._send([q], Accepted, ballot=ballot)
-
-    def _promise(self, ballot: int, *, is_running: bool) -> None:
-        if is_running and owner(self.view, self.promised) == self.who and 1 < self.promised < ballot:
-            self._send(self.view.sites, Refusal, ballot=ballot)
+    def follow(self, ballot: int) -> None:
+        if self.replies and self.promised > 1:
+            self.owe("SiteViewsAgreement!GivenUp", self.view.sites, Packet("Refusal", self.view.id, ballot))
         self.promised, self.replies = ballot, {}
 
-    def _coordinate(self) -> None:
-        while self.known and self._lead():
-            pass
+    # -- Effects --------------------------------------------------------------------------------
 
-    def _lead(self) -> bool:
-        """Take an action of a coordinator, if one is enabled."""
-        view, suspects, own = self.view, self.gone(self.view.sites), self.own_proposal()
-        leader, is_enough = owner(view, self.promised), bool(self.replies) and is_majority(self.replies, view)
-        out = self.left_out(own.view) if own else set()
-        is_overtaken = own and own.free and out - suspects
-        is_outdated = own and own.free and out & self.witnesses and suspects - out
-        if own and is_enough and not is_overtaken and self._may_relist(own.view):
-            self._send(dict.fromkeys(view.sites + own.view.sites), Commitment, views=(own.view,))
-            self._learn(self.who, Commitment(views=(own.view,)))
-        elif is_overtaken or is_outdated or (leader in suspects and self.coordinator() == self.who):
-            self.promised += 1
-            while owner(view, self.promised) != self.who:
-                self.promised += 1
-            self.replies = {self.who: self.accepted}
-            self._send(view.sites, Interrogation, ballot=self.promised)
-        elif leader == self.who and not own and (proposal := self._proposal(suspects, is_enough=is_enough)):
-            self.accepted, self.replies = proposal, {self.who: None}
-            self._send(view.sites, ViewProposal, proposal=proposal)
-        elif not is_enough and all(s in self.replies or s in self.evicted & suspects for s in view.sites):
-            self.replies = dict.fromkeys(view.sites) | self.replies
+    def check(self, machine: Machine, effects: Sequence[SiteViewsEffect], stopped: Collection[Address]) -> None:
+        """Check that each effect of an input is allowed, and that no packet is left due."""
+        for effect in effects:
+            while True:
+                try:
+                    self.check_effect(effect)
+                    break
+                except WrongStep:  # a step that shows in no effect may have come first
+                    if not self.resumed and self.may_resume():
+                        self.resume()
+                    if not self.take_silent_step():
+                        raise
+        if self.postponed and isinstance(machine, SiteViewsMachine) and self.may_resume() and not machine.may_resume():
+            self.resume()  # it has not waited for its driver
+        while self.take_silent_step():
+            pass
+        sent = [(e.to, Packet.of(e.payload)) for e in effects if isinstance(e, SendToSite)]  # type: ignore[arg-type]
+        for (to, packet), source in self.due.items():
+            is_sent = (to, packet) in sent or to in stopped
+            if not is_sent and packet.kind == "Commitment":  # a later view will do
+                is_sent = any(q == to and each.view >= packet.view for q, each in sent)
+            require(source, is_sent, "{} does not send {} to {}", self.who, packet, to)
+        self.due = {}
+        is_right = self.has_ceased == any(isinstance(effect, Cease) for effect in effects)
+        require("SiteViews!Cease", is_right, "{} is shown that it is out, but does not shut down", self.who)
+        self.check_site(machine) if isinstance(machine, SiteViewsMachine) else self.check_variables(machine)
+
+    def take_silent_step(self) -> bool:
+        if self.known and self.may_overrule():
+            self.replies = dict.fromkeys(self.view.sites) | self.replies
+        elif self.resumed:
+            self.message_received(*self.resumed.popleft())
         else:
             return False
         return True
 
-    def _proposal(self, suspects: set[Address], *, is_enough: bool) -> Proposal | None:
-        if not (self.wanted if self.promised == 1 else is_enough):
-            return None
-        if bound := self.bound():
-            view = bound.view
-            is_ready = not bound.free or owner(self.view, bound.ballot) in suspects
+    def check_effect(self, effect: SiteViewsEffect) -> None:
+        match effect:
+            case SendToSite(to=to, payload=message) if isinstance(message, SiteMessage):
+                if isinstance(message, Dismissal):
+                    self.check_dismissal(to, message)
+                if (to, packet := Packet.of(message)) not in self.allowed:
+                    self.check_packet(to, packet, message)
+            case InstallSiteView(view=view) if self.known and view.id > self.view.id:
+                self.commit(view)
+            case Cease() if not self.has_ceased:
+                own = self.own_proposal()
+                is_out = self.who not in own.view.sites if own else self.may_give_up and not self.known
+                require("SiteViews!Cease", is_out, "{} shuts down, although nothing shows that it is out", self.who)
+                self.commit(own.view) if own else self.cease(SiteView(id=1, sites=()))
+            case _:
+                pass
+
+    def check_dismissal(self, to: Address, message: Dismissal) -> None:
+        source = "SiteViewsHistory!Dismiss"
+        require(source, self.known and to not in self.view.sites, "{} dismisses {}, no outsider", self.who, to)
+        is_hidden = was_added(to, [view for view in self.known if view.id < self.oldest])
+        is_true = was_added(to, self.known) if message.past else not is_hidden
+        sentence = "{} dismisses {} with past={}, which must say whether it was in a forgotten view"
+        require(source, is_true, sentence, self.who, to, message.past)
+
+    def check_packet(self, to: Address, packet: Packet, message: SiteMessage) -> None:
+        """Check a packet that is not due. It must be harmless, or begin an action of a coordinator."""
+        who, kind = self.who, packet.kind
+        is_in_place = not self.has_ceased and to != who and bool(self.known) != isinstance(message, JoinRequest)
+        require("SiteViews!React", is_in_place, "{} sends {} to {}, which no action does now", who, packet, to)
+        if isinstance(message, JoinRequest):
+            return
+        if kind == "Commitment":
+            if packet.view > self.view.id:
+                self.commit(message.views[-1])
+            return
+        is_current = packet.view == self.view.id and to in self.view.sites
+        require("SiteViews!React", is_current, "{} is in {}, but sends {} to {}", who, Short(self.view), packet, to)
+        if kind == "Report":
+            is_true = packet.wanted and {c for c in packet.wanted if c.change != "fail"} <= self.wanted
+            require("SiteViewsChanges!Reported", is_true, "{} sends {}, which is not what it wants", who, packet)
+        elif kind in ("Interrogation", "ViewProposal"):
+            if not self.replies or packet != self.request():
+                self.propose(packet.proposal) if packet.proposal else self.interrogate(packet.ballot)
         else:
-            view = self.successor()
-            keeps_majority = is_majority({*view.sites, *self.witnesses, *self.evicted}, self.view)
-            is_ready = keeps_majority and bool(voters(view.sites, view.nodes)) and not self.left_out(view) & self.spared
-        is_allowed = is_ready and self.has_no_lease(self.left_out(view))
-        return Proposal(ballot=self.promised, view=view, free=bound is None) if is_allowed else None
+            is_true = kind == "Refusal" and packet.ballot == self.promised
+            due = [each for q, each in self.due if q == to] or "nothing"
+            sentence = "{} has promised ballot {} and sends {} to {}, but {} is due"
+            require("SiteViews!Handle", is_true, sentence, who, self.promised, packet, to, due)
 
-    def _may_relist(self, view: SiteView) -> bool:
-        return view.nodes == self.view.nodes or len(voters(self.replies, self.view.nodes)) >= self.voters_min
+    def request(self) -> Packet:
+        """What a coordinator asks for in its present phase."""
+        own = self.own_proposal()
+        return Packet("ViewProposal" if own else "Interrogation", self.view.id, self.promised, own)
 
-    # -- Packets --------------------------------------------------------------------------------
+    def interrogate(self, ballot: int) -> None:
+        is_enabled = self.may_take_over() or self.may_reconsider()
+        sentence = "{} suspects {} and begins ballot {}, but neither succeeds the leader {} nor has a stale proposal"
+        leader = owner(self.view, self.promised)
+        require("SiteViewsAgreement!TakeOver", is_enabled, sentence, self.who, self.gone(), ballot, leader)
+        is_next = ballot > self.promised and owner(self.view, ballot) == self.who
+        sentence = "{} begins ballot {}, instead of one of its own after ballot {}"
+        require("SiteViewsAgreement!NextBallot", is_next, sentence, self.who, ballot, self.promised)
+        self.promised, self.replies, self.action = ballot, {self.who: self.accepted}, "SiteViewsAgreement!Interrogate"
+        self.owe(self.action, self.view.sites, self.request())
 
-    def _report(self) -> None:
-        if self.wanted and (coordinator := self.coordinator()):
-            self._send([coordinator], Report, wanted=tuple(self.wanted))
+    def propose(self, proposal: Proposal) -> None:
+        source, who, view, bound = "SiteViewsAgreement!Propose", self.who, proposal.view, self.bound()
+        obstacle = self.why_not_propose()
+        require(source, not obstacle, "{} proposes {}, although {}", who, Short(proposal), obstacle)
+        sentence = "{} has found {} and proposes {}, but that must be {} under ballot {}"
+        is_right = (proposal.ballot, proposal.free) == (self.promised, not bound) and (not bound or view == bound.view)
+        choice = "the same view, bound," if bound else "free"
+        require(source, is_right, sentence, who, Short(self.found()), Short(proposal), choice, self.promised)
+        if not bound:
+            sites, members, lists = self.successors()
+            has = {"id": view.id, "sites": {*view.sites}, "members": {*view.members}, "list": view.nodes in lists}
+            due = {"id": self.view.id + 1, "sites": sites, "members": members, "list": True}
+            sentence = "{} proposes {}, which does not follow from {} and the changes {}"
+            wanted = [*map(Short, self.wanted)]
+            require_equal(source, has, due, sentence, who, Short(view), Short(self.view), wanted)
+        self.accepted, self.replies, self.action = proposal, {who: None}, source
+        self.owe(source, self.view.sites, self.request())
 
-    def _send(self, to: Iterable[Address], kind: type[ViewsMessage], **fields: Any) -> None:
-        self.outcomes += [(s, kind(**{"views": (self.view,), **fields})) for s in to if s != self.who]
+    def commit(self, view: SiteView) -> None:
+        source, who = "SiteViewsAgreement!Commit", self.who
+        if self.view.sites == (who,) and not self.accepted:  # no packet has shown the proposal
+            self.propose(Proposal(ballot=1, view=view, free=True))
+        is_own = self.accepted and self.accepted.view == view
+        obstacle = self.why_not_commit() or ("" if is_own else "it has proposed another view")
+        sentence = "{} commits {} with the votes of {}, although {}"
+        require(source, not obstacle, sentence, who, Short(view), set(self.replies), obstacle)
+        self.owe(source, self.view.sites + view.sites, Packet("Commitment", view.id))
+        self.install(who, view) if who in view.sites else self.cease(view)
+
+    # -- The end of an input --------------------------------------------------------------------
+
+    def check_site(self, site: SiteViewsMachine) -> None:
+        """Check the variables and the answers to the driver, and that no action of a coordinator is left enabled."""
+        who = self.who
+        if not self.known:
+            sentence = "{} has no view, and must name as its contacts those that it was given or shown last"
+            is_right = site.view is None and (set(site.contacts) == set(self.contacts) or not self.contacts)
+            require("MessageChecks", is_right, sentence, who)
+            return
+        if self.view.sites == (who,) and site.accepted and not self.accepted:
+            self.propose(site.accepted)
+        self.check_variables(site)
+        self.oldest = site.known[0].id
+        is_kept = self.oldest <= max(self.keeps_from, self.known[0].id)
+        require("SiteViewsHistory!Forget", is_kept, "{} forgets view {} too early", who, self.oldest - 1)
+        if self.wanted or self.replies:
+            is_due = self.may_take_over()
+            require("SiteViewsAgreement!TakeOver", not is_due, "{} is next in line, but does not take over", who)
+            sentence = "{} suspects {} by now, but keeps its proposal of {}"
+            is_due, own = self.may_reconsider(), Short(self.accepted)
+            require("SiteViewsAgreement!Reconsider", not is_due, sentence, who, self.gone(), own)
+            require("SiteViewsAgreement!Propose", self.why_not_propose(), "{} can propose a view, but does not", who)
+            require("SiteViewsAgreement!Commit", self.why_not_commit(), "{} can commit {}, but does not", who, own)
+        if self.excludable is not None:
+            self.check_leases(site)
+
+    def check_variables(self, machine: Machine) -> None:
+        has = machine.snapshot()
+        has["known"] = has["known"] and has["known"]["id"]
+        due = {"known": self.view.id, "promised": self.promised, "accepted": as_json(self.accepted)}
+        if isinstance(machine, SiteViewsMachine):
+            has["wanted"] = sorted(has["wanted"], key=str)
+            wanted = sorted([c.as_json() for c in self.wanted], key=str)
+            due |= {"wanted": wanted, "found": as_json(self.found()), "replies": as_json({*self.replies})}
+        if (has := {name: has[name] for name in due}) != due:
+            wrong = " and ".join(name for name in due if has[name] != due[name])
+            sentence = "the last step of {} leaves it with another value of `{}` than the specification gives"
+            require_equal(self.action, has, due, sentence, self.who, wrong)
+
+    def check_leases(self, site: SiteViewsMachine) -> None:
+        bound = self.bound()
+        unwanted = self.gone().intersection(self.view.sites).union(*(self.voted_out_by(m) for _, m in self.postponed))
+        unwanted |= self.left_out(bound.view.sites) if bound else set()
+        sentence = "{} must refuse a lease to just the sites that it suspects, or waits to vote out"
+        require_equal("Restrictions.unwanted", set(site.unwanted()), unwanted, sentence, self.who)
