@@ -24,8 +24,9 @@ class DrivenSites:
     """Some sites, numbered from 1, that bootstrap a system together; ``options`` are passed to ``Site``.
 
     ``told`` lists the effects for processes, until the caller clears it. ``bytes`` counts the bytes sent from one site
-    to another, and ``datagrams`` all datagrams. Nothing passes from the first to the second site of a pair in ``cut``.
-    A datagram reaches the host of its destination, whichever incarnation runs there.
+    to another, ``sent_ms`` says when the last were sent, and ``datagrams`` counts all datagrams. Nothing passes from
+    the first to the second site of a pair in ``cut``. A datagram reaches the host of its destination, whichever
+    incarnation runs there.
     """
 
     def __init__(self, number: int = 3, **options: Any) -> None:
@@ -34,6 +35,7 @@ class DrivenSites:
         self.order = count()
         self.due: list[tuple[int, int, Address, str | bytes]] = []
         self.bytes: Counter[tuple[Address, Address]] = Counter()
+        self.sent_ms: dict[tuple[Address, Address], int] = {}
         self.datagrams = 0
         self.cut: set[tuple[Address, Address]] = set()
         self.told: list[tuple[Address, ToProcess]] = []
@@ -93,6 +95,7 @@ class DrivenSites:
             match effect:
                 case SendDatagram(to=to, data=data):
                     self.bytes[who, to] += len(data)
+                    self.sent_ms[who, to] = self.now_ms
                     self.datagrams += 1
                     there = to if to in self.linked else next((s for s in self.linked if s.site == to.site), to)
                     if (who, there) not in self.cut:

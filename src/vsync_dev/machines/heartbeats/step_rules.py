@@ -1,8 +1,6 @@
-"""The rules of heartbeats: which sign of life each peer gets in a period, and which vouches a site believes.
+"""Which sign of life will do for a peer, whom the oldest site vouches for, and which vouches a site believes.
 
-They read what the site's links and its failure detector know, which have rules of their own.
-
-Spec: Heartbeats (Round, Lately, Vouched, Believes).
+A sign that is dearer than necessary breaks no rule here. The guarantee ``Cheap`` bounds their sum.
 """
 
 from __future__ import annotations
@@ -10,109 +8,122 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.messages import Vouch
-from vsync.protocols.failure_detector import FailureDetectorMachine
-from vsync.protocols.heartbeats import Heartbeats, Sign
-from vsync.protocols.link import LinkMachine, Links
+from vsync.protocols.heartbeats import FEW, TURN_PERIODS, VOUCHES_MAX, Heartbeats, Sign
+from vsync.protocols.link import LinkMachine
 from vsync.types import Address, SiteView
-from vsync_dev.machines.expecting import expect
-
-SMALL_VIEW_MAX = 8
-VOUCHES_MAX = 8
-TURN_PERIODS = 10
+from vsync_dev.driven import DrivenSites
+from vsync_dev.machines.heartbeats.guarantees import PATIENCE_MS, PERIOD_MS, detector_of, sender_of
+from vsync_dev.machines.step_rules import require
 
 
-class CheckedHeartbeats(Heartbeats):
-    """Heartbeats that check each of their decisions."""
+class StepRules:
+    """Stands between a site and its ``Heartbeats``: passes each call on, and checks the answer."""
 
-    def __init__(self, detector: FailureDetectorMachine, links: Links, situations: set[str]) -> None:
-        super().__init__(detector, links)
-        self.who, self.situations = detector.who, situations
-        self.period = 0
-        self.awaited: set[tuple[Address, int]] = set()  # each link's oldest fragment when the last period ended
-        self.stuck: set[Address] = set()  # the peers for which that was the same as a period earlier
-        self.to_probe: set[Address] = set()
+    def __init__(self, heartbeats: Heartbeats, sites: DrivenSites, who: Address, situations: set[str]) -> None:
+        self.heartbeats, self.sites, self.who, self.situations = heartbeats, sites, who, situations
+        self.view: tuple[Address, ...] = ()
+        self.sent: dict[Address, int] = {}  # how many fragments each peer had been sent when the period began
+        self.awaited: dict[Address, int] = {}  # for each peer that owed an answer then: how many it had acknowledged
+        self.stuck: set[Address] = set()  # those that had made no progress in the period before
+        self.doubted: set[Address] = set()
+        self.unasked: dict[Address, int] = {}  # for how many periods a peer has had nothing to acknowledge
+        self.silences: tuple[int, dict[str, int]] = (-1, {})  # the detector's, and when they were read
 
-    @property
-    def peers(self) -> list[Address]:
-        return [site for site in self.detector.view if site != self.who]
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.heartbeats, name)
 
-    def is_recent(self, site: Address) -> bool:
-        return self.detector.now_ms - self.detector.records[site].heard_ms <= 2 * self.detector.pace.period_ms
+    def silence_ms(self, peer: Address) -> int:
+        if self.silences[0] != self.sites.now_ms:
+            self.silences = self.sites.now_ms, detector_of(self.sites, self.who)["silence"]
+        return self.silences[1].get(str(peer), 0)
 
     def period_over(self) -> None:
-        """A peer that is heard but acknowledges nothing is mute. Every tenth period, the next peer is to be probed."""
-        awaited = {(peer, link.acknowledged + 1) for peer, link in self.links.linked.items() if link.queue}
-        self.stuck = {peer for peer, _ in awaited & self.awaited}
-        if {peer for peer, _ in awaited - self.awaited} & {peer for peer, _ in self.awaited}:
+        """A peer is stalled if it has left data unacknowledged for a whole period, and only then."""
+        self.heartbeats.period_over()
+        if self.view != (view := self.sites.site(self.who).views.current.sites):
+            self.view, self.unasked = view, {}
+        senders = {peer: sender_of(self.sites, self.who, peer) for peer in self.sites.linked[self.who].links.linked}
+        idle = [peer for peer, of in senders.items() if of["acknowledged"] == of["sent"] == self.sent.get(peer, 0)]
+        self.unasked = {peer: self.unasked.get(peer, 0) + 1 for peer in idle if peer not in self.awaited}
+        self.sent = {peer: of["sent"] for peer, of in senders.items()}
+        before, self.awaited = self.awaited, {peer: of["acknowledged"] for peer, of in senders.items() if of["queue"]}
+        self.stuck = {peer for peer, _ in before.items() & self.awaited.items()}
+        if before.keys() & self.awaited.keys() - self.stuck:
             self.situations.add("a busy link makes progress")
-        self.awaited, self.period = awaited, self.period + 1
-        heard = [site for site in self.peers if site in self.stuck and self.is_recent(site)]
-        mute = {site: self.detector.mute.get(site, 0) + 1 for site in heard}
-        due = self.to_probe
-        if self.period % TURN_PERIODS == 0 and self.peers:
-            view = self.detector.view
-            after_this_one = view[view.index(self.who) + 1 :] + view[: view.index(self.who)]
-            due = {*due, after_this_one[self.period // TURN_PERIODS % len(after_this_one)]} & {*self.peers}
-        super().period_over()
-        self.to_probe = due
-        expect(self.who, "the stalled peers", self.stalled, self.stuck)
-        expect(self.who, "the periods for which peers are mute", self.detector.mute, mute)
-        expect(self.who, "the peers to probe", self.doubted, due)
+        found, due = self.heartbeats.stalled.intersection(view), self.stuck.intersection(view)
+        sentence = "{} counts {} as stalled, but the peers that have left data unacknowledged for a whole period are {}"
+        require("Heartbeats.period_over", found == due, sentence, self.who, found, due)
 
     def doubt(self, sites: Iterable[Address]) -> None:
         sites = tuple(sites)
-        super().doubt(sites)
-        self.to_probe = {site for site in self.peers if site in self.to_probe or site in sites}
-        expect(self.who, "the peers to probe", self.doubted, self.to_probe)
+        self.heartbeats.doubt(sites)
+        self.doubted.update(sites)
 
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
-        due, why = self.sign_due(to, link)
-        self.situations.add(why)
-        self.to_probe -= {to} & {*self.peers}
-        sign = super().sign(to, link)
-        if sign != due:
-            expect(self.who, f"the sign for {to}, which is {why}", sign, due)
+        sign = self.heartbeats.sign(to, link)
+        allowed, why = self.signs_for(to)
+        self.situations.add(f"a sign for a peer that {why}")
+        sentence = "{} chooses '{}' for {}, which {}, and so must get one of {}"
+        require("Heartbeats!Round", sign in allowed, sentence, self.who, sign, to, why, allowed)
+        self.doubted.discard(to)
         return sign
 
-    def sign_due(self, to: Address, link: LinkMachine | None) -> tuple[Sign, str]:
-        """Return the cheapest sign that will do, and what kind of peer gets it."""
-        view, queued = self.detector.view, len(link.queue) if link else 0
-        relay = view[0] if len(view) > SMALL_VIEW_MAX else None
-        if to not in self.peers:
-            return "beat", "outside the view"
-        if to in self.stuck:
-            if self.who != relay:
-                return "beat", "stalled"
-            return (
-                ("vouch", "stalled with few vouches") if queued < VOUCHES_MAX else ("beat", "stalled with many vouches")
-            )
-        if self.who == relay:
-            return "vouch", "served by the oldest site"
-        if not queued and not self.is_recent(to):
-            return "probe", "not heard lately"
-        if not queued and to in self.to_probe:
-            return "probe", "doubted"
-        if not queued and relay not in (None, to):
-            return "nothing", "vouched for"
-        if link and self.detector.now_ms - link.spoke_ms < self.detector.pace.period_ms / 4:
-            return "nothing", "on a busy link"
-        return "beat", "on a quiet link"
+    def signs_for(self, to: Address) -> tuple[tuple[Sign, ...], str]:
+        """The signs that will do for a peer, and why. Data that it has not acknowledged serves as a probe."""
+        view = self.sites.site(self.who).views.current.sites
+        relay = view[0] if len(view) > FEW else None
+        if to in view:
+            if to in self.stuck and (queued := len(sender_of(self.sites, self.who, to)["queue"])) >= VOUCHES_MAX:
+                is_over = queued > VOUCHES_MAX
+                return ("beat",) if is_over else ("beat", "probe", "vouch"), "is stalled, with many fragments queued"
+            if self.who == relay:
+                return ("vouch",), "relies on the oldest site of a large view"
+            if to in self.stuck:
+                return ("beat", "probe", "vouch"), "is stalled"
+            if (why := self.reason_to_probe(to, len(view))) and not sender_of(self.sites, self.who, to)["queue"]:
+                return ("probe", "vouch"), why
+            if relay not in (None, to):
+                return ("nothing", "beat", "probe", "vouch"), "gets vouches for this site"
+        is_recent = self.sites.now_ms - self.sites.sent_ms.get((self.who, to), -PERIOD_MS) < PERIOD_MS
+        if is_recent or sender_of(self.sites, self.who, to)["sent"] > self.sent.get(to, 0):  # or in this very step
+            return ("nothing", "beat", "probe", "vouch"), "was just sent a datagram"
+        return ("beat", "probe", "vouch"), "was sent nothing for a period"
+
+    def reason_to_probe(self, to: Address, sites: int) -> str:
+        if self.silence_ms(to) > PATIENCE_MS:
+            return "was not heard lately"
+        if self.unasked.get(to, 0) > TURN_PERIODS * (sites - 1) + 1:
+            return "was not probed in its turn"
+        return "is reported as failed" if to in self.doubted else ""
 
     def vouched(self, view: SiteView) -> Vouch:
-        vouch = super().vouched(view)
-        unheard = tuple(site for site in self.peers if not self.is_recent(site))
-        if unheard:
-            self.situations.add("a vouch leaves out a site")
-        expect(self.who, "the vouch", vouch, Vouch(view=view.id, but=unheard))
+        """A vouch is for the sender's view, covers those that it has just heard, and none that it has missed."""
+        vouch = self.heartbeats.vouched(view)
+        require("Heartbeats!Vouched", vouch.view == view.id, "{} sends {} in view {}", self.who, vouch, view.id)
+        for peer in view.sites[1:]:
+            ms, does = self.silence_ms(peer), "leaves out" if peer in vouch.but else "covers"
+            holds = ms > PERIOD_MS if peer in vouch.but else ms <= PATIENCE_MS
+            sentence = "the vouch of {} {} {}, last heard {} ms ago, but is due for just those heard lately"
+            require("Heartbeats!Vouched", holds, sentence, self.who, does, peer, ms)
         return vouch
 
     def believed(self, source: Address, vouch: Vouch, view: SiteView | None) -> list[Address]:
-        """Only the oldest site of the same view is believed, and not about a stalled peer."""
-        believed, due = super().believed(source, vouch, view), []
-        if view is not None and vouch.view == view.id and source == view.sites[0]:
-            covered = [site for site in self.peers if site != source and site not in vouch.but]
-            due = [site for site in covered if site not in self.stuck]
-            if due != covered:
-                self.situations.add("a vouch for a stalled peer")
-        expect(self.who, "the sites that a vouch shows to be alive", believed, due)
+        """Only the oldest site of the same view is believed, and about each site for whose answer nobody waits."""
+        believed = self.heartbeats.believed(source, vouch, view)
+        counts = view and (view.id, view.sites[0]) == (vouch.view, source)
+        covered = {*view.sites} - {*vouch.but, source, self.who} if view and counts else set()
+        found = {*believed} - {source, self.who}
+        why = "it does not cover them" if counts else "only the oldest site of the same view may vouch"
+        sentence = "{} in view {} counts {} as heard by {} from {}, although {}"
+        facts = self.who, view and view.id, found - covered, vouch, source, why
+        require("Heartbeats!Hears", found <= covered, sentence, *facts)
+        for peer in sorted(covered & self.stuck | covered - found):
+            self.situations.add("a vouch covers a stalled peer")
+            sender = sender_of(self.sites, self.who, peer)
+            if peer in found:
+                sentence = "{} believes a vouch for {}, although that has left data unacknowledged for a whole period"
+                require("Heartbeats!Believes", sender["acknowledged"] > self.awaited[peer], sentence, self.who, peer)
+            else:
+                sentence = "{} ignores the oldest site's vouch for {}, although it waits for no answer from there"
+                require("Heartbeats!Believes", peer in self.stuck or sender["queue"], sentence, self.who, peer)
         return believed
