@@ -153,16 +153,21 @@ def run_and_check(
 
 
 def problems(campaign: Campaign, spec_directory: Path | None = None) -> Iterator[str]:
-    """Yield a sentence for each problem; for the first step that TLC has rejected, with its report.
-
-    `spec_directory` is the specification that TLC has read, if it is a copy.
-    """
-    where = ("--spec-directory", spec_directory) if spec_directory else ()
+    """Yield a sentence for each problem. `spec_directory` is the specification that TLC has read, if it is a copy."""
     if campaign.stopped:
         yield campaign.stopped
     for failed in campaign.report.failures:
         again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
         yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {layout.command(failed.trace)}{again}"
+    yield from rejections(campaign, spec_directory)
+    for sample, result in campaign.checked:
+        if result.unusable:
+            yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"
+
+
+def rejections(campaign: Campaign, spec_directory: Path | None = None) -> Iterator[str]:
+    """Yield those of the `problems` in which TLC rejects a run; the first with its report."""
+    where = ("--spec-directory", spec_directory) if spec_directory else ()
     results = {sample.seed: result for sample, result in campaign.checked}
     for place, (sample, sentence) in enumerate(campaign.disagreements):
         report = []
@@ -170,9 +175,6 @@ def problems(campaign: Campaign, spec_directory: Path | None = None) -> Iterator
             sentence, *report = result.told(str(sample.trace))
         again = f"seed {sample.seed}: {sentence}; see vsync check --spec {layout.command(sample.trace, *where)}"
         yield again if place else "\n".join([again, *report])  # the others mostly have the same cause
-    for sample, result in campaign.checked:
-        if result.unusable:
-            yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"
 
 
 def as_json(campaign: Campaign) -> dict[str, Any]:
