@@ -14,7 +14,7 @@ from attrs import define, field
 
 from vsync.effects import Cease, InstallSiteView, SendToSite, SetTimer, SiteViewsEffect
 from vsync.messages import Interrogation, JoinRequest, SiteMessage, ViewProposal
-from vsync.protocols.site_views import SiteViewsMachine, WitnessMachine, votes_of
+from vsync.protocols.site_views import SiteViewsMachine, Votes, WitnessMachine, votes_of
 from vsync.types import Address, SiteView
 from vsync_dev.machines.site_views.definitions import Packet, Short, is_majority
 from vsync_dev.machines.site_views.guarantees import Guarantees
@@ -134,7 +134,9 @@ class Cluster(SteppingSearch):
         self.voters[site] = Voter(site, view)
         self.started[site] = ()
         self.driver_steps.clear()
-        self.give(site, "restrict", (), ()) if self.guarantees.has_leases else self.give(site, "require_voters", 0)
+        self.guarantees.votes[site] = Votes((view,) if view else ())
+        if self.guarantees.has_leases:
+            self.give(site, "restrict", (), ())
 
     def stop_site(self, site: Address, *, leaves_witness: bool) -> None:
         del self.sites[site]

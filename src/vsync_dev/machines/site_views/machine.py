@@ -53,7 +53,7 @@ class SiteViewsSearch(Cluster):
 
     protocols = ("SiteViews", "SiteViewsNodes")
     steps = 20
-    runs, runs_in_verify, long_runs = 200, 52, 800
+    runs, runs_in_verify, long_runs = 220, 52, 880
     hard_situations = (
         "a coordinator completes another's proposal",
         "a vote waits for a lease",
@@ -140,7 +140,10 @@ class SiteViewsSearch(Cluster):
             if members := self.members():
                 site = self.pick(members)
                 other = self.pick(self.view(site).sites)
-                self.take_over(site) if takes_over or other == site else self.update_suspicions(site, [other])
+                if takes_over or other == site:
+                    self.take_over(site)
+                else:
+                    self.update_suspicions(site, [other])
 
     @move(joiner=st.booleans(), views=st.sampled_from((0, 1, 3, 4)), seed=SEEDS)
     def partition(self, joiner: bool, views: int, seed: int) -> None:
@@ -165,7 +168,10 @@ class SiteViewsSearch(Cluster):
     @move(settles=st.booleans())
     def heal(self, settles: bool) -> None:
         """All partitions end."""
-        self.settle() if settles else self.set_partition(())
+        if settles:
+            self.settle()
+        else:
+            self.set_partition(())
 
     @move(whom=st.sampled_from(("any", "a voter", "the first with a view")))
     def crash(self, whom: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import pickle
 from collections import Counter, deque
 from collections.abc import Iterator, Sequence
@@ -27,6 +28,17 @@ from vsync_dev.machines.state_transfer.guarantees import Due, Guarantees, Taken
 from vsync_dev.machines.state_transfer.service import GroupView, Heard, Join, Membership, Service
 from vsync_dev.machines.state_transfer.step_rules import StepRules
 from vsync_dev.machines.stepping import Step, SteppingSearch
+
+
+def size_of(machine: StateTransferMachine) -> int:
+    """About how many bytes of data a site keeps, whatever its fields are called."""
+
+    class WithoutCode(pickle.Pickler):
+        def persistent_id(self, value: object) -> int | None:
+            return 0 if callable(value) else None
+
+    WithoutCode(file := io.BytesIO()).dump(machine)
+    return file.tell()
 
 
 class Cluster(SteppingSearch):
@@ -279,10 +291,10 @@ class Cluster(SteppingSearch):
         service, machine = self.service, self.sites[site]
         seen = [g for g, history in service.histories.items() if history[-1].place >= self.started[site]]
         for group in [g for g in seen if not service.views[g].members][-1:]:
-            joiner, size = service.histories[group][0].view.members[0], len(pickle.dumps(machine))
+            joiner, size = service.histories[group][0].view.members[0], size_of(machine)
             for _ in range(packets):
                 machine.packet_received(joiner.at, TransferDone(group=group, view=2, joiner=joiner), service.living())
-            is_dropped = len(pickle.dumps(machine)) < size + packets
+            is_dropped = size_of(machine) < size + packets
             self.demand(
                 "NothingLeftBehindInv", is_dropped, "{} keeps late packets for {}, which has ended", site, group
             )

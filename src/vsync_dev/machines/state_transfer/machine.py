@@ -34,7 +34,7 @@ class StateTransferSearch(Cluster):
 
     protocols = ("StateTransfer",)
     steps = 15
-    runs, runs_in_verify, long_runs = 240, 68, 960
+    runs, runs_in_verify, long_runs = 260, 68, 1000
     hard_situations = (
         "a state is lost",
         "a join is undone",
