@@ -1,8 +1,8 @@
 """Groups: processes join, leave, add others and kill, while processes and sites start and crash.
 
-The system's model runs Groups on top of the real protocols, and sees only what applications do. It cannot tell in which
-order a site has delivered and applied what, and few of its moves are steps of Groups. This machine runs
-``GroupsMachine`` alone, and checks each of its effects (`group_rules`, `group_multicasts`).
+The system's model runs Groups on top of the real protocols, and few of its moves are steps of Groups. This machine runs
+``GroupsMachine`` alone, and aims its faults at the joins that are in progress. In some runs the sites have
+``IndexedGroups`` instead, and in some both, which must then answer each input and each query alike.
 
 Spec: Groups.
 """
@@ -10,58 +10,67 @@ Spec: Groups.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
-from itertools import count
+from collections.abc import Callable, Iterator
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize
 
 from vsync import messages
-from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.messages import AddMember, Configure, EnrolProcess, FailProcess, GroupChanges, JoinRefused, LeaveGroup
+from vsync.effects import GroupsEffect
+from vsync.messages import (
+    AddMember,
+    Configure,
+    EnrolProcess,
+    FailProcess,
+    GroupChange,
+    GroupChanges,
+    JoinRefused,
+    LeaveGroup,
+)
 from vsync.protocols import groups
-from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
-from vsync.requests import Changing, Creating, Flushing, Joining, Killing, Multicasting, Request
-from vsync.symbol_table import as_message
+from vsync.requests import Changing, Creating, Flushing, Joining, Killing, Multicasting, Request, sealed
+from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, MessageId, View
-from vsync_dev.machines.groups.calls import Process
-from vsync_dev.machines.groups.multicasts import Site
-from vsync_dev.machines.groups.step_rules import GroupRules
+from vsync_dev.machines.groups.epochs import Epochs
+from vsync_dev.machines.groups.world import STATE, Process
 from vsync_dev.machines.stepping import SPEEDS, STOPS, Step, move
 
 CALLS = ("join", "create", "leave", "add", "configure", "multicast", "flush", "kill")
 
 #: The calls that the processes of a run keep making between the rules.
-MIXES: tuple[tuple[str, ...], ...] = (
-    ("join", "join", "join", "leave", "add", "multicast"),
-    ("join", "join", "leave", "multicast", "multicast", *CALLS),
-    ("join", "join", "add", "add", "add", "leave", "kill"),
-    ("join", "join", "join", "leave"),
-)
+MIXES = {
+    "usual": ("join", "join", "join", "leave", "add", "multicast"),
+    "all": ("join", "join", "leave", "multicast", "multicast", *CALLS),
+    "adding": ("join", "join", "add", "add", "add", "leave", "kill"),
+    "churn": ("join", "join", "join", "leave"),
+    "traffic": ("join", "join", "multicast", "multicast", "multicast", "configure"),
+}
 
-#: The calls that race with each other: who makes them, and their kind.
-RACES = (
-    *[("it", "join"), ("a member", "add")] * 3,
-    ("it", "leave"),
-    ("a member", "leave"),
-    ("a member", "multicast"),
-    ("a member", "kill"),
-)
+#: The calls that race for one process: its own, and those of the members.
+RACES = (*["it: join", "a member: add"] * 3, "it: leave", "a member: leave", "a member: multicast", "a member: kill")
+VICTIMS = st.sampled_from(("any", "a caller", "the oldest", "the elders"))
 
 PROCESSES_MIN = 4
-SITES_MAX = 4
+SITES_MAX = 5
 
 
-class GroupsSearch(GroupRules):
-    """The calls of processes, and the faults."""
+class Text(SymbolTable):
+    """A payload that takes few words in a report."""
+
+    def __str__(self) -> str:
+        return self.text
+
+
+class GroupsSearch(Epochs):
+    """The calls of processes, and the faults. The *elders* of a group are its members that have been welcomed."""
 
     protocols = ("Groups",)
-    steps = 20
-    runs, runs_in_verify, long_runs = 220, 100, 800
+    steps = 14
+    runs, runs_in_verify, long_runs = 240, 85, 800
     hard_situations = (
         "a join is undone",
         "a joiner asks a further site",
-        "a site leaves a welcome to others",
+        "a view of the sites changes no group",
         "the directory is lost",
         f"refused: {groups.HAS_FAILED}",
         f"refused: {groups.IS_NOT_REACHED}",
@@ -71,112 +80,144 @@ class GroupsSearch(GroupRules):
 
     def __init__(self) -> None:
         super().__init__()
-        self.names, self.mix, self.stride = "g", MIXES[0], 1
-        self.nodes = count(1)
-        self.has_flooded = False
+        self.names, self.mix, self.stride = "g", "usual", 1  # the stride is that of the numbers of processes
 
     @initialize(
         sites=st.integers(2, 4),
+        joins=st.sampled_from((0, 4, 6)),
+        classes=st.sampled_from(("plain", "plain", "indexed", "both")),
         names=st.sampled_from(("g", "gh")),
-        mix=st.sampled_from(MIXES),
+        mix=st.sampled_from([*MIXES]),
         stride=st.sampled_from((1, 3)),
-        older_nodes=st.booleans(),
+        busy=st.sampled_from((8, 2)),
+        older=st.booleans(),
         speeds=SPEEDS,
         stop=STOPS,
     )
     def bootstrap(
-        self, sites: int, names: str, mix: tuple[str, ...], stride: int, older_nodes: bool, speeds: bytes, stop: int
+        self,
+        sites: int,
+        joins: int,
+        speeds: bytes,
+        stop: int,
+        older: bool,
+        classes: str,
+        names: str,
+        mix: str,
+        stride: int,
+        busy: int,
     ) -> None:
-        """The first sites start with a process each. The numbers of the processes are ``stride`` apart."""
-        self.names, self.mix, self.stride, self.has_older_nodes = names, mix, stride, older_nodes
+        """The first sites start, perhaps beside ``older`` nodes, and some processes join groups."""
+        self.classes, self.names, self.mix, self.stride, self.busy = classes, names, mix, stride, busy
         self.set_speeds(speeds, stop)
-        self.view = View(id=1, members=tuple(self.add_site() for _ in range(sites)))
-        for s, site in self.sites.items():
-            site.machine.bootstrap(self.view)
-            site.is_informed, site.reached = True, set(self.sites)
+        self.world.has_older_nodes = older
+        self.world.view = View(id=1, members=tuple(self.add_site() for _ in range(sites)))
+        self.attempt(lambda: self.set_up(joins))
+
+    def set_up(self, joins: int) -> None:
+        world = self.world
+        for s, site in world.sites.items():
+            site.machine.bootstrap(world.view)
+            site.informed = {*world.sites}
             self.start_at(s)
+        for number in range(joins):
+            p = self.start_at(world.view.members[-number % len(world.sites)])
+            name = self.names[number % len(self.names)]
+            self.request(Joining(process=p, name=name, credentials="key", create=True, with_state=number != 2))
+        self.settle()
 
-    def add_site(self) -> Address:
-        s = Address.of_site(next(self.nodes))
-        self.sites[s] = Site(s)
-        self.sites[s].machine.has_older_peers = self.has_older_nodes
-        return s
+    def next_process(self, s: Address) -> Address:
+        return s.process(self.stride * len(self.world.started) + 1 if s.process(1) in self.world.started else 1)
 
-    def start_at(self, s: Address) -> Address:
-        self.started.append(p := s.process(self.stride * (len(self.started) + 1)))
-        self.processes[p] = Process()
-        self.sites[s].machine.start(p)
+    def start_at(self, s: Address | None = None) -> Address:
+        world = self.world
+        p = self.next_process(s or self.pick([*world.sites]))
+        self.history.add("{} starts", p)
+        world.processes[p] = world.started[p] = Process()
+        world.sites[p.at].machine.start(p)
+        self.look_up(p.at)
         return p
 
     # -- The steps of the sites and the processes -----------------------------------------------
 
     def enabled(self) -> Iterator[Step]:
-        is_closing = self.view.members != (*self.sites,)
-        for s, site in self.sites.items():
-            is_closing |= site.is_closing
-            if site.inbox:
-                yield self.deliver, s
-            if not site.is_closing and not site.is_idle:
-                yield self.begin, s
-        calls = 0
-        for p, process in self.processes.items():
-            calls += bool(process.calls)
-            if process.is_killed and not process.held:
-                yield self.end, p
-            if None in process.held:
-                yield self.resume, p
-        if self.has_older_nodes and any(site.owes_departed for site in self.sites.values()):
-            yield (self.upgrade,)
-        if is_closing:
-            yield (self.close,)
-        if not self.is_calm and calls < 3:
-            yield (self.keep_calling,)
+        world, steps = self.world, self.steps_of_sites()
+        if not self.is_calm and sum(bool(each.calls and not each.held) for each in world.processes.values()) < 3:
+            steps.append((self.keep_calling,))
+        if not steps:  # in the end the states come, but last, so that a needless wait for one is noticed
+            steps += [(self.resume, p) for p, each in world.processes.items() if STATE in each.held]
+        return iter(steps)
+
+    def steps_of_sites(self) -> list[Step]:
+        world = self.world
+        steps: list[Step] = [(self.deliver, s) for s, site in world.sites.items() if site.inbox]
+        steps += [(self.begin, s) for s, site in world.sites.items() if not site.is_closing and not site.is_idle]
+        steps += [(self.stop, p) for p, each in world.processes.items() if each.is_killed and not each.is_waiting]
+        if world.view.members != (*world.sites,) or any(site.is_closing for site in world.sites.values()):
+            steps.append((self.close,))
+        if not steps:
+            self.guarantees.when_quiet()
+        return steps
+
+    def settle(self) -> None:
+        """Let the sites do all that they can, without further calls or states."""
+        for _ in range(self.rounds_max):
+            if not (steps := self.steps_of_sites()):
+                return
+            method, *arguments = self.pick(steps)
+            method(*arguments)
+
+    def at_rest(self) -> None:
+        self.guarantees.at_rest()
 
     def keep_calling(self) -> None:
-        if len(self.processes) < PROCESSES_MIN:
-            self.start_at(self.pick([*self.sites]))
-        self.make_call(self.pick(self.mix))
-
-    def upgrade(self) -> None:
-        """The last node of an older release goes, which could not be told who has departed."""
-        self.has_older_nodes = False
-        for site in self.sites.values():
-            site.machine.has_older_peers = site.is_idle = False
+        if len(self.world.processes) < PROCESSES_MIN:
+            self.start_at()
+        self.make_call(self.pick(MIXES[self.mix]))
 
     def resume(self, p: Address) -> None:
-        """A process may get the state that it has waited for."""
-        if self.is_calm or self.one_in(3):
-            self.processes[p].proceeds(None)
-            self.sites[p.at].is_idle = False
+        self.history.add("{} gets the state that it has waited for", p)
+        self.release(p, STATE)
+        self.world.sites[p.at].is_idle = False
 
-    def end(self, p: Address) -> None:
+    def stop(self, p: Address) -> None:
         """A process is told that it is killed. It may have made a call before, which must not begin."""
-        if self.one_in(2):
-            self.sites[p.at].machine.request(Flushing(process=p, ticket=0))
-            self.require(self.sites[p.at].machine.next_request() != Flushing(process=p, ticket=0), "it is ignored", p)
-        del self.processes[p]
-        self.carry_out(p.at, self.sites[p.at].machine.stopped(p))
+        site = self.world.sites[p.at]
+        if not site.is_closing and self.one_in(2):
+            self.history.add("{} calls flush before it learns that it is killed", p)
+            self.carry_out(p.at, site.machine.request(Flushing(process=p, ticket=0)))
+            self.begin(p.at)
+        self.end_process(p, "stops, as it is killed", site.machine.stopped)
+
+    def end_process(self, p: Address, how: str, tell_site: Callable[[Address], list[GroupsEffect]]) -> None:
+        self.history.add("{} {}", p, how)
+        del self.world.processes[p]
+        self.carry_out(p.at, tell_site(p))
+        self.look_up(p.at)
+        if rules := self.step_rules.get(p.at):
+            rules.process_stops(p)
 
     def make_call(self, kind: str) -> None:
         """A process makes a call: most often one for which that makes sense."""
-        if not (listening := self.listening()):
+        world = self.world
+        if not (listening := world.listening()):
             return
-        if not self.known_groups:
+        if not world.created:
             kind = "create" if kind == "create" else "join"
-        g = self.pick([*self.directory.groups, *self.known_groups[-1:]] or [listening[0]])
-        members = [p for p in listening if p in self.directory.members(g)]
+        g = self.pick([*world.groups, *world.created[-1:]] or [*listening])
+        members = [p for p in listening if p in world.members(g)]
         apt = [p for p in listening if p not in members] if kind in ("join", "create") else members
-        p = self.pick([p for p in apt if not self.processes[p].calls] * 8 + listening)
-        other = self.pick([*self.processes, *self.started[-6:]]) if kind in ("add", "multicast") else p
+        p = self.pick([p for p in apt if not listening[p].calls] * 8 + [*listening])
+        departed = sorted(world.sites[p.at].departed)
+        others = [[*world.processes], [*world.started][-1:], departed or [*world.started][-6:]]
+        other = self.pick(self.pick(others)) if kind in ("add", "multicast") else p
         self.request(self.request_for(kind, p, g, self.pick(self.names), other))
 
     def request(self, request: Request) -> None:
         p = request.process
-        self.note(" ", request)
-        self.processes[p].calls.append((next(self.numbers), request))
-        if isinstance(request, Joining | Creating):
-            self.may_be_member.add(p)
-        self.carry_out(p.at, self.sites[p.at].machine.request(request))
+        self.history.add("{} calls {}", p, request.change if isinstance(request, Changing) else request)
+        self.world.processes[p].calls.append((next(self.numbers), request))
+        self.carry_out(p.at, self.world.sites[p.at].machine.request(request))
 
     def request_for(self, kind: str, p: Address, g: Address, name: str, other: Address) -> Request:
         """A call of p that is about the group g, or that of this name, and perhaps about another process."""
@@ -195,10 +236,11 @@ class GroupsSearch(GroupRules):
             case "configure":
                 return Changing(process=p, change=Configure(group=g, process=p, key=pick("ab"), value=str(number)))
             case "multicast":
-                to = tuple(dict.fromkeys(pick([(g,), (g, other), (other,), (g, *self.known_groups[-2:])])))
-                cached = pick(((), ((g, self.directory.view(g).id),), ((g, 1),)))
+                to = tuple(dict.fromkeys(pick([(g,), (g, other), (other,), (other,), (g, *self.world.created[-2:])])))
+                cached = pick(((), ((g, self.world.view_of(g).id),), ((g, 1),)))
                 kinds: tuple[messages.Primitive, ...] = ("cbcast", "abcast", "uniform", "gbcast")
-                return Multicasting(process=p, to=to, kind=pick(kinds), payload=as_message(str(number)), cached=cached)
+                payload = Text(as_message(f"m{number}").fields)
+                return Multicasting(process=p, to=to, kind=pick(kinds), payload=payload, cached=cached)
             case "flush":
                 return Flushing(process=p, ticket=number)
             case _:
@@ -206,7 +248,7 @@ class GroupsSearch(GroupRules):
 
     # -- Rules: calls ---------------------------------------------------------------------------
 
-    @move(kind=st.sampled_from(CALLS), times=st.integers(1, 3))
+    @move(kind=st.sampled_from(CALLS), times=st.integers(1, 6))
     def call(self, kind: str, times: int) -> None:
         """Processes make calls of one kind at once."""
         for _ in range(times):
@@ -214,164 +256,202 @@ class GroupsSearch(GroupRules):
 
     @move(
         calls=st.lists(st.sampled_from(RACES), min_size=2, max_size=5),
-        who=st.sampled_from(("a new process", "a new process", "a member", "a process at a new site")),
-        fault=st.sampled_from(("none", "none", "it crashes", "the elders crash", "the elders wait")),
+        who=st.sampled_from(("a new process", "any process", "a member", "a process at a new site")),
+        fault=st.sampled_from(("none", "it crashes", "the elders crash", "the elders wait", "the oldest waits")),
     )
-    def race(self, calls: list[tuple[str, str]], who: str, fault: str) -> None:
+    def race(self, calls: list[str], who: str, fault: str) -> None:
         """Several calls about one process and one group are made at once, and a fault may strike among them."""
-        groups = [g for g in self.directory.groups if {*self.directory.members(g)} & {*self.listening()}]
-        if not groups:
+        world = self.world
+        if who == "a process at a new site":
+            self.join_site()
+        if not (groups := [g for g in world.groups if world.listening().keys() & world.members(g)]):
             self.race_to_create(crashes=fault != "none")
             return
         g = self.pick(groups)
-        name, elders = self.directory.groups[g].name, [p for p in self.directory.members(g) if p in self.listening()]
-        if who == "a process at a new site" and len(self.sites) < SITES_MAX:
-            self.join_site()
-            p = self.started[-1]
-        else:
-            p = elders[-1] if who == "a member" else self.start_at(self.pick([*self.sites]))
-        for caller, kind in [("it", "leave")] * (p in elders) + calls:
-            if (q := p if caller == "it" else self.pick(elders)) in self.listening():
-                self.request(self.request_for(kind, q, g, name, p))
-        if fault == "the elders wait":
-            for q in [q for q in elders if q != p and q in self.processes]:
-                self.processes[q].sees(None)
+        name, elders = world.groups[g].name, [p for p in world.members(g) if p in world.listening()]
+        known = {"a member": elders[-1:], "any process": [*world.listening()]}.get(who)
+        p = self.pick(known) if known else self.start_at(None if who == "a new process" else [*world.sites][-1])
+        for call in ["it: leave"] * (p in elders) + calls:
+            caller, kind = call.split(": ")
+            self.request(self.request_for(kind, p if caller == "it" else self.pick(elders), g, name, p))
+        if fault in ("the elders wait", "the oldest waits"):
+            self.stall_processes([q for q in elders if q != p][: 1 if fault == "the oldest waits" else None])
+            self.settle()
         elif fault == "it crashes":
             self.proceed(until=lambda: self.one_in(4))
             self.crash_processes([p])
         elif fault == "the elders crash":
-            self.proceed(until=lambda: (g, p) in self.directory.unwelcomed)
+            self.proceed(until=lambda: g in world.started[p].held)
             self.crash_processes([q for q in elders if q != p])
-            sender = self.start_at(self.pick([*self.sites]))  # the newcomers get messages before the group ends
+            sender = self.start_at()  # the newcomers get messages before the group ends
             for _ in range(3):
                 self.request(self.request_for("multicast", sender, g, name, p))
-                if not self.sites[sender.at].is_closing:
+                if not world.sites[sender.at].is_closing:
                     self.begin(sender.at)
+
+    @move()
+    def mingle(self) -> None:
+        """The members of each group join the next one at once, so that they are elders and newcomers together."""
+        groups = [*self.world.groups.values()]
+        for group, other in zip(groups, groups[1:] + groups[:1], strict=True):
+            for p in [p for p in group.view.members if p in self.world.listening() and p not in other.view.members]:
+                self.request(self.request_for("join", p, other.address, other.name, p))
 
     @move(crashes=st.booleans())
     def create_at_once(self, crashes: bool) -> None:
         """Processes create a group of the same name, or join it, and one of them may crash."""
-        if len(self.directory.groups) < 3:
+        if len(self.world.groups) < 3:
             self.race_to_create(crashes=crashes)
 
     def race_to_create(self, *, crashes: bool) -> None:
-        name = next(name for name in "ghijklmnopqrstuvwxyz" if not self.directory.named(name))
-        rivals = [self.start_at(self.pick([*self.sites])) for _ in range(2)]
+        name = min({*"ghijklmnopqrstuvwxyz"} - {group.name for group in self.world.groups.values()})
+        rivals = [self.start_at() for _ in range(2)]
         for p in rivals:
             self.request(self.request_for(self.pick(("join", "join", "create")), p, p, name, p))
         if crashes:
-            self.proceed(until=lambda: rivals[0] in self.sites[rivals[0].at].machine.calling)
+            self.proceed(until=lambda: self.world.started[rivals[0]].begun)
             self.crash_processes(rivals[:1])
 
-    @move()
-    def stall(self) -> None:
-        """A process, most often an old member, waits for a state. Meanwhile it is told nothing."""
-        oldest = [group.view.members[0] for group in self.directory.groups.values()]
-        if processes := [p for p in oldest * 3 if p in self.processes] + [*self.processes]:
-            self.processes[self.pick(processes)].sees(None)
+    @move(whom=VICTIMS)
+    def stall(self, whom: str) -> None:
+        """Processes wait for the state of some other group. Meanwhile they are told nothing."""
+        self.stall_processes(self.victims(whom))
 
-    # -- Rules: faults --------------------------------------------------------------------------
+    def stall_processes(self, processes: list[Address]) -> None:
+        for p in [p for p in processes if p in self.world.listening()]:
+            self.history.add("{} waits for a state", p)
+            self.hold(p, STATE)
 
-    def victims(self, whom: str) -> list[Address]:
-        """Choose the running processes that a fault strikes."""
-        if whom == "the elders":
-            self.proceed(until=lambda: any(site.unwelcomed for site in self.sites.values()))
-        directory, busy = self.directory, [p for p, process in self.processes.items() if process.calls]
-        if whom == "the elders" and directory.groups:
-            g = self.pick(sorted(g for g, _ in directory.unwelcomed) or [*directory.groups])
-            return [p for p in directory.members(g) if (g, p) not in directory.unwelcomed and p in self.processes]
-        oldest = [group.view.members[0] for group in directory.groups.values()]
-        processes = [p for p in {"a caller": busy, "the oldest": oldest}.get(whom, []) if p in self.processes]
-        return [self.pick(processes or [*self.processes])] if self.processes else []
-
-    @move(whom=st.sampled_from(("any", "a caller", "the oldest", "the elders")))
-    def crash(self, whom: str) -> None:
-        """Processes crash.  Spec: Groups!ProcessFails."""
-        self.crash_processes(self.victims(whom))
-
-    def crash_processes(self, processes: list[Address]) -> None:
-        for p in [p for p in processes if p in self.processes]:
-            del self.processes[p]
-            self.carry_out(p.at, self.sites[p.at].machine.process_crashed(p))
-
-    @move(whom=st.sampled_from(("any", "a caller", "the oldest", "the elders")))
-    def crash_site(self, whom: str) -> None:
-        """A site crashes. Its last multicasts may be lost, if no other has delivered them."""
-        if len(self.sites) == 1:
-            self.join_site()
-        s = [*(p.at for p in self.victims(whom)), *self.sites][0]
-        del self.sites[s]
-        self.processes = {p: process for p, process in self.processes.items() if p.at != s}
-        for m in [m for m in self.log[::-1] if m.id.sender == s]:
-            if m.id in self.delivered or self.one_in(3):
-                break
-            self.log.remove(m)
-        for site in self.sites.values():
-            site.inbox = deque(m for m in site.inbox if m in self.log)
-
-    @move()
-    def start_site(self) -> None:
-        """A site joins, with a process."""
-        if len(self.sites) < SITES_MAX:
-            self.join_site()
-
-    def join_site(self) -> None:
-        s = self.add_site()
-        self.close()
-        self.start_at(s)
+    @move(settles=st.booleans())
+    def give_states(self, settles: bool) -> None:
+        """The processes that wait for a state get it, perhaps when all else is done."""
+        if settles:
+            self.settle()
+        for p in [p for p, process in self.world.processes.items() if STATE in process.held]:
+            self.resume(p)
 
     @move(speeds=SPEEDS, stop=STOPS)
     def change_speeds(self, speeds: bytes, stop: int) -> None:
         """What was slow may now be fast."""
         self.set_speeds(speeds, stop)
 
+    # -- Rules: faults --------------------------------------------------------------------------
+
+    def victims(self, whom: str) -> list[Address]:
+        """Choose the running processes that a fault strikes. It strikes the elders when they have a newcomer."""
+        world, processes = self.world, self.world.processes
+
+        def awaited() -> list[Address]:
+            return [g for process in processes.values() for g in process.held if isinstance(g, Address)]
+
+        if whom == "the elders":
+            self.proceed(until=awaited)
+            g = self.pick(awaited() or [*world.groups, None])
+            return [p for p in world.members(g) if p in processes and g not in processes[p].held]
+        oldest = [group.view.members[0] for group in world.groups.values()]
+        aimed = {"a caller": [p for p in processes if processes[p].calls], "the oldest": oldest}.get(whom, [])
+        return [self.pick([p for p in aimed if p in processes] or [*processes])] if processes else []
+
+    @move(whom=VICTIMS)
+    def crash(self, whom: str) -> None:
+        """Processes crash.  Spec: Groups!ProcessFails."""
+        self.crash_processes(self.victims(whom))
+
+    def crash_processes(self, processes: list[Address]) -> None:
+        for p in [p for p in processes if p in self.world.processes]:
+            self.end_process(p, "crashes", self.world.sites[p.at].machine.process_crashed)
+
+    @move(whom=VICTIMS)
+    def crash_site(self, whom: str) -> None:
+        """A site crashes. Its last multicasts may be lost, if no other has delivered them.  Spec: Groups!Lose."""
+        world = self.world
+        if len(world.sites) == 1:
+            self.join_site()
+        s = [*(p.at for p in self.victims(whom)), *world.sites][0]
+        self.history.add("site {} crashes", s)
+        del world.sites[s]
+        world.processes = {p: process for p, process in world.processes.items() if p.at != s}
+        for m in [m for m in self.log[::-1] if m.id.sender == s]:
+            if m.id in self.delivered or self.one_in(3):
+                break
+            self.history.add("its {} is lost", m.payload)
+            self.log.remove(m)
+        for site in world.sites.values():
+            site.inbox = deque(m for m in site.inbox if m in self.log)
+
+    @move(upgrade=st.booleans())
+    def start_site(self, upgrade: bool) -> None:
+        """A site joins amid calls. Then the last older node may go, which cannot read who has departed."""
+        self.join_site()
+        for _ in range(3):
+            self.make_call(self.pick(("multicast", "multicast", "add", "join")))
+        if upgrade and self.world.has_older_nodes:
+            self.settle()
+            self.history.add("the last older node goes")
+            self.world.has_older_nodes = False
+            for site in self.world.sites.values():
+                site.is_idle = False
+                for machine in site.classes:
+                    machine.has_older_peers = False
+
+    def join_site(self) -> None:
+        if len(self.world.sites) < SITES_MAX:
+            s = self.add_site()
+            self.close()
+            self.start_at(s)
+
+    @move()
+    def answer_late(self) -> None:
+        """A site answers requests to join that have had their answer. The specification allows that."""
+        world = self.world
+        for g in [g for g in world.groups if world.members(g)[0].at in world.sites]:
+            s, added = world.members(g)[0].at, AddMember(group=g, process=self.pick(world.members(g)), with_state=True)
+            joiners = [p for p, process in world.processes.items() if g in process.asked]
+            changes: list[GroupChange] = [JoinRefused(group=g, process=p, credentials="x", reason="") for p in joiners]
+            late = GroupChanges(changes=(added, *changes))
+            self.history.add("{} sends {}, too late", s, late)
+            self.log.append(self.message(s, "gbcast", frozenset(world.sites), late))
+            world.sites[s].is_closing = True
+
+    # -- Rules: invalid inputs ------------------------------------------------------------------
+
     @move()
     def give_invalid_input(self) -> None:
-        """A site refuses wrong calls and packets, and ignores what no correct site multicasts."""
-        s, stranger = self.pick([*self.sites]), Address.of_site(99)
-        machine, everybody, outsider = self.sites[s].machine, frozenset(self.sites), stranger.process(1)
-        for p in (outsider, s, *self.listening(s)[:1]):
-            self.must_refuse(LocalProtocolError, machine.start, p)
-        self.must_refuse(LocalProtocolError, machine.request, Flushing(process=outsider, ticket=1))
-        self.must_refuse(LocalProtocolError, machine.process_crashed, outsider)
-        foreign = messages.ProcessMessage(id=MessageId(outsider, 1), kind="cbcast", to=(), payload=as_message("m"))
-        for content in (foreign, GroupChanges(changes=(FailProcess(process=outsider),))):
-            packet = messages.Data(view=1, message=self.message(s, "cbcast", everybody, content))
-            self.must_refuse(RemoteProtocolError, machine.check, packet)
-        for g, group in self.directory.groups.items() if self.sites[s].is_informed else ():
-            other = self.pick([site for site in (*self.view.members, stranger) if site != group.view.members[0].at])
-            changes = (
-                AddMember(group=g, process=outsider, with_state=False),
-                JoinRefused(group=g, process=outsider, credentials="", reason=""),
-                EnrolProcess(group=g, process=outsider, by=other.process(9999)),
-                Configure(group=g, process=other.process(9999), key="a", value=""),
-            )
-            invalid: list[tuple[Address, messages.Content]] = [
-                (other, GroupChanges(changes=changes)),
-                (stranger, messages.KillGroup(group=g, process=outsider, credentials="")),
-                ([*self.view.members, stranger][1], messages.DirectoryShown(groups=(), unwelcomed=(), beginning=99)),
-            ]
-            for p in [p for of, p in self.sites[s].unwelcomed if of == g]:
-                is_alone = [q for q in group.view.members if q.at == p.at] == [p]
-                invalid.append((p.at if is_alone else stranger, messages.Welcome(newcomers=((g, p),))))
-            for sender, said in invalid:
-                taken = machine.delivered(self.message(sender, "cbcast", everybody, said))
-                is_ignored = not taken and not machine.agreed and machine.beginning != 99
-                self.require(is_ignored, "what no correct site sends is ignored", sender, said)
-            self.check_directory_at(s)
-        if not self.has_flooded and self.one_in(8):
-            self.flood(s)
+        """A site is given wrong calls and packets, and what no correct site multicasts."""
+        world, stranger = self.world, Address.of_site(99)
+        s, everybody, outsider = self.pick([*world.sites]), frozenset(world.sites), stranger.process(1)
+        rules, machine = self.step_rules.get(s), world.sites[s].machine
+        if rules:
+            foreign = messages.ProcessMessage(id=MessageId(outsider, 1), kind="cbcast", to=(), payload=as_message("m"))
+            forged = (foreign, GroupChanges(changes=(FailProcess(process=outsider),)))
+            rules.refuses_invalid_input(outsider, [self.message(s, "cbcast", everybody, each) for each in forged])
+        for g in world.groups if world.sites[s].informed else ():
+            for sender, content in self.forgeries(g, stranger):
+                m = self.message(sender, "cbcast", everybody, content)
+                is_ignored = not [*machine.delivered(m), *machine.epoch_over()] and machine.directory == world.groups
+                sentence = "{} acts on {} from {}, which may not send that"
+                self.demand("GenuineInv", is_ignored and machine.beginning != 99, sentence, s, content, sender)
+        if rules and self.one_in(8):
+            p = self.start_at(s)
+            rules.limits_queue(p, is_large=self.one_in(2))
+            self.crash_processes([p])
 
-    def flood(self, s: Address) -> None:
-        """A process queues many multicasts, and crashes. Beyond a limit, only small ones are accepted."""
-        self.has_flooded, is_large = True, self.one_in(2)
-        p, machine = self.start_at(s), self.sites[s].machine
-        payload = as_message("." * (2 * REQUESTS_BYTES_MIN // REQUESTS_MAX if is_large else 1))
-        request = Multicasting(process=p, to=(p,), kind="cbcast", payload=payload, cached=())
-        for _ in range(REQUESTS_MAX + (not is_large)):
-            machine.request(request)
-        if is_large:
-            self.must_refuse(LocalProtocolError, machine.request, request)
-        machine.request(Flushing(process=p, ticket=1))
-        del self.processes[p]
-        self.carry_out(s, machine.process_crashed(p))
+    def forgeries(self, g: Address, stranger: Address) -> Iterator[tuple[Address, messages.Content]]:
+        """Sites, each with something about a group that it may not say.  Spec: Groups!Genuine, Groups!GenuineChange."""
+        world, members = self.world, self.world.members(g)
+        other = next(s for s in (*world.view.members, stranger) if s != members[0].at)
+        joiner, nobody = other.process(9998), other.process(9999)
+        changes: list[GroupChange] = [
+            AddMember(group=g, process=joiner),
+            EnrolProcess(group=g, process=joiner, by=nobody),
+            Configure(group=g, process=nobody, key="a", value=""),
+        ]
+        for p, process in world.listening().items():
+            if isinstance(call := process.begun, Joining):
+                changes.append(JoinRefused(group=g, process=p, credentials=sealed(call.credentials, g), reason=""))
+            if g in process.held:
+                is_alone = [q for q in members if q.at == p.at] == [p]
+                yield p.at if is_alone else stranger, messages.Welcome(newcomers=((g, p),))
+        yield other, GroupChanges(changes=(*changes,))
+        yield other, messages.KillGroup(group=g, process=nobody, credentials="")
+        yield [*world.view.members, stranger][1], messages.DirectoryShown(groups=(), unwelcomed=(), beginning=99)

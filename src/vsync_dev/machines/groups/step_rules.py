@@ -1,398 +1,294 @@
-"""The steps of a site in a run of the groups, with a check of each effect against a simple model of the directory.
+"""What the specification allows a site to multicast, and what its variables must be afterwards.
 
-The protocols below are ideal: each site delivers the multicasts of an epoch at its own pace, and all end it at once.
+The guarantees already hold each call and each event of a process against its promise. These rules add what the sites
+do among themselves. They leave open which site welcomes a newcomer, which of its tasks a site begins first, and whether
+it repeats a request or the directory.
 
-Spec: Groups.
+Spec: Groups, its actions.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
-from itertools import count
-
-from msgspec.structs import replace
+from functools import partial
 
 from vsync import effects, messages
-from vsync.effects import ForProcess, GroupsEffect
-from vsync.messages import Configure, EnrolProcess, FailProcess, GroupChange, LeaveGroup, Message, Primitive
-from vsync.protocols.groups import GroupsMachine
-from vsync.protocols.groups.request_queue import FRAME_BYTES
-from vsync.requests import Creating, Flushing, Joining, Killing, Multicasting
-from vsync.types import Address, Group, MessageId, View
-from vsync_dev.machines.groups.calls import group_of, reasons_against, reasons_to_fail
-from vsync_dev.machines.groups.directory import NO_VIEW
-from vsync_dev.machines.groups.multicasts import GroupMulticasts
+from vsync.effects import ForProcess, GroupsEffect, GroupViewInstalled, MulticastToSites
+from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.messages import AddMember, EnrolProcess, FailProcess, GroupChange, JoinAsked, JoinRefused, LeaveGroup
+from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
+from vsync.requests import Flushing, Multicasting
+from vsync.site.indexed_groups import IndexedGroups
+from vsync.symbol_table import as_message
+from vsync.types import Address, Group, View
+from vsync_dev.machines.groups.directory import Newcomer, changed
+from vsync_dev.machines.groups.world import Process, World
+from vsync_dev.machines.step_rules import WrongStep, require, require_equal, require_refusal
+
+_VIEWS = (effects.InstallView, effects.Leave)
 
 
-class GroupRules(GroupMulticasts):
-    """Lets sites begin and deliver multicasts, and end epochs."""
+class StepRules:
+    """The rules for one site, and its variables as the specification has them."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.started: list[Address] = []  # all processes that have ever run
-        self.log: list[Message] = []  # the multicasts of the epoch
-        self.delivered: set[MessageId] = set()  # by another site than their sender
-        self.departed_in: dict[MessageId, set[Address]] = {}  # what the sender of each directory knew
-        self.numbers = count(1)
-        self.is_changing = False  # whether the effects are those of a new directory
+    def __init__(self, world: World, s: Address) -> None:
+        self.world, self.s, self.site = world, s, world.sites[s]
+        self.unwelcomed: set[Newcomer] = set()
+        self.asked: set[JoinAsked] = set()  # the requests to join that it has got, until they have an answer
+        self.decided: set[Newcomer] = set()  # the requests that it has had while the oldest member was here
+        self.beginning = 0  # the view in which the directory was last lost
+        self.owes_departed = False  # whether the last directory has left those out
+        self.revision = 0
+        self.overtakers: dict[int, set[Address]] = defaultdict(set)  # by the number of a call that could begin
+        self.calls_max = 0  # the most calls that have waited since its last GBCAST of changes
+        self.ahead: int | None = None  # how many calls may still begin before it reports a failure
+        self.copies: dict[Address, dict[Address, Group]] = defaultdict(dict)  # by process, as its driver has them
+        self.first: dict[tuple[Address, Address], Group] = {}  # by member and group: as of its first view
 
-    # -- Beginning ------------------------------------------------------------------------------
+    # -- What a site begins ---------------------------------------------------------------------
 
-    def begin(self, s: Address) -> None:
-        """Let a site begin what it wants to. The protocols below may refuse for now."""
-        site, machine, refuses = self.sites[s], self.sites[s].machine, self.one_in(6)
-        owns_abcast = any(m.id.sender == s for m in site.inbox)
-        site.granted = []
-        refused: list[tuple[str, frozenset[Address]]] = []
+    def begins(self, taken: Sequence[GroupsEffect], had_to: bool, allows: Callable[..., bool]) -> None:
+        """``take_up`` has returned these effects, after ``has_to_begin`` said ``had_to``."""
+        world, s, site = self.world, self.s, self.site
+        sent = [each for each in taken if isinstance(each, MulticastToSites)]
+        if not any(isinstance(each.content, messages.DirectoryShown | messages.WelcomeLeft) for each in sent):
+            require("Groups!MayCall", site.informed, "{} begins {}, but must wait for the directory", s, taken)
+            sentence = "{} says that it has nothing to begin, and then begins {}"
+            require("GroupsMachine.has_to_begin", had_to, sentence, s, taken or "a call, or a verification")
+        for each in sent:
+            sentence = "{} begins {}, which the protocols below do not accept now"
+            require("GroupsMachine.take_up", each.to and allows(each.kind, each.to), sentence, s, each)
+            for g, p in each.content.newcomers if isinstance(each.content, messages.Welcome) else ():
+                lacking = {*world.view.members} - site.informed
+                require("Groups!Welcome", not lacking, "{} welcomes {} while {} may lack the directory", s, p, lacking)
+                is_seen = any(q.at == s and world.may_welcome(q, g, p) for q in world.members(g))
+                sentence = "{} welcomes {} in {}, but no older member there has installed a view since that join"
+                require("Groups!Welcome", is_seen, sentence, s, p, g)
 
-        def may_begin(kind: str, to: frozenset[Address]) -> bool:
-            is_refused = (refuses and bool(to)) or (owns_abcast and kind == "cbcast" and s in to)
-            (refused if is_refused else site.granted).append((kind, to))
-            return not is_refused
+    def begins_nothing(self) -> None:
+        """The site may begin anything, and does not. The guarantees notice most work that is left undone."""
+        world, s = self.world, self.s
+        is_due = self.owes_departed and s == world.view.members[0] and not world.has_older_nodes
+        sentence = "the last older node has gone, but {} does not tell the sites who has departed"
+        require("GroupsMachine.owes_departed", not is_due, sentence, s)
+        for p, process in world.listening(s).items():
+            for g, asked in process.asked.items():
+                new = world.sites_of([g]) - asked
+                require("Groups!AskAgain", not new, "{} waits to join {}, but its site does not ask {}", p, g, new)
 
-        waiting = frozenset(p for p, process in self.processes.items() if process.held and p.at == s)
-        was_idle, had_to, calling = machine.is_idle(), machine.has_to_begin(waiting, self.as_told), {*machine.calling}
-        had_changes, queued = bool(machine.changes), len(machine.requests)
-        taken = machine.take_up(may_begin=may_begin, waiting=waiting, as_told=self.as_told)
-        if taken is None:
-            site.is_idle = not refused
-            if site.is_informed and not refused:
-                self.require(not had_to or self.able(s), "a site has nothing to begin that it cannot begin", s)
-                self.check_nothing_due(s)
-            return
-        said = [each.content for each in taken if isinstance(each, effects.MulticastToSites)]
-        informs = len(said) == 1 and isinstance(said[0], messages.DirectoryShown)
-        is_expected = had_to or informs or [*map(type, said)] == [messages.WelcomeLeft]
-        self.require(is_expected and not was_idle, "a site knows when it has something to begin", s, taken)
-        self.require(site.is_informed or informs, "a new site waits for the directory", s, taken)
-        self.able_before = self.able(s)
-        self.may_welcome = {g for g, _ in site.unwelcomed if self.has_turn(s, g) or self.leaves(s, g)}
-        for welcome in [each for each in said if isinstance(each, messages.Welcome)]:
-            self.require(
-                taken[:-1] == self.due_at_delivery(s, s, welcome), "local newcomers are welcomed at once", taken
-            )
-        if had_changes and machine.changes and len(machine.requests) < queued:
-            site.ahead -= 1
-            self.require(site.ahead >= 0, "a change waits only for the calls before it", s, machine.changes)
-        heads = {p: len(self.processes[p].calls) for p in waiting}
-        self.carry_out(s, taken)
-        for p in machine.calling.keys() - calling:
-            self.check_call(p)
-        self.require(
-            all(len(self.processes[p].calls) == n for p, n in heads.items()), "a waiting process makes no call"
-        )
-
-    def as_told(self, group: Group, p: Address) -> Group:
-        return replace(group, view=self.processes[p].views.get(group.address, NO_VIEW))
-
-    def reasons_against(self, p: Address) -> list[str]:
-        site = self.sites[p.at]
-        return reasons_against(
-            p, self.processes[p].call, self.directory, site.reached & {*self.view.members}, site.departed
-        )
-
-    def check_call(self, p: Address) -> None:
-        """Check that the call of a process may begin."""
-        process = self.processes[p]
-        self.require(not process.held and not process.is_killed, "a waiting process makes no call", p, process.call)
-        self.require(
-            not (reasons := self.reasons_against(p)), "a call that is not allowed is refused", process.call, reasons
-        )
+    def call_begins(self, p: Address, process: Process) -> None:
         if isinstance(call := process.call, LeaveGroup):
-            waits = any(g == call.group for g, _ in self.sites[p.at].unwelcomed)
-            self.require(not waits, "nobody leaves a group in which a newcomer waits", call)
+            new = {q for g, q in self.unwelcomed if g == call.group}
+            require("Groups!Leave", not new, "{} begins to leave {}, but must welcome {} first", p, call.group, new)
 
-    def end_at_once(self, p: Address, kind: type[Multicasting | Flushing], taken: Sequence[GroupsEffect]) -> None:
-        """End a multicast or a flush, which has just begun."""
-        call, process = self.call_of(p, kind), self.processes[p]
-        others = [self.processes[q] for q in self.listening(p.at)]
-        ready = [q.calls[0][0] for q in others if not q.held and isinstance(q.call, Multicasting | Flushing)]
-        self.require(process.calls[0][0] == min(ready, default=None), "the oldest call begins first", call)
-        cached = call.cached if isinstance(call, Multicasting) else ()
-        view = self.directory.view
-        stale = [effects.CorrectCache(group=g, view=view(g)) for g, number in cached if view(g).id != number]
-        told = [e.effect for e in taken if isinstance(e, ForProcess) and isinstance(e.effect, effects.CorrectCache)]
-        self.require(told == stale, "a process is told which of the views that it has named are stale", told, stale)
-        process.end_call()
+    def ends_at_once(self, p: Address, process: Process, taken: Sequence[GroupsEffect]) -> None:
+        """A multicast or a flush begins. It starves neither the calls of others nor the report of a failure."""
+        world, (number, call) = self.world, process.calls[0]
+        for other in world.listening(self.s).values():
+            if not other.held and isinstance(other.call, Multicasting | Flushing) and other.calls[0][0] < number:
+                sentence = "two later calls of {} overtake {}, but the call that has waited longest is due"
+                require("GroupsMachine.take_up", p not in self.overtakers[other.calls[0][0]], sentence, p, other.call)
+                self.overtakers[other.calls[0][0]].add(p)
+        if self.ahead is not None:
+            self.ahead -= 1
+            sentence = "{} puts off the report of a failure for {}, but a change waits only for the calls before it"
+            require("GroupsMachine.take_up", self.ahead >= 0, sentence, self.s, call)
+        for g, cached in call.cached if isinstance(call, Multicasting) else ():
+            due = ForProcess(process=p, effect=effects.CorrectCache(group=g, view=world.view_of(g)))
+            is_right = cached == world.view_of(g).id or due in taken
+            sentence = "{} multicasts with view {} of {} in its cache, but is not told of {}"
+            require("GroupsMachine.begin_multicast", is_right, sentence, p, cached, g, world.view_of(g))
 
-    # -- Delivering -----------------------------------------------------------------------------
+    def count_calls(self) -> None:
+        self.calls_max = max(self.calls_max, self.site.machine.requests.length)
 
-    def message(self, s: Address, kind: Primitive, to: frozenset[Address], content: messages.Content) -> Message:
-        stamp = messages.Stamp(kind=kind, after=frozenset(), clock=0, epoch=0)
-        return Message(id=MessageId(s, next(self.numbers)), view=1, payload=content, to=to, stamp=stamp)
+    def process_stops(self, p: Address) -> None:
+        if p in self.world.recipients(self.world.groups):
+            sentence = "the member {} has stopped, but its site does not count it as failed"
+            require("Groups!ProcessFails", p in self.site.machine.failed_here, sentence, p)
+            if self.ahead is None:
+                self.ahead = self.calls_max
 
-    def send(self, s: Address, sent: effects.MulticastToSites) -> None:
-        site, m = self.sites[s], self.message(s, sent.kind, sent.to, sent.content)
-        self.log.append(m)
-        kills = site.machine.check(messages.Data(view=1, message=m))
-        self.require(
-            kills == [m] * isinstance(m.payload, messages.KillGroup), "the check of a packet finds the kills", m
-        )
-        if isinstance(m.payload, messages.DirectoryWithDeparted):
-            self.departed_in[m.id] = {*site.departed}
-        if sent.kind == "gbcast":
-            site.is_closing = True
-            site.ahead *= not isinstance(m.payload, messages.GroupChanges)
-            return
-        for other in [other for other in self.sites if other in sent.to]:
-            if (other, sent.kind) == (s, "cbcast"):
-                self.hand(s, m)
-            else:
-                self.sites[other].inbox.append(m)
+    # -- What a site multicasts -----------------------------------------------------------------
 
-    def deliver(self, s: Address) -> None:
-        self.hand(s, self.sites[s].inbox.popleft())
-
-    def hand(self, s: Address, m: Message) -> None:
-        site = self.sites[s]
-        if m.id.sender != s:
-            self.delivered.add(m.id)
-        self.note(" ", s, "delivers", m.payload)
-        taken, due = site.machine.delivered(m), self.due_at_delivery(s, m.id.sender, m.payload)
-        self.require(taken == due, "a message has its effects for just the processes that it is for", taken, due)
-        if isinstance(m.payload, messages.DirectoryShown):
-            site.departed |= self.departed_in.get(m.id, set())
-            site.owes_departed = m.id not in self.departed_in and bool(site.departed)
-            self.check_directory_at(s)
-        self.carry_out(s, taken)
-
-    def due_at_delivery(self, s: Address, sender: Address, content: messages.Content) -> list[GroupsEffect]:
-        site, directory = self.sites[s], self.directory
-        due: list[GroupsEffect] = []
-        match content:
-            case messages.ProcessMessage(to=to):
-                for p in sorted(p for p in directory.recipients(to) if p in self.processes and p.at == s):
-                    due.append(ForProcess(process=p, effect=effects.Deliver(message=content)))
-                    if any(p == q for _, q in site.unwelcomed):
-                        self.processes[p].got[content.id] = {x for x in to if p in directory.recipients([x])}
+    def sends(self, sent: MulticastToSites) -> None:
+        world, s, to, everybody = self.world, self.s, {*sent.to}, {*self.world.view.members}
+        goes = "{} sends {} to the wrong sites"
+        match content := sent.content:
+            case messages.ProcessMessage() | messages.MessageBatch():
+                require_equal("Groups!Multicast", to, world.sites_of(content.to), goes, s, content)
             case messages.KillGroup(group=g):
-                victims = sorted(p for p in directory.members(g) if p in self.listening(s))
-                due += [ForProcess(process=p, effect=effects.Kill(group=g)) for p in victims]
+                require_equal("Groups!AskToKill", to, world.sites_of([g]), goes, s, content)
+                require("reference/paper.md", sent.kind == "abcast", "{} sends a kill by {}, not ABCAST", s, sent.kind)
+            case JoinAsked(group=g, process=p):
+                sites, asked = world.sites_of([g]), world.started[p].asked.get(g, set())
+                require_equal("Groups!AskToJoin", to | (asked & sites), sites, goes, s, content)
+            case messages.Welcome():
+                require_equal("Groups!Welcome", to, everybody, goes, s, content)
+            case messages.DirectoryShown():
+                require_equal("Groups!TellDirectory", to, everybody, goes, s, "the directory")
+                self._tells_directory(content)
+            case messages.GroupChanges(changes=changes):
+                require_equal("Groups!AgreeOnChanges", (sent.kind, to), ("gbcast", everybody), goes, s, content)
+                self.calls_max, self.ahead = self.site.machine.requests.length, None
+                for change in changes:
+                    self._proposes(change)
+
+    def _tells_directory(self, shown: messages.DirectoryShown) -> None:
+        world, s, source = self.world, self.s, "Groups!TellDirectory"
+        require(source, s == world.view.members[0], "{} sends the directory, but is not the oldest site", s)
+        found = {"unwelcomed": {*shown.unwelcomed}, "beginning": shown.beginning}
+        due = {"unwelcomed": self.unwelcomed, "beginning": self.beginning if self.site.informed else world.view.id}
+        require_equal(source, found, due, "{} sends a wrong directory", s)
+        if isinstance(shown, messages.DirectoryWithDeparted):
+            sentence = "{} sends who has departed, which an older node cannot read"
+            require("GroupsMachine.tell_directory", not world.has_older_nodes, sentence, s)
+        elif not world.has_older_nodes:
+            require(source, not self.site.departed, "{} does not say that {} have departed", s, self.site.departed)
+
+    def _proposes(self, change: GroupChange) -> None:
+        world, s, p = self.world, self.s, change.process
+        if isinstance(change, FailProcess):
+            require("Groups!ProcessFails", p not in world.processes, "{} reports the failure of {}, which runs", s, p)
+        if isinstance(change, AddMember | EnrolProcess) and p in self.site.departed:
+            raise WrongStep("Groups!Withdrawn", f"{s} proposes to add {p} to {change.group}, but {p} has departed")
+        if isinstance(change, AddMember | JoinRefused):
+            sentence = "{} proposes {}, but only the site of the oldest member decides, and only when it is asked"
+            require("Groups!Verify", (change.group, p) in self.decided, sentence, s, change)
+
+    # -- What a site delivers and applies -------------------------------------------------------
+
+    def has_delivered(self, content: messages.Content) -> None:
+        match content:
+            case JoinAsked():
+                self.asked.add(content)
+                self._note_decided()
             case messages.Welcome(newcomers=newcomers):
-                welcomed = sorted(site.unwelcomed.intersection(newcomers))
-                due += [effects.Welcomed(process=p, group=g) for g, p in welcomed if p in self.processes and p.at == s]
-                site.unwelcomed -= {*newcomers}
-            case messages.WelcomeLeft(groups=groups):
-                site.left |= {(g, sender) for g in groups}
-            case messages.DirectoryShown(unwelcomed=unwelcomed):
-                self.require(site.machine.beginning == self.beginning, "all know when the directory was last lost", s)
-                site.unwelcomed = site.unwelcomed if site.is_informed else set(unwelcomed)
-                site.is_informed, site.reached = True, set(self.view.members)
-            case messages.JoinAsked():
-                site.asked.append(content)
-            case _:
-                pass
-        return due
+                self.unwelcomed.difference_update(newcomers)
+                self._check_waits("Groups!ReceiveWelcome")
+            case messages.DirectoryShown():
+                self.beginning = content.beginning
+                names_departed = isinstance(content, messages.DirectoryWithDeparted)
+                self.owes_departed = bool(self.site.departed) and not names_departed
+                self.check_variables("Groups!Inform")
 
-    # -- The end of an epoch --------------------------------------------------------------------
+    def _note_decided(self) -> None:
+        self.decided |= {(each.group, each.process) for each in self.asked if self.world.decides(self.s, each.group)}
 
-    def close(self) -> None:
-        """End the epoch, and install the next view of the sites if there is one."""
-        for s, site in self.sites.items():
-            while site.inbox:
-                self.deliver(s)
-        log, self.log = self.log, []
-        changes: list[GroupChange] = []
-        for m in sorted([m for m in log if m.stamp.kind == "gbcast"], key=lambda m: m.id):
-            changes += getattr(m.payload, "changes", ())
-            for s in [s for s in self.sites if s in m.to]:
-                self.hand(s, m)
-        for m in log:
-            self.directory.unwelcomed -= {*getattr(m.payload, "newcomers", ())}
-        if changes:
-            self.change(changes, lambda machine: machine.epoch_over())
-        if self.view.members != (*self.sites,):
-            self.view = View(id=self.view.id + 1, members=(*self.sites,))
-            self.change([], lambda machine: machine.site_view_installed(self.view))
-        for s, site in self.sites.items():
-            revision = site.machine.revision
-            self.require(not site.machine.epoch_over() and site.machine.revision == revision, "changes apply once", s)
-            site.is_closing = site.is_idle = False
+    def next_directory(self, changes: Sequence[GroupChange]) -> None:
+        """The site has applied these changes; if there are none, a view of the sites."""
+        due = changed(self.world.before, self.unwelcomed, changes, self.world.view.members)
+        source, cause = ("Groups!ApplyChanges", changes) if changes else ("Groups!ApplySites", self.world.view)
+        require_equal(source, self.world.groups, due, "{} has a wrong directory after {}", self.s, cause)
 
-    def change(self, changes: list[GroupChange], apply: Callable[[GroupsMachine], list[GroupsEffect]]) -> None:
-        directory = self.directory
-        changed = directory.apply(changes, self.view.members)
-        self.known_groups += [group.address for group in changed if group.view.id == 1]
-        self.may_be_member |= directory.recipients(directory.groups)
-        for s, site in self.sites.items():
-            machine = site.machine
-            begun, revision = {*machine.calling}, machine.revision
-            site.departed |= {c.process for c in changes if isinstance(c, FailProcess) and s in self.view.members}
-            site.departed = {p for p in site.departed if p.at in self.view.members}
-            taken = apply(machine)
-            if not site.is_informed:
-                self.require(not taken and not machine.directory, "a new site waits for the directory", s, taken)
-                continue
-            site.unwelcomed, site.left = set(directory.unwelcomed), set()
-            self.check_directory_at(s)
-            self.require(machine.revision > revision, "the revision counts the changes of the directory", s)
-            has_previous = all(
-                machine.previous_groups.get(x.address) == directory.before.get(x.address) for x in changed
-            )
-            self.require(has_previous, "a site knows the changed groups as they were", s)
-            told = [e for e in taken if not (isinstance(e, ForProcess) and isinstance(e.effect, effects.Refuse))]
-            due = self.due_at_change(s, changes, changed)
-            self.require(told == due, "each process is told of all that concerns it", told, due)
-            self.end_calls(s, changes, {e.process for e in taken if isinstance(e, ForProcess) and e not in told}, begun)
-            self.is_changing = True
-            self.carry_out(s, taken)
-            self.is_changing = False
+    def has_applied(self, changes: Sequence[GroupChange], taken: Sequence[GroupsEffect]) -> None:
+        world, s, machine = self.world, self.s, self.site.machine
+        source = "Groups!ApplyChanges" if changes else "Groups!ApplySites"
+        failed = {c.process for c in changes if isinstance(c, FailProcess)}
+        refused = {(c.group, c.process, c.credentials) for c in changes if isinstance(c, JoinRefused)}
+        for each in [*self.asked]:
+            g, p = each.group, each.process
+            may_join = g in world.groups and p not in {*world.members(g), *failed} and p.at in world.view.members
+            if not may_join or (g, p, each.credentials) in refused:
+                self.asked.remove(each)
+        self._note_decided()
+        self.unwelcomed = {(g, p) for g, p in self.unwelcomed if p in world.members(g)}
+        reported = {each.group: each for each in taken if isinstance(each, GroupViewInstalled)}
+        due = {}
+        for g in [g for g in {*world.before, *world.groups} if world.view_of(g) != world.view_before(g)]:
+            old, new = world.view_before(g), world.groups.get(g)
+            self.unwelcomed |= {(g, p) for p in world.members(g) if old.members and p not in old.members}
+            gone = {*old.members} - {*world.members(g)}
+            left = {p for p in gone if p.at in world.view.members and p not in failed}
+            left |= {p for p in gone if LeaveGroup(group=g, process=p) in changes}
+            view, sharing = (new.view, new.sharing) if new else (View(id=old.id + 1, members=()), frozenset())
+            due[g] = GroupViewInstalled(group=g, view=view, previous=old, left=frozenset(left), with_state=sharing)
+            sentence = "{} has changed, but the site's `previous_groups` lacks it as it was"
+            require(source, machine.previous_groups.get(g) == world.before.get(g), sentence, g)
+        require_equal(source, reported, due, "{} reports the new views wrongly to its other layers", s)
+        told = [(e.process, e.effect.group) for e in taken if type(e) is ForProcess and isinstance(e.effect, _VIEWS)]
+        for p in {p for p, _ in told}:
+            order = [g for q, g in told if q == p and g]
+            require("Groups!Shown", order == sorted(order), "{} is told of {}, not in the order of addresses", p, order)
+        is_counted = machine.revision > self.revision or world.groups == world.before
+        require(source, is_counted, "the directory of {} has changed, but its `revision` has not grown", s)
+        self.revision = machine.revision
+        self.check_variables(source)
 
-    def check_directory_at(self, s: Address) -> None:
-        site, machine, groups = self.sites[s], self.sites[s].machine, self.directory.groups
-        self.require(machine.directory == groups, "all sites have the same directory", s, machine.directory, groups)
-        unwelcomed = machine.newcomers.unwelcomed
-        self.require(
-            unwelcomed == site.unwelcomed, "a site knows who waits for a welcome", s, unwelcomed, site.unwelcomed
-        )
-        has_noted = machine.uninformed == {*self.view.members} - site.reached
-        self.require(has_noted, "a site knows who lacks the directory", s, machine.uninformed)
-        self.require(machine.departed_untold == site.owes_departed, "a site knows whether the departed were told", s)
-        departed = {p for p in self.started if p in machine.departed}
-        self.require(departed == site.departed, "a site knows who has departed", s, departed, site.departed)
+    def check_variables(self, source: str) -> None:
+        world, s, site, machine = self.world, self.s, self.site, self.site.machine
+        snapshot = machine.snapshot()
+        asked = {(each.group, each.process) for each in self.asked}
+        verified = {f"{p} for {g}" for g, p in asked & self.decided}  # or it may be about to
+        found = {
+            "informed": {*snapshot["informed"]},
+            "unwelcomed": {f"{p} in {g}" for g, p in snapshot["unwelcomed"]},
+            "asked": {f"{p} for {g}" for p, g, _ in snapshot["asked"]} | verified,
+            "joining": {f"{p} for {g}" for p, g, *_ in snapshot["joining"]},
+            "departed": {p for p in world.started if p in machine.departed},
+            "beginning": machine.beginning,
+        }
+        due = {
+            "informed": {*map(str, site.informed)},
+            "unwelcomed": {f"{p} in {g}" for g, p in self.unwelcomed},
+            "asked": {f"{p} for {g}" for g, p in asked},
+            "joining": {f"{p} for {g}" for p, each in world.listening(s).items() for g in each.asked},
+            "departed": site.departed,
+            "beginning": self.beginning,
+        }
+        require_equal(source, found, due, "{} has wrong variables after this step", s)
+        self._check_waits(source)
+        if isinstance(indexed := site.classes[-1], IndexedGroups):
+            self._check_feed(indexed)
 
-    def due_at_change(self, s: Address, changes: list[GroupChange], changed: list[Group]) -> list[GroupsEffect]:
-        directory, here = self.directory, sorted(p for p in self.processes if p.at == s)
-        due: list[GroupsEffect] = []
-        for c in changes:
-            if isinstance(c, Configure):
-                effect = effects.Reconfigure(group=c.group, key=c.key, value=c.value)
-                due += [
-                    ForProcess(process=p, effect=effect) for p in here if p in directory.view_before(c.group).members
-                ]
-        for g, p in sorted(each for each in directory.never_joined if each[1] in here):
-            got = self.processes[p].got
-            for names in got.values():
-                names.discard(g)
-            due.append(effects.NeverJoined(process=p, group=g, lost=frozenset(id for id in got if not got[id])))
-        for group in changed:
-            g, view, old = group.address, group.view, directory.view_before(group.address)
-            new = [p for p in view.members if p in here and p not in old.members and old.members]
-            left = frozenset(p for p in old.members if LeaveGroup(group=g, process=p) in changes)
-            failed = {p for p in old.members if FailProcess(process=p) in changes or p.at not in self.view.members}
-            left |= {*old.members} - {*view.members} - failed
-            due += [effects.AwaitWelcome(process=p, group=g) for p in new]
-            due += [effects.GroupViewInstalled(group=g, view=view, previous=old, left=left, with_state=group.sharing)]
-            for p in here:
-                if p in view.members:
-                    due.append(ForProcess(process=p, effect=effects.InstallView(view=view, group=g)))
-                elif p in old.members and (g, p) not in directory.never_joined:
-                    due.append(ForProcess(process=p, effect=effects.Leave(group=g)))
-        return due
+    def _check_waits(self, source: str) -> None:
+        """A process waits for a welcome just where it is a newcomer.  Spec: Groups!Due."""
+        for p, process in self.world.listening(self.s).items():
+            found = {each for each in process.held if isinstance(each, Address)}
+            due = {g for g, q in self.unwelcomed if q == p}
+            require(source, found == due, "{} is made to wait for a welcome in {}, but is new in {}", p, found, due)
 
-    def end_calls(self, s: Address, changes: list[GroupChange], refused: set[Address], begun: set[Address]) -> None:
-        """Note the calls that a new directory has carried out. Those of others end none that has not begun."""
-        directory = self.directory
-        for p in self.listening(s):
-            process = self.processes[p]
-            call, g = process.call, group_of(process.call, directory)
-            old = directory.view_before(g).members
-            is_in = p in directory.members(g) and p not in old
-            match call:
-                case Joining() if g and is_in and g in process.asked_sites:
-                    is_done = p not in refused
-                    has_state = p in directory.groups[g].sharing or not call.with_state
-                    self.require(has_state or not is_done, "a joiner that asks for the state gets it", call)
-                case Joining() | Creating():
-                    is_done = is_in and not old
-                case EnrolProcess():
-                    is_done = p in begun and call.process in directory.members(g)
-                case Killing():
-                    is_done = process.victims is not None and process.victims.isdisjoint(directory.members(g))
-                    self.require(is_done or p not in begun or p in self.sites[s].machine.calling, "a kill waits", call)
-                case _:
-                    is_done = call in changes
-            if is_done:
-                process.end_call()
-                if g and old and isinstance(call, Joining):
-                    process.joined_by[g] = call
-                self.require(p not in self.sites[s].machine.calling, "a call ends when it is carried out", call)
+    def _check_feed(self, indexed: IndexedGroups) -> None:
+        """Take the changed groups, as a driver does. The plain class has neither of these two tables."""
+        world = self.world
+        dead = indexed.regrouped.keys() - world.processes
+        require("IndexedGroups", not dead, "`regrouped` names {}, which have stopped", dead)
+        for p in world.listening(self.s):
+            groups = {g: group for g, group in world.groups.items() if p in group.view.members}
+            if p in indexed.regrouped:
+                kept = {g: each for g, each in self.copies[p].items() if g in groups}
+                self.copies[p] = kept | indexed.regrouped.pop(p)
+            require_equal("IndexedGroups", self.copies[p], groups, "`regrouped` has missed a change for {}", p)
+            for g, group in groups.items():
+                if p not in world.view_before(g).members:
+                    self.first[p, g] = group
+                sentence = "`as_joined` does not have {} as {} has joined it"
+                require_equal("IndexedGroups", indexed.as_joined.get((p, g)), self.first[p, g], sentence, g, p)
 
-    # -- Effects --------------------------------------------------------------------------------
+    # -- Invalid inputs -------------------------------------------------------------------------
 
-    def carry_out(self, s: Address, taken: Sequence[GroupsEffect]) -> None:
-        site = self.sites[s]
-        site.is_idle = False
-        if site.machine.changes and not site.has_changes:
-            site.ahead = max(site.ahead, len(site.machine.requests))
-        site.has_changes = bool(site.machine.changes)
-        for effect in taken:
-            self.note(" ", s, effect)
-            match effect:
-                case effects.MulticastToSites(content=content):
-                    self.check_multicast(s, effect)
-                    if isinstance(content, messages.ProcessMessage):
-                        self.end_at_once(content.id.sender, Multicasting, taken)
-                    self.send(s, effect)
-                case ForProcess(process=p):
-                    self.tell(p, effect, taken)
-                case effects.AwaitWelcome(process=p, group=g):
-                    self.processes[p].sees(g)
-                case effects.Welcomed(process=p, group=g) | effects.NeverJoined(process=p, group=g):
-                    self.stops_waiting(p, g, is_member=isinstance(effect, effects.Welcomed))
-                case effects.CallFlush(process=p, ticket=ticket):
-                    self.require(self.call_of(p, Flushing).ticket == ticket, "a flush has its ticket", effect)
-                    self.end_at_once(p, Flushing, taken)
-                case _:
-                    pass
+    def refuses_invalid_input(self, outsider: Address, forged: list[messages.Message]) -> None:
+        """``outsider`` is a process of another site, and the ``forged`` messages are in its name."""
+        s, machine, local, remote = self.s, self.site.machine, LocalProtocolError, RemoteProtocolError
+        for p in [outsider, s, *self.world.listening(s)][:3]:
+            require_refusal("GroupsMachine.start", local, partial(machine.start, p), "{} starts {} as new", s, p)
+        flush = partial(machine.request, Flushing(process=outsider, ticket=1))
+        for call in (flush, partial(machine.process_crashed, outsider)):
+            require_refusal("GroupsMachine.request", local, call, "{} accepts a call or the crash of {}", s, outsider)
+        for m in forged:
+            check = partial(machine.check, messages.Data(view=1, message=m))
+            require_refusal("GroupsMachine.check", remote, check, "{} lets a site speak for {}", s, outsider)
 
-    def tell(self, p: Address, told: ForProcess, taken: Sequence[GroupsEffect]) -> None:
-        process = self.processes[p]
-        match told.effect:
-            case effects.InstallView() as installed:
-                process.sees(installed)
-            case effects.Kill():
-                process.is_killed, process.joined_by = True, {}
-                process.calls.clear()
-            case effects.LackDestinations(to=to):
-                is_right = to == self.call_of(p, Multicasting).to and not self.sites_of(to)
-                self.require(is_right, "only a multicast without destinations comes back", told)
-                self.end_at_once(p, Multicasting, taken)
-            case effects.Refuse(name=name, reason=reason):
-                call, directory = process.call, self.directory
-                reasons = (
-                    reasons_to_fail(p, call, directory, self.processes) if self.is_changing else self.reasons_against(p)
-                )
-                self.require(reason in reasons, "a call is refused once, and for a true reason", told, call, reasons)
-                g = group_of(call, directory)
-                due = getattr(call, "name", directory.groups[g].name if g in directory.groups else str(g))
-                self.require(name == due, "a refusal names its group", told, call)
-                self.situations.add(f"refused: {reason}")
-                process.end_call()
-            case _:
-                pass
-
-    def stops_waiting(self, p: Address, g: Address, *, is_member: bool) -> None:
-        """A process is welcomed, or its join is taken back. Then it asks again, unless a member had added it."""
-        process = self.processes[p]
-        joining = process.joined_by.pop(g, None)
-        if not is_member:
-            self.situations.add("a join is undone")
-            process.held = [each for each in process.held if getattr(each, "group", None) != g]
-            process.calls.extendleft([(0, joining)] if joining else [])
-        process.proceeds(g)
-        if not any(p == q for _, q in self.sites[p.at].unwelcomed):
-            process.got.clear()
-
-    # -- Between the steps, and at the end ------------------------------------------------------
-
-    def after_step(self) -> None:
-        for s, site in self.sites.items():
-            requests = site.machine.requests
-            if requests.length or requests.queues:
-                queued = [*requests]
-                weight = sum(FRAME_BYTES + each.payload.weight for each in queued if isinstance(each, Multicasting))
-                is_counted = len(requests) == len(queued) and weight == sum(q.bytes for q in requests.queues.values())
-                self.require(is_counted, "a site counts the requests that wait, and their bytes", s, queued)
-
-    def at_rest(self) -> None:
-        """Check that all calls have ended, that only running members are left, and that nothing else is kept."""
-        busy = {p: process.call for p, process in self.processes.items() if process.calls or process.held}
-        self.require(not busy, "all calls and waits end", busy, guarantee="Settling")
-        dead = self.directory.recipients(self.directory.groups) - {*self.processes}
-        self.require(not dead, "only running members are left", dead, guarantee="Settling")
-        for s, site in self.sites.items():
-            machine, newcomers = site.machine, site.machine.newcomers
-            self.require(machine.is_idle() and not machine.waits_for(), "a site ends idle", s, machine.waits_for())
-            kept = (machine.killing, machine.joining, machine.failed_here, newcomers.joining, newcomers.reached)
-            self.require(not any((*kept, newcomers.joined_in, machine.requests.queues)), "nothing is kept", s, kept)
+    def limits_queue(self, p: Address, *, is_large: bool) -> None:
+        """A process queues many multicasts. Beyond a limit, only small ones are accepted, and any other call."""
+        payload = as_message("." * (2 * REQUESTS_BYTES_MIN // REQUESTS_MAX if is_large else 1))
+        machine = self.site.classes[-1]
+        request = Multicasting(process=p, to=(), kind="cbcast", payload=payload, cached=())
+        multicast = partial(machine.request, request)
+        for _ in range(REQUESTS_MAX + (not is_large)):
+            multicast()
+        if is_large:
+            sentence = "{} queues more than {} large multicasts of {}"
+            require_refusal("RequestQueue.has_room", LocalProtocolError, multicast, sentence, self.s, REQUESTS_MAX, p)
+        machine.request(Flushing(process=p, ticket=1))
