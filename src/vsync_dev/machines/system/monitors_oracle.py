@@ -103,8 +103,13 @@ class MonitorsOracle(SystemOracle):
                 if is_arrival == (subject(event) in members) or not self._has_right_kind(event, site):
                     self.broken("Monitors", f"{event} is not true: {monitor}")
                 members = [*members, subject(event)] if is_arrival else [x for x in members if x != subject(event)]
-            if members != monitor.watched(last) or events != sorted(events, key=lambda event: event.view):
-                self.broken("Monitors", f"the events do not lead to {last}: {monitor}")
+            who, due = f"{monitor.owner} monitors {monitor.group or 'the sites'}", monitor.watched(last)
+            untold = [f"{x} is gone" for x in members if x not in due]
+            untold += [f"{x} has joined" for x in due if x not in members]
+            if untold:
+                self.broken("Monitors", f"{who}, but was never told that {' and '.join(untold)}")
+            if members != due or events != sorted(events, key=lambda event: event.view):
+                self.broken("Monitors", f"{who}, and was told {events}, which is not the order of the views")
             self._compare_each_view(monitor)
             monitor.first, monitor.events = last, []
 
