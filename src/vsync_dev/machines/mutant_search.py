@@ -2,6 +2,7 @@
 
 Hypothesis draws on the constants of all modules that happen to be loaded, so what it finds in one process it may not
 find in another. Here a run is determined by its number, so the run that killed a mutant can be tried first next time.
+That holds for one version of Hypothesis: with another, the same number may give other choices.
 """
 
 from __future__ import annotations

@@ -87,7 +87,7 @@ def test_a_tutorial_is_true_for_a_reader_who_repeats_each_step(
 @pytest.mark.main
 def test_pages_and_lessons_quote_the_present_rules() -> None:
     """Running the pages is left to the gate, but plain `pytest` has to name a quotation that an edit has outdated."""
-    for page in manual():
+    for page in [*manual(), Page(ROOT / "tests" / "models" / "README.md")]:
         for block in page.blocks:
             if path := block.directives.get("excerpt"):
                 assert block.text in (ROOT / path).read_text(encoding="utf-8"), f"{page} no longer quotes {path}"
