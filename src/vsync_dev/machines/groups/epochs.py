@@ -236,13 +236,11 @@ class Epochs(SteppingSearch):
                 rules.next_directory(changes)
             self.guarantees.directory_changed()
         world.created += sorted(world.groups.keys() - world.before)
-        for s in world.sites:  # first, while the leave that may have ended the group is still in progress
-            self.carry_out(s, [each for each in taken[s] if isinstance(each, effects.NeverJoined)])
         for s, site in world.sites.items():
             self.look_up(s)
             if site.informed:
                 self.guarantees.has_directory(s, site.machine.directory)
-                self.carry_out(s, [each for each in taken[s] if not isinstance(each, effects.NeverJoined)])
+                self.carry_out(s, taken[s])
                 self.end_calls(s, changes)
                 self.guarantees.all_told(s)
                 self.note_begun(s)

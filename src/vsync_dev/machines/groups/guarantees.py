@@ -69,6 +69,9 @@ class Guarantees:
         is_undone = g not in world.groups and (g in process.held or process.is_killed)
         has_reason = p not in world.processes or process.begun == LeaveGroup(group=g, process=p) or is_undone
         self.demand("Accuracy", has_reason, "{} is removed from {}, but runs, and has not asked to leave", p, g)
+        if g not in world.groups and process.begun == LeaveGroup(group=g, process=p):
+            new = [q for q in process.began_among if q in world.processes and g in world.processes[q].held]
+            self.demand("SomebodyGoesOn", not new, "{} ends {} by leaving it, but had to welcome {} first", p, g, new)
 
     def _is_changed(self, old: Group, new: Group) -> None:
         demand, g, members = self.demand, new.address, new.view.members
@@ -149,16 +152,11 @@ class Guarantees:
 
     def join_undone(self, p: Address, g: Address, since: list[Delivery], lost: frozenset[MessageId]) -> None:
         """Of the messages since its join, the process loses those that have reached it only through that group."""
-        world = self.world
         for id, through in since:
             sentence = "the join of {} to {} is undone, and it keeps {}, which it has got only as a member"
             self.demand("DeliveryIntegrity", through - {g} or id in lost, sentence, p, g, id)
             sentence = "the join of {} to {} is undone, and it loses {}, which was also sent to {}"
             self.demand("Atomicity", not through - {g} or id not in lost, sentence, p, g, id, through - {g})
-        for q, process in world.listening().items():
-            has_left = process.begun == LeaveGroup(group=g, process=q) and p in process.began_among
-            sentence = "{} has ended {} by leaving it, but had to welcome its successor {} first"
-            self.demand("SomebodyGoesOn", not has_left, sentence, q, g, p)
 
     def epoch_ends(self, log: list[Message]) -> None:
         """Each multicast that is not lost with its site has reached all its destinations."""

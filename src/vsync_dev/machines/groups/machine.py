@@ -66,7 +66,7 @@ class GroupsSearch(Epochs):
 
     protocols = ("Groups",)
     steps = 14
-    runs, runs_in_verify, long_runs = 240, 85, 800
+    runs, runs_in_verify, long_runs = 250, 82, 800
     hard_situations = (
         "a join is undone",
         "a joiner asks a further site",
