@@ -11,7 +11,6 @@ from vsync_dev.machines.abcast.machine import AbcastSearch
 from vsync_dev.machines.cbcast.machine import CbcastSearch
 from vsync_dev.machines.cbcast_lists.machine import CbcastListsSearch
 from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
-from vsync_dev.machines.failure_detector.one_detector import DetectorSearch
 from vsync_dev.machines.flush.machine import FlushSearch
 from vsync_dev.machines.gbcast.machine import GbcastSearch
 from vsync_dev.machines.gbcast.one_member import OneMemberSearch
@@ -40,7 +39,6 @@ SEARCHES: Final[tuple[type[Search], ...]] = (
     # Links, and what depends on time
     LinkSearch,
     StreamSearch,
-    DetectorSearch,
     FailureDetectorSearch,
     HeartbeatsSearch,
     LeaseSearch,

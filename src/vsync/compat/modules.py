@@ -205,7 +205,7 @@ MODULES: dict[str, str] = {
     "vsync_dev.machines.peers": "vsync_dev.machines.link",
     "vsync_dev.machines.peers.checked_links": "vsync_dev.machines.link.checked_links",
     "vsync_dev.machines.peers.detector_rules": "vsync_dev.machines.failure_detector.step_rules",
-    "vsync_dev.machines.peers.detector_search": "vsync_dev.machines.failure_detector.one_detector",
+    "vsync_dev.machines.peers.detector_search": "vsync_dev.machines.failure_detector.machine",
     "vsync_dev.machines.peers.expecting": "vsync_dev.machines.expecting",
     "vsync_dev.machines.peers.heartbeat_rules": "vsync_dev.machines.heartbeats.step_rules",
     "vsync_dev.machines.peers.heartbeats_search": "vsync_dev.machines.heartbeats.machine",

@@ -21,7 +21,7 @@ KILLERS: dict[str, tuple[type[Search], int]] = {
     "system": (SystemSearch, STEPS),
     "lists": (CbcastListsSearch, CbcastListsSearch.steps),
     "ordering": (GbcastSearch, GbcastSearch.steps),
-    "failure detector": (FailureDetectorSearch, 30),
+    "failure detector": (FailureDetectorSearch, FailureDetectorSearch.steps),
     "link": (LinkSearch, LinkSearch.steps),
     "state transfer": (StateTransferSearch, StateTransferSearch.steps),
 }

@@ -14,7 +14,7 @@ from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address
 
 
-@mutant("FailureDetector", "failure detector", "MistakesInv")
+@mutant("FailureDetector", "failure detector", "OverloadInv")
 def never_adapts(plant: Planting) -> None:
     """The timeout never adapts.  (MCFailureDetector_NeverAdapts.)"""
     plant.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
@@ -42,7 +42,7 @@ def jacobson_alone(plant: Planting) -> None:
     plant.setattr(FailureDetectorMachine, "timeout_for", timeout_for)
 
 
-@mutant("FailureDetector", "failure detector", "MistakesInv")
+@mutant("FailureDetector", "failure detector", "OverloadInv")
 def no_margin(plant: Planting) -> None:
     """The timeout may be shorter than an earlier silence, so the same mistake can recur."""
 

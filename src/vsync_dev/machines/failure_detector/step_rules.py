@@ -1,273 +1,179 @@
-"""The rules of a failure detector: whom it suspects, trusts and reports at each input.
+"""Whom a failure detector may suspect, trust, blame and report at each input, and what its timer must do.
 
-They use a clock that stands still while the site is paused.
+The timeouts are the detector's choice, so the rules read them from its snapshot, and check only their bounds. It may
+take an enabled action at any input, and several in any order. That lasting partitions are reported and ended is
+among the guarantees.
 
 Spec: FailureDetector.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Set
 
-from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
+from vsync.effects import SendToSite, SetTimer
 from vsync.messages import Heartbeat, Unheard
-from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.types import Address
-from vsync_dev.machines.expecting import expect, require
-from vsync_dev.machines.link.step_rules import SmoothedDelay
-
-Effects = list[FailureDetectorEffect]
-
-
-class Peer:
-    """What has been heard of one site. The times are those of the clock without pauses."""
-
-    def __init__(self, now: int, pace: Pace) -> None:
-        self.heard = self.since = self.back = now
-        self.timeout, self.longest, self.intervals = pace.floor_ms, 0, SmoothedDelay(pace.period_ms)
-        self.unanswered_ms = self.wrongly_suspected = 0
-        self.report: tuple[Address, ...] = ()  # whom it does not hear
-        self.reported = now
-
-    def adapt(self, interval_ms: int, pace: Pace) -> None:
-        """The timeout exceeds the longest interval by a quarter, and covers the estimate, within its bounds."""
-        self.intervals.add(interval_ms)
-        self.longest = max(self.longest, interval_ms)
-        self.timeout = min(max(pace.floor_ms, self.longest * 5 // 4 + 1, self.intervals.bound_ms), pace.cap_ms)
+from vsync_dev.machines.failure_detector.observer import Observer, Pair, Step
+from vsync_dev.machines.step_rules import require
 
 
 class DetectorRules:
-    """What a detector must know. Each input returns the effects that are due."""
+    """The rules, and what the detector has sent."""
 
-    def __init__(self, who: Address, pace: Pace, situations: set[str]) -> None:
-        self.who, self.pace, self.situations = who, pace, situations
-        self.together = 2 * pace.period_ms  # silences that begin within this time count as one
-        self.now = self.clock_ms = 0  # the time without pauses; the real time of the last input
-        self.timer: int | None = None  # when it is due
-        self.view: tuple[Address, ...] = ()
-        self.voters: set[Address] = set()
-        self.peers: dict[Address, Peer] = {}
-        self.suspected: set[Address] = set()
-        self.blamed: set[Address] = set()
-        self.missed: tuple[Address, ...] = ()  # whom it has last reported
+    def __init__(self, seen: Observer, situations: set[str]) -> None:
+        self.seen, self.situations = seen, situations
+        self.who, self.pace = seen.who, seen.pace
+        self.beat_ms: dict[Address, int] = {}  # when each peer joined, or was last sent a heartbeat
+        self.reported: set[Address] = set()  # the sites of its last report
+        self.repeats = 0  # at how many timers in a row it has repeated that
 
-    # -- Inputs ---------------------------------------------------------------------------------
+    def check(self, step: Step) -> None:
+        self.check_records(step)
+        self.check_trust(step)
+        self.check_suspicions(step)
+        self.check_blame(step)
+        self.check_heartbeats(step)
+        self.check_reports(step)
 
-    def read_clock(self, real_ms: int) -> None:
-        """A timer that is later than the slack shows a pause."""
-        passed, self.clock_ms = real_ms - self.clock_ms, real_ms
-        late = 0 if self.timer is None else self.now + passed - max(self.timer, self.now)
-        if late > self.pace.slack_ms:
-            self.situations.add("a pause")
-            passed -= late
-        self.now += passed
+    # -- Silences -------------------------------------------------------------------------------
 
-    def is_timer_due(self, real_ms: int) -> bool:
-        return self.timer is not None and self.now + real_ms - self.clock_ms >= self.timer
+    def check_records(self, step: Step) -> None:
+        who, seen, pace, after = self.who, self.seen, self.pace, step.after
+        for site, peer in seen.peers.items():
+            times = {"silence": seen.now_ms - peer.heard_ms, "waited": seen.waited(site), "longest": peer.longest}
+            for name, ms in times.items():
+                found = after.of(name, site)
+                if found != ms and min(found, ms) <= pace.cap_ms:  # beyond the cap, all times are alike
+                    source = "FailureDetector!Hear" if step.heard else "FailureDetector!Pass"
+                    sentence = "{} has {}[{}] = {} ms instead of {} ms (its own pauses do not count)"
+                    require(source, False, sentence, who, name, site, found, ms)
+            timeout = after.of("timeout", site)
+            sentence = "{} has a timeout of {} ms for {}, outside the bounds of {} and {} ms"
+            is_bounded = pace.floor_ms <= timeout <= pace.cap_ms
+            require("FailureDetector!TimeOuts", is_bounded, sentence, who, timeout, site, pace.floor_ms, pace.cap_ms)
 
-    def watch(self, view: tuple[Address, ...], non_voters: Iterable[Address]) -> Effects:
-        self.view, self.voters = view, set(view).difference(non_voters)
-        self.peers = {site: self.peers.get(site) or Peer(self.now, self.pace) for site in view if site != self.who}
-        self.suspected, self.blamed = self.suspected & {*view}, self.blamed & {*view}
-        self.missed = tuple(site for site in self.missed if site in view)
-        for peer in self.peers.values():
-            peer.report = tuple(site for site in peer.report if site in view)
-        return self.set_timer() if self.timer is None else []
-
-    def doubt(self, sites: Iterable[Address]) -> Effects:
-        self.suspected |= self.peers.keys() & sites
-        return []
-
-    def told(self, site: Address, unheard: tuple[Address, ...]) -> Effects:
-        if site in self.peers:
-            self.peers[site].report, self.peers[site].reported = unheard, self.now
-        return self.blame()
-
-    def heard(self, site: Address) -> Effects:
-        """The sites that were silent with this one, or fell silent later, are excused. If all were, none was slow."""
-        peer = self.peers.get(site)
-        if peer is None:
-            return []
-        silence = self.silence(site)
-        others = [other for other in self.peers if other != site] if silence > self.together else []
-        excused = [other for other in others if self.together < self.silence(other) <= silence + self.together]
-        trusted = [each for each in (site, *excused) if each in self.suspected and each not in self.blamed]
-        if excused:
-            self.situations.add("an outage ends" if excused == others else "only some sites are excused")
-        if not excused or excused != others:
-            peer.wrongly_suspected += bool(trusted) and site in self.suspected and self.is_late(site)
-            peer.adapt(self.now - peer.since, self.pace)
-        peer.back = self.now if silence >= self.pace.floor_ms else peer.back
-        peer.heard = self.now
-        for each in (site, *excused):
-            self.peers[each].since = self.now
-        self.suspected.difference_update(trusted)
-        return [Trust(site=each) for each in trusted]
-
-    def unanswered(self, sites: Collection[Address]) -> None:
-        for site, peer in self.peers.items():
-            is_deaf = site in sites and self.silence(site) <= self.together
-            peer.unanswered_ms = peer.unanswered_ms + self.pace.period_ms if is_deaf else 0
-
-    def beat(self) -> Effects:
-        return [*self.suspect(), *self.blame(), *self.report_missed(), *self.to_all(Heartbeat()), *self.set_timer()]
-
-    # -- Rules ----------------------------------------------------------------------------------
-
-    def silence(self, site: Address) -> int:
-        return min(self.now - self.peers[site].heard, self.pace.cap_ms + 1)
-
-    def is_late(self, site: Address, timeouts: int = 1) -> bool:
-        return self.now - self.peers[site].since >= timeouts * self.peers[site].timeout
-
-    def to_all(self, payload: Heartbeat | Unheard) -> Effects:
-        return [SendToSite(to=site, payload=payload) for site in self.peers]
-
-    def set_timer(self) -> Effects:
-        period_ms = self.pace.period_ms
-        self.timer = self.now + period_ms
-        return [SetTimer(timer=BEAT, min_ms=period_ms, max_ms=period_ms)]
-
-    def suspect(self) -> Effects:
-        """A late site is suspected with those that fell silent with it; with all, while nobody is heard."""
-        trusted = [site for site in self.peers if site not in self.suspected]
-        late = [site for site in trusted if self.is_late(site)]
-        if not late:
-            return []
-        hears_nobody = all(self.silence(site) > self.together for site in self.peers)
-        awaited = [self.silence(site) for site in trusted if site not in late]
-        due = [
-            site
-            for site in late
-            if not any(hears_nobody or abs(self.silence(site) - silence) <= self.together for silence in awaited)
-        ]
-        if due != late:
-            self.situations.add("a late site waits for another")
-        self.suspected.update(due)
-        return [Suspect(site=site) for site in due]
-
-    def deaf_for(self, timeouts: int) -> set[Address]:
-        """The sites that have not answered for so long, if those that do not answer are a minority of the voters."""
-        deaf = {site: peer for site, peer in self.peers.items() if peer.unanswered_ms >= 2 * peer.timeout}
-        if 2 * len(self.voters & deaf.keys()) >= len(self.voters):
-            self.situations.add("most voters do not answer")
-            return set()
-        return {site for site, peer in deaf.items() if peer.unanswered_ms >= timeouts * peer.timeout}
-
-    def blame(self) -> Effects:
-        """Blame one of two sound sites that do not hear each other, and a minority that never answers."""
-        pairs = [
-            (site, other)
-            for site, peer in self.peers.items()
-            for other in peer.report
-            if other in self.view and self.is_sound(site, peer.reported) and self.is_sound(other, peer.reported)
-        ]
-        blamed = (self.to_exclude(pairs) | self.deaf_for(timeouts=2)) - {self.who}
-        released = [site for site in self.peers if site in self.blamed and site not in blamed]
-        trusted = [site for site in released if not self.is_late(site)]
-        if trusted != released:
-            self.situations.add("a site that is no longer blamed has timed out")
-        new = [site for site in self.peers if site in blamed and site not in self.suspected]
-        self.blamed, self.suspected = blamed, (self.suspected - {*trusted}) | blamed
-        return [*(Trust(site=site) for site in trusted), *(Suspect(site=site) for site in new)]
-
-    def to_exclude(self, pairs: Sequence[tuple[Address, Address]]) -> set[Address]:
-        """Of each pair, the only non-voter or else the younger; or their common site, if no majority would be left."""
-        chosen = set()
-        for pair in pairs:
-            older, younger = (site for site in self.view if site in pair)
-            if older not in self.voters and younger in self.voters:
-                self.situations.add("an older non-voter is blamed")
-                chosen.add(older)
+    def check_trust(self, step: Step) -> None:
+        who, seen, heard, before, after = self.who, self.seen, step.heard, step.before, step.after
+        if step.excused:
+            self.situations.add("only some sites are excused" if step.gap else "an outage ends")
+        for site in sorted(before.suspected & seen.peers.keys() - after.blamed - step.doubted):
+            does = "still suspects" if site in after.suspected else "trusts"
+            if site in before.blamed:
+                is_late = self.is_late(step, site)
+                sentence = "{} ends its blame and {} {}, whose timeout has " + ("expired" if is_late else "not expired")
+                require("FailureDetector!Blame", (site in after.suspected) == is_late, sentence, who, does, site)
             else:
-                chosen.add(younger)
-        if len(chosen) < 2:
-            return chosen
-        common = {site for site in self.view if all(site in pair for pair in pairs)}
-        if common and 2 * len(self.voters - chosen) <= len(self.voters):
-            self.situations.add("the common site of several reports is blamed")
-            return common
-        return chosen
+                is_back = site == heard or site in step.excused
+                sentence = "{} {} {}, which it has " + ("heard or excused" if is_back else "neither heard nor excused")
+                require("FailureDetector!Trust", (site in after.suspected) != is_back, sentence, who, does, site)
 
-    def is_sound(self, site: Address, reported: int) -> bool:
-        """Whether a site was heard after a report, has been back for a while, is not silent, and answers."""
-        if site == self.who:
-            return True
-        peer, floor_ms = self.peers[site], self.pace.floor_ms
-        is_alive = max(self.silence(site), peer.unanswered_ms) < floor_ms
-        return is_alive and peer.heard >= reported + self.together and self.now >= peer.back + floor_ms
+    def check_suspicions(self, step: Step) -> None:
+        who, seen, before, after = self.who, self.seen, step.before, step.after
+        ignored = step.doubted - after.suspected
+        require("FailureDetector!Doubt", not ignored, "{} is told to doubt {}, but does not suspect it", who, ignored)
+        for site in step.timed_out:
+            sentence = "{} suspects {} after waiting {} ms, but its timeout is {} ms"
+            values = who, site, seen.waited(site), after.of("timeout", site)
+            require("FailureDetector!Suspect", self.is_late(step, site), sentence, *values)
+            awaited = self.awaited(step, site, before.suspected | after.suspected)
+            sentence = "{} suspects {} before the timeout of {}, although they fell silent together or it hears nobody"
+            require("FailureDetector!Suspect", not awaited, sentence, who, site, awaited)
+        for site in seen.peers if step.is_timer else ():
+            if site not in after.suspected and self.is_late(step, site):
+                self.situations.add("a late site waits for another")
+                awaited = self.awaited(step, site, before.suspected & after.suspected)
+                sentence = "{} does not suspect {}, whose timeout of {} ms is over, and has no other site to wait for"
+                require("FailureDetector!Suspect", awaited, sentence, who, site, after.of("timeout", site))
 
-    def report_missed(self) -> Effects:
-        """A site that trusts a majority reports whom it has missed for two timeouts, or found deaf for four."""
-        deaf = self.deaf_for(timeouts=4)
-        missed = tuple(site for site in self.peers if self.is_late(site, timeouts=2) or site in deaf)
-        has_majority = any(2 * len(self.suspected & sites) < len(sites) for sites in ({*self.view}, self.voters))
-        if not has_majority or missed == self.missed:
-            return []
-        if deaf:
-            self.situations.add("a site is reported for not answering")
-        if 2 * len(self.suspected) >= len(self.view):
-            self.situations.add("a report with a majority of the voters alone")
-        self.missed = missed
-        return self.to_all(Unheard(sites=missed))
+    def is_late(self, step: Step, site: Address, timeouts: int = 1) -> bool:
+        return self.seen.waited(site) >= timeouts * step.after.of("timeout", site)
 
+    def awaited(self, step: Step, site: Address, suspected: Set[Address]) -> list[Address]:
+        """The sites that fell silent with this one, and whose timeouts still run."""
+        return [other for other in self.seen.silent_with(site, suspected) if not self.is_late(step, other)]
 
-class CheckedDetector(FailureDetectorMachine):
-    """A failure detector that checks each of its steps."""
+    # -- Partitions -----------------------------------------------------------------------------
 
-    def __init__(self, who: Address, pace: Pace, situations: set[str]) -> None:
-        super().__init__(who, pace)
-        self.rules = DetectorRules(who, pace, situations)
+    def check_blame(self, step: Step) -> None:
+        """Blame needs a cause when it begins, and at each timer from then on."""
+        who, seen, after = self.who, self.seen, step.after
+        trusted = after.blamed - after.suspected
+        require("FailureDetector!Blame", not trusted, "{} blames {}, but does not suspect it", who, trusted)
+        for site in sorted(after.blamed if step.is_timer else after.blamed - step.before.blamed):
+            mute = self.mute(step, timeouts=2)
+            if site in mute and seen.leaves_majority(mute):
+                continue
+            pairs = [pair for pair in seen.pairs() if site in pair]
+            sentence = "{} blames {}, which no report names, although {}"
+            fact = "half of the voters or more do not answer it" if site in mute else "it is not unresponsive"
+            require("Partitions.to_blame", pairs, sentence, who, site, fact)
+            credible = [pair for pair in seen.pairs() if not self.doubt_about(step, pair)]
+            chosen = {*map(seen.dispensable, credible)}
+            may_be_common = len(chosen) > 1 and not seen.leaves_majority(chosen)
+            if site in chosen or (may_be_common and {*pairs} & {*credible}):
+                continue
+            for pair in pairs:
+                doubt = self.doubt_about(step, pair)
+                sentence = "{} blames {} since {} reports not to hear {}, although {}"
+                require("Partitions.confirmed", not doubt, sentence, who, site, *pair, doubt)
+            sentence = "{} blames {} instead of {}: in the view {} (oldest first; voters {}), {} do not hear each other"
+            require("Partitions.to_blame", False, sentence, who, site, chosen, seen.view, seen.voters, credible)
 
-    def watch(self, sites: tuple[Address, ...], now_ms: int, *, non_voters: Iterable[Address] = ()) -> Effects:
-        non_voters = tuple(non_voters)
-        self.rules.read_clock(now_ms)
-        effects = super().watch(sites, now_ms, non_voters=non_voters)
-        self.check("a view", effects, self.rules.watch(sites, non_voters))
-        expect(self.who, "the sites that have a record", self.records.keys(), self.rules.peers.keys())
-        known = {*self.unheard, *self.told_ms, *self.mute}
-        require(self.who, "the sites that have left the view are forgotten", known <= {*sites})
-        return effects
+    def doubt_about(self, step: Step, pair: Pair) -> str:
+        """Why a report cannot show a partition between two running sites. The detector may be more careful."""
+        seen = self.seen
+        for site in filter(seen.peers.__contains__, pair):
+            peer = seen.peers[site]
+            if peer.heard_ms <= seen.peers[pair[0]].report_ms:
+                return f"{site} was not heard since that report"
+            if seen.silence(site) >= step.after.of("timeout", site):
+                return f"{site} is silent here too, and may have crashed"
+            if seen.now_ms - peer.back_ms < min(seen.apart_ms, self.pace.floor_ms):
+                return f"{site} has only just come back"
+            if site in self.mute(step, timeouts=2):
+                return f"{site} does not answer here either"
+        return ""
 
-    def heard(self, site: Address, now_ms: int) -> Effects:
-        self.rules.read_clock(now_ms)
-        effects = self.check("a packet", super().heard(site, now_ms), self.rules.heard(site))
-        if peer := self.rules.peers.get(site):
-            expect(self.who, "a timeout", self.records[site].timeout, peer.timeout)
-            expect(self.who, "the number of wrong suspicions", self.records[site].withdrawn, peer.wrongly_suspected)
-        return effects
+    def mute(self, step: Step, timeouts: int) -> set[Address]:
+        """The sites that are heard, but have answered nothing for so many of their timeouts."""
+        peers = self.seen.peers.items()
+        return {site for site, peer in peers if peer.unanswered_ms >= timeouts * step.after.of("timeout", site)}
 
-    def doubt(self, sites: Iterable[Address], now_ms: int) -> Effects:
-        sites = tuple(sites)
-        self.rules.read_clock(now_ms)
-        return self.check("a doubt", super().doubt(sites, now_ms), self.rules.doubt(sites))
+    def check_reports(self, step: Step) -> None:
+        who, seen = self.who, self.seen
+        payloads = [effect.payload for effect in step.effects if isinstance(effect, SendToSite)]
+        reports = [{*payload.sites} for payload in payloads if isinstance(payload, Unheard)]
+        if step.is_timer:
+            self.repeats = self.repeats + 1 if self.reported and self.reported in reports else 0
+            sentence = "{} repeats its report of {} in every period, so it never gets old enough to be confirmed"
+            is_brief = self.repeats * self.pace.period_ms <= self.pace.cap_ms
+            require("Partitions.confirmed", is_brief, sentence, who, self.reported)
+        for sites in reports:
+            for site in sorted(sites & seen.peers.keys() - self.reported):
+                has_majority = seen.hears_majority(step.before.suspected & step.after.suspected)
+                sentence = "{} reports {} as unheard, although it suspects {} and so hears no majority"
+                require("Partitions.missed", has_majority, sentence, who, site, step.after.suspected)
+                is_mute = site in self.mute(step, timeouts=4) and seen.leaves_majority(self.mute(step, timeouts=2))
+                sentence = "{} reports {}, which has been neither silent for two timeouts nor unresponsive for four"
+                require("Partitions.missed", self.is_late(step, site, timeouts=2) or is_mute, sentence, who, site)
+            self.reported = sites
 
-    def told(self, site: Address, unheard: tuple[Address, ...], now_ms: int) -> Effects:
-        self.rules.read_clock(now_ms)
-        return self.check("a report", super().told(site, unheard, now_ms), self.rules.told(site, unheard))
+    # -- Heartbeats -----------------------------------------------------------------------------
 
-    def unanswered(self, sites: Collection[Address]) -> None:
-        super().unanswered(sites)
-        self.rules.unanswered(sites)
-
-    def timer_fired(self, timer: str, now_ms: int) -> Effects:
-        rules = self.rules
-        if timer != BEAT or not rules.is_timer_due(now_ms):
-            return self.check("a stale timer", super().timer_fired(timer, now_ms), [])
-        rules.read_clock(now_ms)
-        effects = self.check("the timer", super().timer_fired(timer, now_ms), rules.beat())
-        for site, peer in rules.peers.items():
-            found = self.silence(site), self.waited(site), self.muted_ms(site)
-            due = rules.now - peer.heard, rules.now - peer.since, peer.unanswered_ms
-            expect(self.who, "how long a site is silent, waited for, and without an answer", found, due)
-            expect(self.who, "how long a site is back", now_ms - self.records[site].back_ms, rules.now - peer.back)
-            if peer.report:
-                expect(self.who, "the age of a report", now_ms - self.told_ms[site], rules.now - peer.reported)
-        return effects
-
-    def check(self, what: str, effects: Effects, due: Effects) -> Effects:
-        if (effects, self.suspected, self.blamed) != (due, self.rules.suspected, self.rules.blamed):
-            expect(self.who, f"the effects of {what}", effects, due)
-            expect(self.who, f"the suspected sites after {what}", self.suspected, self.rules.suspected)
-            expect(self.who, f"the blamed sites after {what}", self.blamed, self.rules.blamed)
-        return effects
+    def check_heartbeats(self, step: Step) -> None:
+        """A timer is always running, and it is due within a period of each peer's last heartbeat."""
+        who, seen, period_ms = self.who, self.seen, self.pace.period_ms
+        self.beat_ms = {site: self.beat_ms.get(site, seen.now_ms) for site in seen.peers}
+        for effect in step.effects:
+            if isinstance(effect, SendToSite):
+                sentence = "{} sends a packet to {}, which is not another site of its view"
+                require("FailureDetector!Beat", effect.to in seen.peers, sentence, who, effect.to)
+                if isinstance(effect.payload, Heartbeat):
+                    self.beat_ms[effect.to] = seen.now_ms
+        delays_ms = [effect.max_ms for effect in step.effects if isinstance(effect, SetTimer)]
+        require("FailureDetector!Beat", delays_ms or not step.is_timer, "{} sets no timer for its next heartbeat", who)
+        for site, beat_ms in self.beat_ms.items() if delays_ms else ():
+            gap_ms = seen.now_ms + delays_ms[-1] - beat_ms
+            sentence = "{} lets {} ms pass between two heartbeats for {}, but the period is {} ms"
+            require("FailureDetector!Beat", gap_ms <= period_ms, sentence, who, gap_ms, site, period_ms)

@@ -6,35 +6,26 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vsync.effects import Suspect
+from vsync.effects import Suspect, Trust
 from vsync.errors import LocalProtocolError
-from vsync.protocols.failure_detector import BEAT, Estimator, FailureDetectorMachine, Pace
+from vsync.protocols.failure_detector import BEAT, Estimator, FailureDetectorMachine, Pace, Record
 from vsync.site.old_releases import detector_class
 from vsync.types import Address
-from vsync_dev.machines.failure_detector.machine import PACE, FailureDetectorSearch
+
+A, B, C = (Address.of_site(number) for number in (1, 2, 3))
+PACE = Pace(period_ms=100, floor_ms=400, cap_ms=1600, slack_ms=50)
 
 
 def test_a_doubted_site_that_has_missed_no_heartbeat_is_trusted_by_its_own_next_one() -> None:
     """It has not fallen silent, so the end of another site's silence says nothing about it."""
-    model = FailureDetectorSearch()
-    model.bootstrap(sites=3)
-    one, two, three = model.view
-    model.advance(150)
-    model.latency_ms[one, three] = 150
-    model.advance(340)
-    model.suspicions[three, two] = False
-    model.step(three, lambda machine: machine.doubt((two,), model.now_ms))
-    model.advance(360)
-    assert model.silence_ms(three, one) < 20
-    assert model.machines[three].suspected == {two}
-    model.advance(410)
-    assert not model.machines[three].suspected
-
-
-# -- Examples ---------------------------------------------------------------------------------------------
-
-
-A, B, C = (Address.of_site(number) for number in (1, 2, 3))
+    machine = FailureDetectorMachine(A, PACE)
+    machine.watch((A, B, C), 0)
+    for now_ms in (100, 200, 300):
+        machine.timer_fired(BEAT, now_ms)
+        machine.heard(B, now_ms)
+    machine.doubt((B,), 340)
+    assert machine.heard(C, 350) == []
+    assert machine.heard(B, 400) == [Trust(site=B)]
 
 
 def suspicions(intervals_ms: list[int]) -> list[int]:
@@ -91,6 +82,32 @@ def test_invalid_input_changes_nothing() -> None:
         with pytest.raises(LocalProtocolError):
             wrong()
     assert machine.snapshot() == before
+
+
+@pytest.mark.parametrize("call", [("heard", B), ("doubt", (B, C)), ("told", B, ()), ("watch", (A, B, C))])
+def test_each_input_refuses_a_time_that_is_past(call) -> None:
+    detector, (name, *arguments) = FailureDetectorMachine(A), call
+    detector.watch((A, B, C), 10)
+    with pytest.raises(LocalProtocolError, match="backwards"):
+        getattr(detector, name)(*arguments, 9)
+
+
+@pytest.mark.parametrize("pace", [{"period_ms": 1000}, {"cap_ms": 999}, {"slack_ms": -1}])
+def test_a_pace_whose_times_are_out_of_order_is_refused(pace) -> None:
+    with pytest.raises(LocalProtocolError):
+        Pace(**pace)
+
+
+def test_an_irregular_site_gets_more_time_than_a_steady_one_with_the_same_longest_silence() -> None:
+    detector = FailureDetectorMachine(A)
+    steady, irregular = (
+        Record(heard_ms=0, since_ms=0, back_ms=0, estimator=Estimator.beginning(100), longest=2000, timeout=400)
+        for _ in range(2)
+    )
+    for interval_ms in (100, 2000) * 20:
+        steady.estimator.learn(2000)
+        irregular.estimator.learn(interval_ms)
+    assert detector.timeout_for(irregular) > detector.timeout_for(steady) > 2000
 
 
 @given(st.lists(st.integers(0, 20_000), min_size=40, max_size=40), st.integers(1, 5000))
