@@ -17,8 +17,7 @@ from vsync_dev.machines.gbcast.one_member import OneMemberSearch
 from vsync_dev.machines.groups.machine import GroupsSearch
 from vsync_dev.machines.heartbeats.machine import HeartbeatsSearch
 from vsync_dev.machines.lease.machine import LeaseSearch
-from vsync_dev.machines.link.machine import LinkSearch
-from vsync_dev.machines.link.streams import StreamSearch
+from vsync_dev.machines.link.machine import LinkSearch, StreamSearch
 from vsync_dev.machines.site_views.machine import SiteViewsSearch
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.state_transfer.machine import StateTransferSearch

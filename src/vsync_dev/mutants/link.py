@@ -124,7 +124,7 @@ def numbers_go_round(plant: Planting) -> None:
     plant.setattr(LinkMachine, "receive", round_and_round)
 
 
-@mutant("Link", "link", "BoundedInv")
+@mutant("Link", "link", "BoundedMemoryInv")
 def is_never_full(plant: Planting) -> None:
     """There is no backpressure."""
     plant.setattr(LinkMachine, "may_send", lambda self: True)
