@@ -11,7 +11,6 @@ Mutants: ``vsync_dev.mutants.failure_detector``.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from itertools import combinations, permutations
 from typing import Final
 
@@ -19,7 +18,6 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, rule
 
 from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
-from vsync.errors import LocalProtocolError
 from vsync.messages import Unheard
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.types import Address
@@ -27,7 +25,6 @@ from vsync_dev.machines.failure_detector.guarantees import Guarantees
 from vsync_dev.machines.failure_detector.observer import Observer, Step, Variables
 from vsync_dev.machines.failure_detector.step_rules import DetectorRules
 from vsync_dev.machines.state_machine import Search
-from vsync_dev.machines.step_rules import require_refusal
 
 PACES: Final = (
     Pace(period_ms=100, floor_ms=400, cap_ms=1000, slack_ms=50),
@@ -281,15 +278,9 @@ class FailureDetectorSearch(Search):
 
     @rule(ticks=TICKS)
     def misuse(self, ticks: int) -> None:
-        """The detector gets timers that it has not set, and inputs that it must refuse."""
-        detector, who, now_ms = self.detector, self.who, self.seen.real_ms
-        for timer in ["another", BEAT] if now_ms < self.timer_ms else ["another"]:
-            self.tell("the timer '{}' fires, which is stale", timer)
-            self.give(Step(), partial(detector.timer_fired, timer, now_ms))
-        refuse = partial(require_refusal, "FailureDetectorMachine", LocalProtocolError)
+        """The detector gets a stale timer, and inputs that it must refuse."""
         if self.checks_steps:
-            self.attempt(lambda: refuse(lambda: detector.watch((), now_ms), "{} accepts a view without itself", who))
-            self.attempt(lambda: refuse(lambda: detector.heard(who, 0), "{} accepts a time that is past", who))
+            self.attempt(lambda: self.step_rules.check_invalid_inputs(self.detector))
         self.wait(ticks)
 
     # -- The end --------------------------------------------------------------------------------

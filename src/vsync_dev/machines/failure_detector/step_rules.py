@@ -12,10 +12,12 @@ from __future__ import annotations
 from collections.abc import Set
 
 from vsync.effects import SendToSite, SetTimer
+from vsync.errors import LocalProtocolError
 from vsync.messages import Heartbeat, Unheard
+from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine
 from vsync.types import Address
 from vsync_dev.machines.failure_detector.observer import Observer, Pair, Step
-from vsync_dev.machines.step_rules import require
+from vsync_dev.machines.step_rules import require, require_refusal
 
 
 class DetectorRules:
@@ -35,6 +37,15 @@ class DetectorRules:
         self.check_blame(step)
         self.check_heartbeats(step)
         self.check_reports(step)
+
+    def check_invalid_inputs(self, detector: FailureDetectorMachine) -> None:
+        who, seen, source = self.who, self.seen, "FailureDetectorMachine"
+        if seen.now_ms < (seen.timer_ms or 0):
+            effects = detector.timer_fired(BEAT, seen.real_ms)
+            require(source, not effects, "{} must ignore a timer that is not due yet, but returns {}", who, effects)
+        sentence = "{} accepts a view without itself"
+        require_refusal(source, LocalProtocolError, lambda: detector.watch((), seen.real_ms), sentence, who)
+        require_refusal(source, LocalProtocolError, lambda: detector.heard(who, 0), "{} accepts a past time", who)
 
     # -- Silences -------------------------------------------------------------------------------
 
