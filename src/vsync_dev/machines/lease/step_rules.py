@@ -22,7 +22,7 @@ class StepRules:
     def __init__(self, site: Site, situations: set[str]) -> None:
         self.site, self.who, self.situations = site, site.who, situations
         self.ended: set[Address] = set()  # the sites that it knows to have ended
-        self.received: set[Request] = set()
+        self.received: dict[Request, float] = {}  # each request that has arrived, and until when it may be granted
         self.newest: dict[Address, tuple[int, int]] = {}  # the view and the time of each site's newest request
         self.unanswered: dict[Address, tuple[Request, int]] = {}  # that request, and until when a grant is of use
         self.keeps_until_ms: dict[Address, int] = {}  # each promise must last so long
@@ -45,7 +45,7 @@ class StepRules:
         self.after_each_input(effects, has_new_grant=not self.site.has_accepted)
 
     def request_received(self, request: Request, effects: list[LeaseEffect]) -> None:
-        self.received.add(request)
+        self.received[request] = math.inf
         self.unanswered.pop(request.site, None)  # if an older request comes last, the site may keep either
         if (request.view, request.asked_ms) > self.newest.get(request.site, (0, 0)):
             self.newest[request.site] = request.view, request.asked_ms
@@ -102,6 +102,10 @@ class StepRules:
         """A grant repeats a request that has arrived, and to which there is no obstacle."""
         obstacle = self.obstacle_to(request) if request in self.received else "it has received no such request"
         require("Lease!Grant", not obstacle, "{} grants {}, although {}", self.who, request, obstacle)
+        # A grant may be repeated, but not for ever: that would keep renewing the promise to a site that is silent.
+        self.received[request] = min(self.received[request], self.site.now_ms + request.lease_ms)
+        sentence = "{} grants {} again, although it has granted that more than a lease ago, and was not asked since"
+        require("Lease!Grant", self.site.now_ms <= self.received[request], sentence, self.who, request)
 
     def check_no_grant_is_due(self, requester: Address) -> None:
         """The newest request of a site is granted at once, or by the first review at which that is possible."""
