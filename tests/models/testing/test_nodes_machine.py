@@ -190,11 +190,6 @@ class Order:
     job: object
 
 
-class SharedOrder(Order):
-    def __deepcopy__(self, memo):
-        return self
-
-
 @dataclasses.dataclass
 class LockedOrder:
     """It can be copied, but not pickled."""
@@ -235,13 +230,12 @@ def cancelling(new_job, argument_of, job_in) -> type[NodesMachine]:
         (int, st.tuples, min, "(jobs_0,)"),
         (str, lambda jobs: jobs.map(lambda job: {job: 1}), min, "{jobs_0: 1}"),
         (str, lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job=jobs_0)"),
-        (str, lambda jobs: jobs.map(SharedOrder), lambda order: order.job, "SharedOrder(job=jobs_0)"),
         (Order, lambda jobs: jobs.map(LockedOrder), lambda order: order.job, "LockedOrder(job=jobs_0)"),
         (lambda _: "job", lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job='job')"),
     ],
 )
 def test_a_string_or_number_from_a_bundle_is_that_of_the_run_at_hand(new_job, argument_of, job_in, printed) -> None:
-    """Also inside an argument, whatever `deepcopy` does with it. The name of an attribute is no such string."""
+    """Also inside an argument. The name of an attribute is no such string."""
     with pytest.raises(AssertionError, match="planted") as caught:
         (machine := cancelling(new_job, argument_of, job_in)).search(RUNS)
     program = program_of(caught.value)
@@ -265,11 +259,17 @@ class Connection:
         return "Connection()"
 
 
-def test_an_object_that_forbids_copies_gets_none() -> None:
-    connection, closed = Connection(), Connection.closed
+@dataclasses.dataclass(repr=False)
+class ComparableConnection(Connection):
+    """A copy would be equal to it."""
+
+
+@pytest.mark.parametrize("connection", [Connection(), ComparableConnection()], ids=["plain", "comparable"])
+def test_an_object_that_forbids_copies_gets_none(connection: Connection) -> None:
+    closed = Connection.closed
     with pytest.raises(AssertionError, match="planted") as caught:
-        cancelling(str, lambda jobs: st.tuples(jobs, st.just(connection)), lambda order: order[0]).search(RUNS)
-    assert program_of(caught.value)[-1] == "    state.cancel(order=(jobs_0, Connection()))"
+        cancelling(Order, lambda jobs: st.tuples(jobs, st.just(connection)), lambda order: order[0]).search(RUNS)
+    assert program_of(caught.value)[-1] == f"    state.cancel(order=(jobs_0, {type(connection).__name__}()))"
     assert Connection.closed == closed
 
 
