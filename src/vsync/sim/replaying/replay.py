@@ -46,6 +46,7 @@ class NoMoves(InputError):
         super().__init__(
             f"{name} has no moves, so its run cannot be repeated. Record one with `vsync simulate` without "
             "--service-only, with `vsync scenario -o DIR`, or with the setting record of real nodes. "
+            "The golden trace of a scenario needs its .story file beside it. "
             "`vsync show` plays any trace in a browser"
         )
         self.first = first

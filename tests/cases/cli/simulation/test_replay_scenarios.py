@@ -114,7 +114,7 @@ def test_a_trace_with_moves_does_not_depend_on_the_scenario_beside_it(vsync: Com
 def test_other_traces_without_moves_are_not_repeated(vsync: CommandLine) -> None:
     """Neither a golden trace without its scenario, nor another trace that only has the name of a scenario."""
     assert vsync("replay", TRACE.rename("alone.jsonl")) == 2
-    assert "has no moves" in vsync.err
+    assert "needs its .story file beside it" in vsync.err
     shutil.copy(traces_directory() / "good" / "service" / "join.jsonl", TRACE)
     assert vsync("replay", TRACE) == 2
     assert "has no moves" in vsync.err
