@@ -30,7 +30,7 @@ _NOT_REPEATABLE: Final = re.compile(r"\b(?:TLCGet|JavaTime|Random(?:Element|Subs
 """The standard operators that may have another value when they are evaluated again."""
 _STRING_OR_FIELD: Final = re.compile(r'"|\bToString\b|\[\s*\w+\s*(?:\|->|:(?!>))')
 """What brings a string into a model. The fields of a record are strings too."""
-_DEFINED: Final = re.compile(r"\b(\w+)\s*(?:\[(?:[^\[\]]|\[[^\[\]]*\])*\]\s*)?==(?!=)")
+_DEFINED: Final = re.compile(r"(?m)^[ \t]*(?:LOCAL\s+)?(\w+)\s*(?:\[(?:[^\[\]]|\[[^\[\]]*\])*\]\s*)?==(?!=)")
 """The head of a definition that has no parameters, or that defines a function."""
 _WITH_PARENTHESES: Final = re.compile(r"(?<![\w!])(\w+)\s*\((?=((?:[^()]|\([^()]*\))*\)\s*==)?)")
 """An operator with its parameters, if the second group matches, or else with its arguments."""

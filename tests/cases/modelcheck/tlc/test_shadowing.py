@@ -20,6 +20,7 @@ CASES = {
     "in a LET with parameters": (EXTENDED, "IsSet == LET v(i) == x IN v(0) = 1", True),
     "in a LET without": (INSTANCE, "IsSet == LET v == x IN v = 1", False),
     "only passed on": (INSTANCE, "Apply(F(_)) == F(0)\nIsSet == LET v(i) == x IN Apply(v) = 1", False),
+    "an infix operator's parameter": (INSTANCE, "u ++ v == v\nIsSet == (0 ++ x) = 1", False),
     "bound": (INSTANCE, "IsSet == \\E v \\in {x} : v = 1", False),
     "after the module's end": (INSTANCE, "IsSet == x = 1\n====\nv == x", False),
 }
