@@ -6,6 +6,7 @@ import io
 import pickle
 from collections import Counter, deque
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 from vsync.effects import (
     Deliver,
@@ -22,12 +23,14 @@ from vsync.effects import (
 )
 from vsync.messages import ProcessMessage, StateAsked, StateBlock, StateDeclined, TransferDone, TransferPacket
 from vsync.protocols.state_transfer import Limits, StateTransferMachine
-from vsync.types import Address
+from vsync.types import Address, Kind, View
 from vsync_dev.machines.state_machine import Channels
 from vsync_dev.machines.state_transfer.guarantees import Due, Guarantees, Taken
 from vsync_dev.machines.state_transfer.service import GroupView, Heard, Join, Membership, Service
 from vsync_dev.machines.state_transfer.step_rules import StepRules
 from vsync_dev.machines.stepping import Step, SteppingSearch
+
+STRANGER = Address(9, 1)  # a site that is in no view
 
 
 def size_of(machine: StateTransferMachine) -> int:
@@ -50,7 +53,6 @@ class Cluster(SteppingSearch):
         self.guarantees = Guarantees(self.demand, self.service)
         self.step_rules = StepRules(self.guarantees, Limits())
         self.sites: dict[Address, StateTransferMachine] = {}
-        self.started: dict[Address, int] = {}  # how many events there were when each site started
         self.numbers: Counter[Address] = Counter()  # how many processes it has started
         self.channels: Channels[TransferPacket] = Channels()
         self.bulk: dict[Membership, deque[tuple[Address, StateBlock]]] = {}  # each block with its sender
@@ -68,8 +70,7 @@ class Cluster(SteppingSearch):
 
     def start_site(self, site: Address) -> None:
         self.sites[site] = StateTransferMachine(site, self.step_rules.limits, recording=False)
-        self.started[site] = len(self.service.events)
-        self.service.heard[site] = Heard(self.started[site], dict(self.service.views))
+        self.service.heard[site] = Heard(len(self.service.events), dict(self.service.views))
         self.service.events.append(frozenset(self.sites))
         self.start_process(site)
 
@@ -284,17 +285,25 @@ class Cluster(SteppingSearch):
                 )
             if self.checks_steps:
                 self.step_rules.at_rest(machine)
-            self.check_late_packets(site)
+        self.check_size(next(iter(self.sites.values())))
 
-    def check_late_packets(self, site: Address, packets: int = 20) -> None:
-        """No snapshot shows the packets that wait for a view, but a site that keeps them grows."""
-        service, machine = self.service, self.sites[site]
-        seen = [g for g, history in service.histories.items() if history[-1].place >= self.started[site]]
-        for group in [g for g in seen if not service.views[g].members][-1:]:
-            joiner, size = service.histories[group][0].view.members[0], size_of(machine)
-            for _ in range(packets):
-                machine.packet_received(joiner.at, TransferDone(group=group, view=2, joiner=joiner), service.living())
-            is_dropped = size_of(machine) < size + packets
-            self.demand(
-                "NothingLeftBehindInv", is_dropped, "{} keeps late packets for {}, which has ended", site, group
-            )
+    def check_size(self, machine: StateTransferMachine, groups: int = 4) -> None:
+        """A site must not grow while processes and groups come and go. Its tables show in no snapshot."""
+        site, sizes = machine.who, []
+        for number in range(1000, 1000 + groups):
+            group = Address(site.site, site.incarnation, number, Kind.GROUP)
+            old, new = site.process(number), site.process(number + groups)
+            views = [View(id=k, members=members) for k, members in enumerate(((), (old,), (old, new), (new,), ()))]
+            for before, view in pairwise(views):
+                machine.group_view_installed(group, view, before, frozenset(view.members), {old, new})
+                if view.id == 2:
+                    machine.state_taken(old, group, view.id, (b"state",))
+            machine.process_crashed(old)
+            machine.process_crashed(new)
+            late = TransferDone(group=group, view=2, joiner=STRANGER.process(1))
+            machine.packet_received(STRANGER, late, self.service.living())
+            machine.site_view_installed(self.sites)
+            sizes.append(size_of(machine))
+        growth = min(after - before for before, after in pairwise(sizes))
+        sentence = "{} grows by {} bytes for each group that has ended, with its two members and a late packet"
+        self.demand("NothingLeftBehindInv", growth <= 0, sentence, site, growth)

@@ -18,7 +18,7 @@ from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import BlockReceived, StateAsked, StateBlock, StateDeclined, TransferDone, TransferPacket
 from vsync.protocols.state_transfer import Limits
 from vsync.types import Address, View
-from vsync_dev.machines.state_transfer.cluster import Cluster
+from vsync_dev.machines.state_transfer.cluster import STRANGER, Cluster
 from vsync_dev.machines.state_transfer.service import Join
 from vsync_dev.machines.step_rules import require_refusal
 from vsync_dev.machines.stepping import SPEEDS, STOPS, Step, move
@@ -270,22 +270,22 @@ class StateTransferSearch(Cluster):
                     require_refusal(source, LocalProtocolError, call, sentence, *values)
 
     def refuse_packets(self, joiner: Address, group: Address, view: int) -> None:
-        machine, stranger = self.sites[joiner.at], Address(9, 1)
-        donor, other = next(iter(self.service.view(group, view).since)), stranger.process(1)
+        machine = self.sites[joiner.at]
+        donor, other = next(iter(self.service.view(group, view).since)), STRANGER.process(1)
         block = StateBlock(group=group, view=view, joiner=joiner, number=1, total=1, origin=0, data=b"")
         invalid: list[tuple[Address, TransferPacket]] = [
-            (stranger, block),
+            (STRANGER, block),
             (donor.at, replace(block, joiner=other)),
             (donor.at, replace(block, number=2)),
             (donor.at, replace(block, number=0)),
-            (stranger, TransferDone(group=group, view=view, joiner=joiner)),
-            (stranger, TransferDone(group=group, view=0, joiner=other)),
+            (STRANGER, TransferDone(group=group, view=view, joiner=joiner)),
+            (STRANGER, TransferDone(group=group, view=0, joiner=other)),
         ]
         for who in (joiner, other):
             invalid += [
-                (stranger, StateAsked(group=group, view=view, joiner=who, donor=who, next=0)),
-                (stranger, BlockReceived(group=group, view=view, joiner=who, donor=who, next=1)),
-                (stranger, StateDeclined(group=group, view=view, joiner=who, donor=who, left=view)),
+                (STRANGER, StateAsked(group=group, view=view, joiner=who, donor=who, next=0)),
+                (STRANGER, BlockReceived(group=group, view=view, joiner=who, donor=who, next=1)),
+                (STRANGER, StateDeclined(group=group, view=view, joiner=who, donor=who, left=view)),
             ]
         calls = [(partial(machine.packet_received, q, packet, {group}), packet, q) for q, packet in invalid]
         transfer = self.step_rules.transfers[joiner, group, view]
