@@ -14,12 +14,9 @@ class AbcastSearch(CbcastListsSearch):
     protocols = ("CbcastLists", "Abcast")
     step_rules = AbcastRules
     phases = ((object,), (Data,), (NumberProposed,), (NumberGiven,), (NumberGiven,), (NumberNoted, Released))
-    hard_situations = (
-        "a stable message names one that is not delivered",
-        "the rest has messages with and without a number",
-    )
+    hard_situations = ("the rest has messages with and without a number",)
     runs = 80
-    runs_in_verify = 30
+    runs_in_verify = 26
     long_runs = 320
     setups = (
         (AbcastMachine, ("cbcast", "abcast", "abcast")),

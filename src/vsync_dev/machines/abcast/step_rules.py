@@ -207,6 +207,9 @@ class AbcastRules(CbcastListsRules):
         return number
 
     def check_nothing_is_due_in_the_view(self) -> None:
+        if (queue := self.queue()) and not self.obstacle(queue[0]):
+            sentence = f"{self.who} does not deliver {queue[0].id}, the first of its queue, which waits for nothing"
+            raise WrongStep("Abcast!DeliverInOrder", sentence, map(self.standing, queue))
         super().check_nothing_is_due_in_the_view()
         for m in self.abcasts() if not self.is_closing else ():
             due, _, awaited = self.next_phase(m)

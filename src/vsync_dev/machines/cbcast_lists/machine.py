@@ -38,7 +38,7 @@ class CbcastListsSearch(MulticastSearch):
         founders=FOUNDERS,
         setup=CHOICE,
         lists=CHOICE,
-        few=st.sampled_from((None, None, 3, 1)),
+        few=st.sampled_from((None, None, 3, 1, 1)),
         window=st.sampled_from(((None, None),) * 6 + ((2, None), (None, 11))),
     )
     def start(

@@ -176,7 +176,10 @@ class CbcastListsRules(FlushRules):
     def why_needed(self, m: Message) -> str:
         if not super().may_forget(m):
             return super().why_needed(m)
-        return f"it names {self.dependents(m)}, which is undelivered here, or unstable and held without its number"
+        id = self.dependents(m)[0]
+        if self.awaits(self.held[id]):
+            return f"it names {id} as a cause, which is not yet delivered here"
+        return f"it has the number of its cause {id}, which is unstable and held without that number"
 
     def forget(self, id: MessageId) -> None:
         super().forget(id)

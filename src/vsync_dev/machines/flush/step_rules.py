@@ -155,6 +155,9 @@ class FlushRules:
             sentence = "{} takes {} from {}, but must ignore it, since it is itself in {}"
             require_equal(self.action, self.after, self.before, sentence, self.who, Brief(packet), q, self.where)
         else:
+            sentence = "{} drops {} from {}, but may do so only if view {}, its last, is no older and lacks that member"
+            is_taken = self.action != "Flush!Discard"
+            require("Flush!FromExcluded", is_taken, sentence, self.who, Brief(packet), q, self.known)
             self.learn(q, packet)
 
     def is_stale(self, packet: Packet) -> bool:
@@ -353,7 +356,7 @@ class FlushRules:
 
     def why_needed(self, m: Message) -> str:
         if m.view > self.current:
-            return "its view is yet to come"
+            return f"it is of view {m.view}, which is yet to come"
         return filled("{} are not known to have delivered it", (self.unconfirmed(m),))
 
     def forget(self, id: MessageId) -> None:
@@ -375,9 +378,8 @@ class FlushRules:
 
     def check_nothing_is_due_in_the_view(self) -> None:
         who, module = self.who, self.module
-        for m in self.deliverables():
-            source = "Abcast!DeliverInOrder" if m.stamp.kind != "cbcast" else f"{module}!Deliver"
-            raise WrongStep(source, f"{who} does not deliver {Brief(m)}, which has nothing left to wait for")
+        due = [m.id for m in self.deliverables()]
+        require(f"{module}!Deliver", not due, "{} does not deliver {}, although it has delivered all causes", who, due)
         stable = [m.id for m in self.held.values() if self.must_forget(m)]
         require(f"{module}!Forget", not stable, "{} keeps {}, although it has heard that they are stable", who, stable)
         sentence = "{} does not begin its next multicast, which has nothing left to wait for"

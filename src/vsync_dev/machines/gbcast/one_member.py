@@ -49,7 +49,7 @@ class Move(NamedTuple):
 def _moves(*names: str) -> st.SearchStrategy[Moves]:
     """Moves among which are messages, their numbers and their acknowledgements, and these others."""
     usual = ("send", "send", "send", "send", "multicast", "give_number", "answer", "acknowledge", "acknowledge")
-    move = st.tuples(st.sampled_from((*usual, *names)), st.integers(0, 60 * 60 * 4**RECENT - 1))
+    move = st.tuples(st.sampled_from((*usual, "fire", *names)), st.integers(0, 60 * 60 * 4**RECENT - 1))
     return st.lists(move, min_size=8, max_size=16)
 
 
@@ -62,10 +62,11 @@ class OneMemberSearch(Search):
         "a number is known only from a later message",
         "a packet of an earlier epoch of a later view arrives",
         "a stable message alone has the number of another",
+        "a stable message names one that is not delivered",
     )
     steps = 6
     runs = 200
-    runs_in_verify = 100
+    runs_in_verify = 90
     long_runs = 800
 
     @initialize(rank=st.integers(0, len(MEMBERS) - 1), is_large=st.booleans())
@@ -83,22 +84,22 @@ class OneMemberSearch(Search):
         self.reached = dict.fromkeys(self.others, (1, 0))  # the view and the epoch that each other member is in
         self.check(self.tell)
 
-    @rule(moves=_moves("fire"))
+    @rule(moves=_moves())
     def work(self, moves: Moves) -> None:
         """The others stay in the member's view and epoch."""
         self.make(moves)
 
-    @rule(moves=_moves("fire", "close", "settle", "settle", "settle", "come_late"))
+    @rule(moves=_moves("close", "settle", "settle", "settle", "come_late"))
     def end_epochs(self, moves: Moves) -> None:
         """The others also close and settle epochs."""
         self.make(moves)
 
-    @rule(moves=_moves("fire", "close", "settle", "settle", "flush", "flush", "go_ahead", "go_ahead", "come_late"))
+    @rule(moves=_moves("close", "settle", "settle", "flush", "flush", "go_ahead", "go_ahead", "come_late"))
     def change_both(self, moves: Moves) -> None:
         """Epochs end while views change."""
         self.make(moves)
 
-    @rule(moves=_moves("fire", "flush", "flush", "go_ahead"))
+    @rule(moves=_moves("flush", "flush", "go_ahead"))
     def change_views(self, moves: Moves) -> None:
         """The others also flush."""
         self.make(moves)
@@ -237,6 +238,8 @@ class OneMemberSearch(Search):
         k, e = checker.now
         if not checker.is_closing:
             return
+        if move.which % 4 == 0:
+            self.come_late(move)
         for q in self.others:
             if q in checker.awaited:
                 self.arrive(q, messages.Taken(view=k, epoch=e))

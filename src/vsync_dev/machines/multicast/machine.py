@@ -37,10 +37,10 @@ Beats = list[tuple[int, int, int, str]]
 
 MEMBERS_MAX: Final = 5
 MOVES_MAX: Final = 60  # after one multicast
-_WHICH = ("as before", "as before", "none", "one", "one", "one", "some", "some", "from", "to")
+_WHICH = ("as before", "as before", "none", "one", "one", "one", "some", "some", "from", "from", "to", "news")
 _THEN = (
     "nothing", "nothing", "pass on", "pass on", "pass on", "one channel", "some packets", "some packets", "all packets",
-    "all packets", "packets and timers", "call flush",
+    "all packets", "packets and timers", "call flush", "stall one copy", "stall one copy",
 )  # fmt: skip
 
 CHOICE = st.integers(0, 59)  # each count up to 6 divides the number of choices
@@ -84,6 +84,7 @@ class MulticastSearch(Search):
         self.lists = "all"
         self.slow: set[tuple[Address, Address]] = set()  # the channel from a member to itself has its news of views
         self.slow_packets: tuple[type, ...] = ()
+        self.stalled: set[tuple[Address, Address]] = set()  # channels in which all packets wait
         self.next_sender: Address | None = None
         self.run: Run
 
@@ -111,6 +112,13 @@ class MulticastSearch(Search):
         self.traffic(slow, beats + more)
 
     @rule(slow=SLOW, beats=BEATS)
+    def come_to_rest(self, slow: Slow, beats: Beats) -> None:
+        """After some traffic, all that can happen does. The next flush would free a member that is stuck."""
+        self.traffic(slow, beats)
+        self.attempt(self.calm_down)
+        self.attempt(self.at_rest)
+
+    @rule(slow=SLOW, beats=BEATS)
     def join(self, slow: Slow, beats: Beats) -> None:
         """A member joins, if there is room."""
         self.agree(has_joiner=len(self.run.members) < MEMBERS_MAX)
@@ -129,7 +137,7 @@ class MulticastSearch(Search):
             if len(stayers := self.run.stayers()) > 1:
                 p = self.victim(who)
                 kept = dict.fromkeys(masked(stayers, lossy), lossy % 3)
-                self.run.crash(p, kept | {q: 0 for q in stayers if (p, q) in self.slow})
+                self.run.crash(p, kept | {q: 0 for q in stayers if (p, q) in self.slow | self.stalled})
         if is_noticed or len(self.run.stayers()) < 3:
             self.agree()
         self.traffic(slow, beats)
@@ -140,7 +148,7 @@ class MulticastSearch(Search):
         self.agree(self.victim(who))
         self.traffic(slow, beats)
 
-    @rule(phase=CHOICE, reached=MASK, crashes=st.booleans(), slow=SLOW, beats=BEATS)
+    @rule(phase=CHOICE, reached=st.just(0) | MASK, crashes=st.booleans(), slow=SLOW, beats=BEATS)
     def fail_halfway(self, phase: int, reached: int, crashes: bool, slow: Slow, beats: Beats) -> None:
         """The next member that sends a packet of this phase reaches only some. It crashes then, or is partitioned."""
 
@@ -152,7 +160,7 @@ class MulticastSearch(Search):
                 if crashes:
                     self.run.crash(p, {q: max(len(self.run.channels.get((p, q), ())) - 1, 0) for q in missed})
                 else:
-                    self.slow, self.slow_packets = {(p, q) for q in missed}, (object,)
+                    self.stalled |= {(p, q) for q in missed}
                 self.agree(p)
 
         self.run.on_send = strike
@@ -191,12 +199,13 @@ class MulticastSearch(Search):
             return
         chance, members = Random(choice), self.run.members
         p, pairs = chance.choice(members), list(product(members, members))
-        self.slow_packets = pick(self.phases, packets)
+        self.slow_packets, self.stalled = pick(self.phases, packets), set()
         self.slow = {
             "none": set(),
             "one": {chance.choice([(q, r) for q, r in pairs if q != r] or pairs)},
             "some": {pair for pair in pairs if chance.random() < 1 / 4},
             "from": {(p, q) for q in members if q != p and chance.random() < 3 / 4},
+            "news": {(members[-1], members[-1])},
             "to": {(q, p) for q in members if chance.random() < 1 / 2},
         }[which]
 
@@ -223,8 +232,11 @@ class MulticastSearch(Search):
         run.multicast(p, self.destinations(p, mask), pick(self.kinds or ["cbcast"], kind))
         if then == "call flush" and p in run.running:
             run.call_flush(p)
+        receivers = [q for q in recent if self.may_arrive(p, q)]
+        if then == "stall one copy" and receivers:
+            self.stalled = {(p, chance.choice(receivers))}
         if then == "pass on":  # one receiver gets all that p has sent it, and multicasts next: a causal chain
-            if receivers := [q for q in recent if self.may_arrive(p, q)]:
+            if receivers:
                 self.next_sender = chance.choice(receivers)
                 while self.may_arrive(p, self.next_sender):
                     run.arrive(p, self.next_sender)
@@ -240,8 +252,9 @@ class MulticastSearch(Search):
                 move(*arguments)
 
     def may_arrive(self, q: Address, p: Address) -> bool:
-        packets = self.run.channels.get((q, p))
-        return packets is not None and not ((q, p) in self.slow and isinstance(packets[0], self.slow_packets))
+        if (q, p) not in self.run.channels or (q, p) in self.stalled:
+            return False
+        return (q, p) not in self.slow or not isinstance(self.run.channels[q, p][0], self.slow_packets)
 
     def moves(self, *, with_timers: bool) -> list[tuple[Any, ...]]:
         """All that may happen next, unless it is slow: a packet arrives, a member is told a view, a timer fires."""
@@ -255,7 +268,7 @@ class MulticastSearch(Search):
     def calm_round(self) -> bool:
         """Exclude the members that have crashed, and let things happen. Timers fire only when nothing else can."""
         run = self.run
-        self.slow, run.on_send = set(), lambda p, send: None
+        self.slow, self.stalled, run.on_send = set(), set(), lambda p, send: None
         if crashed := [p for p in run.members if p not in run.running]:
             run.agree(crashed, ())
         moves = self.moves(with_timers=False) or self.moves(with_timers=True)
