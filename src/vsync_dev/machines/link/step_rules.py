@@ -2,7 +2,7 @@
 
 The rules know what was given to the site and what came out. An end may retransmit and acknowledge whenever it likes,
 and may use less than its window. So they say nothing of timers, estimators or counts of duplicates: they only check
-the longest waits that the code's constants promise. Examples in tests/cases/protocols/link cover that tuning.
+the bounds that the code's constants promise. Examples in tests/cases/protocols/link cover that tuning.
 
 Spec: Link.
 """
@@ -15,7 +15,7 @@ from typing import Any
 
 from vsync.effects import DeliverPayload, EndLink, LinkEffect, ResumeSending, SendDatagram
 from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.protocols.link import ACKNOWLEDGE_MS, FRAGMENTS_MAX, MESSAGE_BYTES_MAX, TIMEOUT_MS_MAX, Links
+from vsync.protocols.link import ACKNOWLEDGE_MS, FRAGMENTS_MAX, MESSAGE_BYTES_MAX, TIMEOUT_MS_MAX, TIMEOUT_MS_MIN, Links
 from vsync.types import Address
 from vsync.wire.link_format import FRAGMENT_BYTES_MAX, WIDE_BYTES_MAX, Fragment, LinkPacket, datagram, decode
 from vsync_dev.machines.step_rules import require, require_equal, require_refusal
@@ -31,6 +31,7 @@ class EndRules:
         self.fragments: list[Fragment] = []  # all that p has accepted; fragment n is at place n - 1
         self.sent = self.acknowledged = 0
         self.oldest_waits_ms = 0  # since when the oldest unacknowledged fragment has not been sent
+        self.expired: tuple[int, int] = 0, 0  # the oldest fragment when a timer last sent it again, and when
         self.early: dict[int, bool] = {}  # the fragments behind a gap, and whether each ends a message
         self.taken = 0
         self.undelivered = 0  # how many messages are complete, but not delivered
@@ -172,7 +173,14 @@ class SiteRules:
         require_equal("Links.datagram_received", found, {"heard": heard, "overheard": overheard}, sentence, self.who)
 
     def after_timer(self, effects: Effects, *_: object) -> None:
-        self.check(effects)
+        q = next((effect.to for effect in effects if isinstance(effect, SendDatagram)), None)
+        numbers, end = self.check(effects, q), self.ends[q] if q else None
+        if end and end.acknowledged + 1 in numbers:
+            oldest = end.acknowledged + 1
+            (number, last_ms), end.expired = end.expired, (oldest, self.now_ms)
+            sentence = "{} times out on fragment {} for {} again after {} ms, but the shortest timeout is {} ms"
+            is_patient = number != oldest or self.now_ms - last_ms >= TIMEOUT_MS_MIN
+            require("RoundTrip", is_patient, sentence, self.who, oldest, q, self.now_ms - last_ms, TIMEOUT_MS_MIN)
 
     def after_greet(self, effects: Effects, q: Address) -> None:
         self.meet(effects, q)
