@@ -206,7 +206,7 @@ MODULES: dict[str, str] = {
     "vsync_dev.machines.peers.checked_links": "vsync_dev.machines.link.step_rules",
     "vsync_dev.machines.peers.detector_rules": "vsync_dev.machines.failure_detector.step_rules",
     "vsync_dev.machines.peers.detector_search": "vsync_dev.machines.failure_detector.machine",
-    "vsync_dev.machines.peers.expecting": "vsync_dev.machines.expecting",
+    "vsync_dev.machines.peers.expecting": "vsync_dev.machines.step_rules",
     "vsync_dev.machines.peers.heartbeat_rules": "vsync_dev.machines.heartbeats.step_rules",
     "vsync_dev.machines.peers.heartbeats_search": "vsync_dev.machines.heartbeats.machine",
     "vsync_dev.machines.peers.lease_rules": "vsync_dev.machines.lease.step_rules",

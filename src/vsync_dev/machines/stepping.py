@@ -22,7 +22,6 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from vsync.types import Address
-from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.state_machine import Channels, Search
 
 T = TypeVar("T")
@@ -30,9 +29,6 @@ Rule = Callable[..., None]
 
 Step = tuple[Any, ...]
 """A method of the state machine, followed by its arguments."""
-
-STEP_RULE: Final = "StepRule"
-"""The name of all rules about a single step. A wrong step breaks one at once, but a guarantee only in rare runs."""
 
 SPEEDS: Final = st.binary(min_size=16, max_size=16)
 """The speeds of the kinds of step, in the order in which those come up."""
@@ -134,22 +130,3 @@ class SteppingSearch(Search):
         method, *arguments = step
         method(*arguments)
         self.after_step()
-
-    # -- Reports --------------------------------------------------------------------------------
-
-    def require(self, holds: object, rule: str, *facts: object, guarantee: str = STEP_RULE) -> None:
-        """Like ``demand``, but the facts are put into words only if the rule is broken, which is much cheaper."""
-        if not holds and self.only in (None, guarantee):
-            raise Broken(guarantee, "\n  ".join([f"it must hold that {rule}", *map(str, facts)]))
-
-    def must_refuse(self, error: type[Exception], method: Callable[..., object], *arguments: object) -> None:
-        """Require that an invalid input raises this error."""
-        try:
-            method(*arguments)
-        except error:
-            return
-        self.require(False, f"an invalid input to {method.__name__} raises {error.__name__}", *arguments)
-
-    def note(self, *what: object) -> None:
-        """Remember a step for the report."""
-        self.history.add(" ".join(["{}"] * len(what)), *what)
