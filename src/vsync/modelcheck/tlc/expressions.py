@@ -56,12 +56,16 @@ class Run:
 
 @attrs.frozen(eq=False)
 class Expression:
-    """A node of the syntax tree, with the `context` that binds its free names, in the state at `index`."""
+    """A node of the syntax tree, with the `context` that binds its free names, in the state at `index`.
+
+    If it `stays` in that state, and so do its parts, TLC's cache may keep the arguments of the definitions in it.
+    """
 
     run: Run
     node: Any
     context: Any
     index: int
+    stays: bool = False
 
     # -- values
 
@@ -181,7 +185,7 @@ class Expression:
                 context = context.cons(each.getOp(), tool.getVal(each.getExpr(), self.context, False))
             return attrs.evolve(self, node=node.getBody(), context=context)
         if self.definition is not None:
-            context = tool.getOpContext(self.definition, node.getArgs(), self.context, False)
+            context = tool.getOpContext(self.definition, node.getArgs(), self.context, self.stays)
             return attrs.evolve(self, node=self.definition.getBody(), context=context)
         if is_a(self._target, "LazyValue"):
             return attrs.evolve(self, node=self._target.expr, context=self._target.con)

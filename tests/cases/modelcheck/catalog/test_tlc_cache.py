@@ -117,6 +117,28 @@ def test_the_explanation_follows_the_choice(vsync, tmp_path):
     assert "--tlc-cache --variables" in said(vsync)
 
 
+SHELVES = r"""---- MODULE Shelves ----
+EXTENDS Naturals
+VARIABLE stock
+RECURSIVE Filled(_)
+Filled(S) == IF S = {} THEN TRUE ELSE LET s == CHOOSE t \in S : TRUE IN stock[s] > 0 /\ Filled(S \ {s})
+Init == stock = [s \in 1..40 |-> 1]
+\* A customer empties the shelf s.
+Buy(s) == Filled(DOMAIN stock) /\ stock' = [stock EXCEPT ![s] = 0]
+Next == Buy(7)
+Full == stock[7] = 1
+====
+"""
+
+
+def test_a_step_with_a_recursive_condition_is_explained(vsync, tmp_path):
+    """Without the cache, the search for the action of that step would double its work with each shelf, and give up."""
+    (tmp_path / "Shelves.tla").write_text(SHELVES)
+    (tmp_path / "Shelves.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Full\n")
+    assert vsync("models", tmp_path / "Shelves.cfg", "--cores", "1", "--tlc-cache") == 1
+    assert "A customer empties the shelf 7" in said(vsync)
+
+
 @pytest.mark.parametrize("file", ["models.toml", "results.toml"])
 def test_a_pin_says_that_it_rests_on_the_cache_until_one_without_replaces_it(vsync, tmp_path, file):
     """The mark does not turn the cache on."""
