@@ -21,6 +21,7 @@ from vsync_dev.machines.step_rules import WrongStep
 WIDTH: Final = 120
 FACTS_SHOWN: Final = 6
 FRAMES_SHOWN: Final = 3
+BYTES_IN_A_LITERAL: Final = 24
 
 
 def first_sentence(error: Exception) -> str:
@@ -81,10 +82,28 @@ def _module_of(name: str, machine: type) -> str:
 
 def _wrapped(call: str) -> str:
     """A call in lines that fit a screen. Hypothesis would take a line for each argument."""
-    commas = [token.end[1] for token in tokenize.generate_tokens(io.StringIO(call).readline) if token.string == ","]
     lines = [""]
-    for start, end in zip([0, *commas], [*commas, len(call)], strict=True):
-        if lines[-1] and len(lines[-1]) + end - start > WIDTH - 4:  # a test indents it
+    for piece in _pieces(call):
+        if lines[-1] and len(lines[-1] + piece) > WIDTH - 4:  # a test indents it
             lines.append("   ")
-        lines[-1] += call[start:end]
+        lines[-1] += piece
     return "\n".join(lines)
+
+
+def _pieces(call: str) -> Iterator[str]:
+    """The parts of a call between which a line may end. Long bytes become several literals, which Python joins."""
+    piece, end = "", 0
+    for token in tokenize.generate_tokens(io.StringIO(call).readline):
+        if token.type == tokenize.STRING and isinstance(value := ast.literal_eval(token.string), bytes):
+            for start in range(0, len(value) or 1, BYTES_IN_A_LITERAL):
+                if start:
+                    yield piece
+                    piece = " "
+                piece += repr(value[start : start + BYTES_IN_A_LITERAL])
+        else:
+            piece += call[end : token.end[1]]
+        end = max(end, token.end[1])
+        if token.string == ",":
+            yield piece
+            piece = ""
+    yield piece
