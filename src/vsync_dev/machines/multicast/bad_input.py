@@ -53,9 +53,9 @@ def stale_packets(receiver: FlushRules, q: Address) -> Iterator[Packet]:
     p, k = receiver.who, receiver.current
     if isinstance(receiver, GbcastRules):
         for view, epoch in ((k - 1, receiver.epoch), (k, receiver.epoch - 1)):
-            if view > 0 and epoch >= 0:
+            if view > 0 and epoch >= 0 and q in receiver.views[view].members:
                 yield packets.Taken(view=view, epoch=epoch)
-                if q == receiver.members[0]:
+                if q == receiver.views[view].members[0]:
                     yield packets.AllSettled(view=view, epoch=epoch)
     if k == 1 or q not in receiver.views[k - 1].members:
         return
@@ -66,5 +66,6 @@ def stale_packets(receiver: FlushRules, q: Address) -> Iterator[Packet]:
         yield packets.Acknowledgement(view=k - 1, time=(999,) * len(receiver.views[k - 1].members))
     if isinstance(receiver, AbcastRules):
         yield packets.NumberProposed(view=k - 1, id=MessageId(p, 999), number=1)
+        yield packets.NumberGiven(view=k - 1, id=MessageId(q, 999), number=1)
         yield packets.NumberNoted(view=k - 1, id=MessageId(p, 999))
         yield packets.Released(view=k - 1, id=MessageId(q, 999))
