@@ -237,3 +237,8 @@ def test_the_processes_of_forgotten_views_are_remembered_while_their_sites_stay(
     assert ([*site.numbers], [*site.shown_by]) == ([ONE], [TWO])
     assert site.ask(Change(change="start", who=stopped)) == []
     assert sent(site.ask(Change(change="stop", who=staying))) == {packets.ViewProposal}
+
+
+def test_the_stop_of_a_process_is_not_wanted_once_its_site_is_out_of_the_view():
+    """No view could make that change, so the coordinator would propose one view after another."""
+    assert site_in(ONE, FIRST, WITHOUT_THREE).ask(Change(change="stop", who=THREE.process(1))) == []
