@@ -144,6 +144,8 @@ def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]
             failed.__cause__ = endless
         except Exception as error:
             failed = error
+    if IS_NUMBERED:
+        reached.pop(first, None)  # the simplest run, which takes no number
     run = max(first, NumberedRuns.number - 1)
     failure = Failure(machine=machine, run=run, error=failed, steps=history.lines()) if failed else None
     return Searched(failure=failure, situations=Counter(name for names in reached.values() for name in names))

@@ -57,8 +57,9 @@ class DetectorRules:
                 found = after.of(name, site)
                 if found != ms and min(found, ms) <= pace.cap_ms:  # beyond the cap, all times are alike
                     source = "FailureDetector!Hear" if step.heard else "FailureDetector!Pass"
-                    sentence = "{} has {}[{}] = {} ms instead of {} ms (its own pauses do not count)"
-                    require(source, False, sentence, who, name, site, found, ms)
+                    sentence = "after {}, {} has {}[{}] = {} ms instead of {} ms"
+                    after_what = "hearing a site" if step.heard else "some time"
+                    require(source, False, sentence, after_what, who, name, site, found, ms)
             timeout = after.of("timeout", site)
             sentence = "{} has a timeout of {} ms for {}, outside the bounds of {} and {} ms"
             is_bounded = pace.floor_ms <= timeout <= pace.cap_ms

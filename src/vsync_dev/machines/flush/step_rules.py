@@ -349,14 +349,14 @@ class FlushRules:
         forgotten = [m for id, m in held.items() if id not in received]
         for m in forgotten:
             if not self.may_forget(m):
-                sentence = "{} does not keep {} in {}, although {}"
-                raise WrongStep(self.action, filled(sentence, (self.who, Brief(m), self.where, self.why_needed(m))))
+                sentence = "{}, which is in {}, does not keep {}, although {}"
+                raise WrongStep(self.action, filled(sentence, (self.who, self.where, Brief(m), self.why_needed(m))))
         for m in forgotten:
             self.forget(m.id)
 
     def why_needed(self, m: Message) -> str:
         if m.view > self.current:
-            return f"it is of view {m.view}, which is yet to come"
+            return f"that message is of view {m.view}, which is yet to come"
         return filled("{} are not known to have delivered it", (self.unconfirmed(m),))
 
     def forget(self, id: MessageId) -> None:

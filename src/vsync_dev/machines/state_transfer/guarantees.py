@@ -176,7 +176,8 @@ class Guarantees:
     def at_rest(self) -> None:
         """All processes have seen all events, and the members of a group have one state."""
         for process, due in self.due.items():
-            self.demand("Settling", not due, "{} waits forever, and never sees {}", process, due and due[0])
+            sentence = "{} waits forever, for its state or behind it: its site never shows it {}"
+            self.demand("Settling", not due, sentence, process, due and due[0])
         for group, history in self.service.histories.items():
             states = {p: self.states[p, group] for p in history[-1].since}
             origins = {p: state.origin for p, state in states.items()}

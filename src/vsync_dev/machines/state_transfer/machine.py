@@ -231,7 +231,8 @@ class StateTransferSearch(Cluster):
         ended = [(p, group) for (p, group, _), block in self.blocks.items() if block.number == block.total]
         for process, group in dict.fromkeys([*self.bulk, *(each for each in ended if each[0].at in self.sites)]):
             self.bulk.pop((process, group), None)
-            self.history.add("the bulk channel for {} in {} breaks, with kept={}", process, group, kept)
+            blocks = "keeps" if kept else "loses"
+            self.history.add("the bulk channel for {} in {} breaks, and it {} its blocks", process, group, blocks)
             if not kept:
                 self.step_rules.loses_blocks(process, group)
             self.carry_out(process.at, self.sites[process.at].bulk_broken(process, group, kept=kept))
