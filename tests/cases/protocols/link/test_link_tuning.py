@@ -46,6 +46,13 @@ def test_fragments_in_order_share_an_acknowledgement(wide, every):
     assert [answer(link, number=n + 1) for n in range(2 * every)] == ([[]] * (every - 1) + [[0]]) * 2
 
 
+def test_an_idle_link_acknowledges_once_and_falls_silent():
+    link = LinkMachine(P, Q, recording=False)
+    packet = LinkPacket(source=Q, to=P, number=1, fragment=Fragment(part=b"m", last=True), acknowledgement=0)
+    (timer,) = [effect for effect in link.packet_received(packet, 0) if isinstance(effect, SetTimer)]
+    assert [type(effect) for effect in link.timer_fired(timer.timer, timer.min_ms)] == [SendDatagram]
+
+
 def test_a_gap_and_a_duplicate_are_acknowledged_at_once():
     """The sender needs that to repair the loss before its timeout."""
     link = LinkMachine(P, Q, recording=False)
@@ -70,10 +77,12 @@ def test_a_second_gap_is_repaired_without_another_timeout(noticed_by):
 
 def test_a_connection_that_lasts_carries_no_fragment_twice():
     link, timer = sending(3, stream=True)
-    assert [answer(link, acknowledgement=1) for _ in range(REPEATS_MAX + 1)] == [[]] * (REPEATS_MAX + 1)
-    assert link.timer_fired(timer.timer, TIMEOUT_MS_MAX) == []
-    assert link.remind(TIMEOUT_MS_MAX) == []
-    assert sent(link.reconnected(TIMEOUT_MS_MAX)) == [2, 3]
+    answered_ms, late_ms = timer.min_ms - 1, timer.min_ms + TIMEOUT_MS_MAX  # the first timer is still the running one
+    for _ in range(REPEATS_MAX + 1):
+        assert answer(link, acknowledgement=1, now_ms=answered_ms) == []
+    assert link.timer_fired(timer.timer, late_ms) == []
+    assert link.remind(late_ms) == []
+    assert sent(link.reconnected(late_ms)) == [2, 3]
 
 
 @pytest.mark.parametrize(("size", "window"), [(LIGHT_BYTES_MAX, WINDOW), (LIGHT_BYTES_MAX + 1, HEAVY_WINDOW)])
