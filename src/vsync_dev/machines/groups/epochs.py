@@ -246,6 +246,9 @@ class Epochs(SteppingSearch):
                 self.note_begun(s)
                 if rules := self.step_rules.get(s):
                     rules.has_applied(changes, taken[s])
+            elif self.checks_steps:
+                sentence = "{} changes its directory, but must wait until it has been sent one"
+                require("Groups!AfterChanges", not site.machine.directory and not taken[s], sentence, s)
 
     def end_calls(self, s: Address, changes: list[GroupChange]) -> None:
         """End the calls that a new directory has carried out.  Spec: Groups!HasEnded."""
@@ -287,7 +290,8 @@ class Epochs(SteppingSearch):
                 case effects.GroupViewInstalled() | ActionTaken():
                     pass
                 case _ if effect.process.at != s or effect.process not in world.processes:
-                    pass  # a site ignores these
+                    sentence = "{} has {} for a process that does not run there"
+                    require("Groups!AllShown", not self.checks_steps, sentence, s, effect)
                 case ForProcess(process=p) if not world.processes[p].is_killed:
                     self.tell(p, effect.effect, taken)
                 case effects.AwaitWelcome(process=p, group=g):

@@ -169,6 +169,10 @@ class GroupsSearch(Epochs):
 
     def at_rest(self) -> None:
         self.guarantees.at_rest()
+        if self.world.has_older_nodes and len(self.world.sites) > 1:  # a rolling upgrade ends with the oldest site
+            self.remove_site(self.world.view.members[0])
+            self.upgrade()
+            self.calm_down()
 
     def keep_calling(self) -> None:
         if len(self.world.processes) < PROCESSES_MIN:
@@ -368,6 +372,10 @@ class GroupsSearch(Epochs):
         if len(world.sites) == 1:
             self.join_site()
         s = [*(p.at for p in self.victims(whom)), *world.sites][0]
+        self.remove_site(s)
+
+    def remove_site(self, s: Address) -> None:
+        world = self.world
         self.history.add("site {} crashes", s)
         del world.sites[s]
         world.processes = {p: process for p, process in world.processes.items() if p.at != s}
@@ -387,12 +395,15 @@ class GroupsSearch(Epochs):
             self.make_call(self.pick(("multicast", "multicast", "add", "join")))
         if upgrade and self.world.has_older_nodes:
             self.settle()
-            self.history.add("the last older node goes")
-            self.world.has_older_nodes = False
-            for site in self.world.sites.values():
-                site.is_idle = False
-                for machine in site.classes:
-                    machine.has_older_peers = False
+            self.upgrade()
+
+    def upgrade(self) -> None:
+        self.history.add("the last older node goes")
+        self.world.has_older_nodes = False
+        for site in self.world.sites.values():
+            site.is_idle = False
+            for machine in site.classes:
+                machine.has_older_peers = False
 
     def join_site(self) -> None:
         if len(self.world.sites) < SITES_MAX:
