@@ -124,6 +124,8 @@ class StepRules:
             case JoinAsked(group=g, process=p):
                 sites, asked = world.sites_of([g]), world.started[p].asked.get(g, set())
                 require_equal("Groups!AskToJoin", to | (asked & sites), sites, goes, s, content)
+                noted = {q for r, _, _, at in self.site.machine.snapshot()["joining"] if r == str(p) for q in at}
+                require("Groups!AskAgain", noted >= {*map(str, to)}, "{} asks {}, but does not note that", s, to)
             case messages.Welcome():
                 require_equal("Groups!Welcome", to, everybody, goes, s, content)
             case messages.DirectoryShown():
