@@ -25,6 +25,8 @@ from support.durations import record_name, stored_durations
 NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 """The markers of tests that need more than Python."""
 
+PROTOCOLS = "tests/models/protocols/"
+
 QUICK_SECONDS = 0.2
 CASE_SECONDS_MAX = 60
 BUDGET_SECONDS = {"main": 430, "rest": 2400}
@@ -84,8 +86,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if is_whole_suite:
         config.stash[COLLECTED] = [(record_name(item), tiers[item], seconds[item]) for item in items]
         _warn_of_budgets(config.stash[COLLECTED])
-    # A long test that started last would leave the other workers idle. The others stay with their module's fixtures.
-    items.sort(key=lambda item: -((seconds[item] or 0) // 15))
+    # The protocols' machines come first, because they name a mistake within seconds. Then come the long tests, which
+    # would leave the other workers idle if they started last. The others stay with their module's fixtures.
+    items.sort(key=lambda item: (not item.nodeid.startswith(PROTOCOLS), -((seconds[item] or 0) // 15)))
     wanted = "rest" if option.rest else "long" if option.long else None if option.all or has_own_choice else "main"
     if wanted is None:
         return

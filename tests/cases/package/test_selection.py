@@ -110,6 +110,13 @@ def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, r
     assert (said and int(said[1])) == left_out
 
 
+def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tmp_path):
+    (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_chosen": 50}))
+    (tmp_path / "tests/models/protocols").mkdir(parents=True)
+    (tmp_path / "tests/models/protocols/test_flush.py").write_text("def test_flush(): pass")
+    assert re.findall(r"PASSED \S+::(\S+)", run(TIERS, ""))[:2] == ["test_flush", "test_chosen"]
+
+
 def test_a_duration_includes_children_that_still_run(run, tmp_path):
     """TLC's shared JVM is such a child. A test that fails, or that is gone, has no record afterwards."""
     tests = """
