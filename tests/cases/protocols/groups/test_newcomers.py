@@ -134,6 +134,24 @@ def test_a_killed_newcomer_without_a_welcome_is_told_nothing_of_the_group() -> N
     assert NeverJoined(process=B, group=G, lost=frozenset({message.id})) in effects
 
 
+def test_a_change_that_undoes_two_joins_takes_back_what_came_through_either_group() -> None:
+    """A is the only older member of g and h, and fails before it has welcomed B in either."""
+    groups = machine(TWO)
+    groups.apply_changes((CreateGroup(group=H, name="h", credentials="", process=A),))
+    groups.apply_changes((AddMember(group=G, process=B), AddMember(group=H, process=B)))
+    lists = ((G,), (H,), (G, H), (H, B))
+    messages = [
+        ProcessMessage(id=MessageId(C, n), kind="cbcast", to=to, payload=as_message("x"))
+        for n, to in enumerate(lists, 1)
+    ]
+    for message in messages:
+        groups.deliver(message)
+    effects = groups.apply_changes((FailProcess(process=A),))
+    lost = {id for effect in effects if isinstance(effect, NeverJoined) for id in effect.lost}
+    assert lost == {message.id for message in messages[:3]}
+    assert not groups.newcomers.reached
+
+
 @pytest.mark.parametrize(("wire_version", "left"), [(WIRE_VERSION, {B}), (7, set())])
 def test_a_newcomer_whose_group_ends_has_not_failed(wire_version: int, left: set[Address]) -> None:
     """Older releases said that it had, and their recordings replay as they were."""
