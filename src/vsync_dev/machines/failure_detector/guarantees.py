@@ -88,7 +88,9 @@ class Guarantees:
         self.demand("OverloadProp", waited > longest or waited >= pace.cap_ms, sentence, who, site, waited, longest)
         for other in seen.silent_with(site, suspected):
             # In a chain of silences, the other may have timed out too, and wait for a third that fell silent later.
-            in_chain = seen.waited(other) >= pace.floor_ms and seen.silent_with(other, suspected)
+            # The module allows that too. The third may get the blame for a partition afterwards, in the same input.
+            awaited = seen.silent_with(other, {*step.before.suspected, *step.timed_out})
+            in_chain = seen.waited(other) >= pace.floor_ms and awaited
             sentence = "{} suspects {} without {}, although both fell silent together or it hears nobody"
             self.demand("TogetherProp", in_chain and not seen.hears_nobody(), sentence, who, site, other)
 
