@@ -479,7 +479,7 @@ def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
 def test_a_measurement_counts_an_exception_as_caught_and_drops_no_slow_test(tmp_path):
     """No check would be quick enough for a search."""
     keys = {
-        "forward: drop self._members[k] = frozenset(view.members)": "error",
+        "forward: drop self._continuing[k] = continuing": "error",
         "forward: drop self.flushes.add((self.who, k))": "killed",
     }
     program = (
