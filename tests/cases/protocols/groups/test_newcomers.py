@@ -250,6 +250,17 @@ def test_a_site_remembers_how_messages_came_only_while_their_receiver_waits() ->
     assert not newcomers.reached
 
 
+def test_the_undone_join_of_another_process_keeps_nothing_of_this_one() -> None:
+    """B is a full member of h, from which the same change removes the newcomer C."""
+    newcomers = Newcomers()
+    newcomers.update(frozenset({(G, B), (H, C)}))
+    message = ProcessMessage(id=MessageId(A, 1), kind="cbcast", to=(G, H), payload=as_message("x"))
+    newcomers.delivered(B, message, [G, H])
+    newcomers.update(frozenset())
+    newcomers.dismiss((G, B))
+    assert not newcomers.reached
+
+
 def test_a_process_that_stops_is_forgotten_and_other_newcomers_are_not() -> None:
     groups, other = machine(TWO), TWO.process(2)
     groups.start(other)
