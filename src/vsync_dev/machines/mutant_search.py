@@ -105,5 +105,6 @@ def first_kill(search: type[Search], killer: str, *, first: int, runs: int, step
     try:
         run_numbered(type("Restricted", (search,), {"only": killer}), first=first, runs=runs, steps=steps)
     except Broken as broken:
-        return Kill(run=NumberedRuns.number - 1, broken=broken)
+        # Hypothesis begins with the simplest run, which takes no number.
+        return Kill(run=max(first, NumberedRuns.number - 1), broken=broken)
     return None
