@@ -13,7 +13,8 @@ which, in one of three forms:
 
 Where the module leaves a choice, so does the rule: the order among destinations, one of several enabled steps, a
 repeated packet. So ask whether an effect is allowed, and whether a step is left due; do not compute the effects a
-second time. Read variables through ``snapshot()``, and for a time, check the promised bound with the code's constant.
+second time. Read variables through ``snapshot()``, and check a time against its promised bound, with the
+code's constant or the manual's figure.
 
 Each check has a sentence that says who has done what, and what was due instead. Its values replace each ``{}``.
 """

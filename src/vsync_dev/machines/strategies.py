@@ -20,7 +20,7 @@ def some(options: Callable[[Any], Collection[object]]) -> Callable[[Any], bool]:
 
 def one_of(data: Any, options: Collection[T], what: str = "which") -> T:
     """Draw one of the options, which are ordered so that runs can be repeated."""
-    listed = tuple(sorted(options, key=str))
+    listed: tuple[Any, ...] = tuple(sorted(options, key=str))
     # Hypothesis validates each new strategy, which takes longer than a draw. Options that are values can share one.
     are_values = all(isinstance(x, Address | str) for each in listed for x in (each if type(each) is tuple else [each]))
     chosen: T = data.draw(_shared_choice(listed) if are_values else st.sampled_from(listed), label=what)

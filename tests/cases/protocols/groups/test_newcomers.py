@@ -152,6 +152,19 @@ def test_a_change_that_undoes_two_joins_takes_back_what_came_through_either_grou
     assert not groups.newcomers.reached
 
 
+def test_an_undone_join_takes_back_nothing_of_an_earlier_membership() -> None:
+    """B gets a message as a member of g, while it waits in h. It leaves g, and comes back."""
+    groups = machine(TWO, B)
+    groups.receive_welcome(((G, B),))
+    groups.apply_changes((CreateGroup(group=H, name="h", credentials="", process=A),))
+    groups.apply_changes((AddMember(group=H, process=B),))
+    groups.deliver(ProcessMessage(id=MessageId(C, 1), kind="cbcast", to=(G,), payload=as_message("x")))
+    groups.apply_changes((LeaveGroup(group=G, process=B),))
+    groups.apply_changes((AddMember(group=G, process=B),))
+    effects = groups.apply_changes((FailProcess(process=A),))
+    assert [effect.lost for effect in effects if isinstance(effect, NeverJoined)] == [frozenset(), frozenset()]
+
+
 @pytest.mark.parametrize(("wire_version", "left"), [(WIRE_VERSION, {B}), (7, set())])
 def test_a_newcomer_whose_group_ends_has_not_failed(wire_version: int, left: set[Address]) -> None:
     """Older releases said that it had, and their recordings replay as they were."""
@@ -250,15 +263,14 @@ def test_a_site_remembers_how_messages_came_only_while_their_receiver_waits() ->
     assert not newcomers.reached
 
 
-def test_the_undone_join_of_another_process_keeps_nothing_of_this_one() -> None:
-    """B is a full member of h, from which the same change removes the newcomer C."""
+def test_a_message_is_lost_with_the_last_join_that_brought_it_whoever_else_is_welcomed() -> None:
     newcomers = Newcomers()
-    newcomers.update(frozenset({(G, B), (H, C)}))
+    newcomers.update(frozenset({(G, B), (H, B), (G, C)}))
     message = ProcessMessage(id=MessageId(A, 1), kind="cbcast", to=(G, H), payload=as_message("x"))
     newcomers.delivered(B, message, [G, H])
-    newcomers.update(frozenset())
-    newcomers.dismiss((G, B))
-    assert not newcomers.reached
+    newcomers.welcomed([(G, C)])
+    assert newcomers.dismiss((G, B))[0] == set()
+    assert newcomers.dismiss((H, B))[0] == {message.id}
 
 
 def test_a_process_that_stops_is_forgotten_and_other_newcomers_are_not() -> None:
