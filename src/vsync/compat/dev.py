@@ -1,4 +1,4 @@
-"""Old names of campaigns."""
+"""Old names of campaigns and of state machines."""
 
 NAMES: dict[str, dict[str, object]] = {
     "sim.campaign": {
@@ -7,5 +7,9 @@ NAMES: dict[str, dict[str, object]] = {
         "Report.struck": "runs_with_fault",
         "Run.judgement": "check_result",
         "rough_configuration_for": "base_configuration_for",
+    },
+    "vsync_dev.machines.durability": {
+        name: f"vsync_dev.machines.durability.machine:{name}"
+        for name in ("DurabilitySearch", "LISTEN_SECONDS", "PATIENCE_SECONDS", "RESTART_SECONDS", "SETTING", "Store")
     },
 }

@@ -23,9 +23,5 @@ Each protocol has a package with its machine, its guarantees and its step rules.
 `site_model` runs all protocols together, as whole sites in the simulator, with the oracles of `system` and the choices
 of `strategies`. `recording` shows a run to those oracles, and writes it as a trace.
 
-`durability` stands apart: it searches whole nodes, with disks and an operator, on `vsync.testing.nodes_machine`.
-`durability_observers` has its watches, locks and sessions, `durability_pace` its demands on the pace, and
-`durability_space` the step that fills the disks. In `durability_procedures`, the operator follows the manual.
-`durability_runs` makes many such runs, also with the planted bugs of `durability_mutants`, and `lifecycle_steps`
-has TLC validate their steps. `long_search` numbers the runs of such a machine, so that a search can be continued.
+`durability` stands apart: it searches whole nodes, with disks and an operator.
 """

@@ -67,6 +67,13 @@ def test_python_m_runs_a_module_by_its_old_name():
     assert old.stderr.splitlines()[-1] == new.stderr.splitlines()[-1]
 
 
+@pytest.mark.parametrize("old", ["durability_runs", "lifecycle_steps"])
+def test_python_m_runs_a_search_on_whole_nodes_by_its_old_name(old):
+    """The manual of 0.11.0 has these two programs."""
+    output = subprocess.check_output([sys.executable, "-m", f"vsync_dev.machines.{old}", "--help"], text=True)
+    assert "--runs" in output
+
+
 def test_a_program_that_became_a_workload_names_its_successors():
     """It tests nothing, so it must not exit with 0. The commands that it prints can be typed as they are."""
     done = subprocess.run([sys.executable, "-m", "vsync_dev.exactly_once", "simulated"], capture_output=True, text=True)

@@ -1,4 +1,4 @@
-"""Validates the steps of nodes in random runs: ``python -m vsync_dev.machines.lifecycle_steps --runs 200``.
+"""Validates the steps of nodes in random runs: ``python -m vsync_dev.machines.durability.lifecycle_steps --runs 200``.
 
 The runs are those of ``DurabilitySearch``, in batches with a seed each. TLC replays the steps of the nodes' lifecycles,
 and of the members of the logged service. The trace of a run that it rejects is kept, for ``vsync check --spec``.
@@ -32,7 +32,7 @@ from vsync.node.site.recording import SiteRecorder
 from vsync.testing import node_faults
 from vsync.testing.cluster import joined_by_run
 from vsync.traces.format import open_trace
-from vsync_dev.machines.durability import DurabilitySearch
+from vsync_dev.machines.durability.machine import DurabilitySearch
 
 BATCH_RUNS: Final = 25
 MODULES: Final = ("Lifecycle", "Durability")

@@ -4,8 +4,8 @@
    the service must wait and not serve a shorter history. So *every* linearizable read must have all such updates, while
    a voter has its disk. A disk that is rolled back at the worst moment can lose updates, but then a log has to say so.
 2. The service runs at the healthy pace whenever more than half of the voters run with their disks, and reach each other
-   (``durability_pace``). A disk that hangs, is slow or is full has failed, and so has a node that is paused.
-3. There are never two leaders, or two holders of a lock, and a session keeps its keys (``durability_observers``).
+   (``pace``). A disk that hangs, is slow or is full has failed, and so has a node that is paused.
+3. There are never two leaders, or two holders of a lock, and a session keeps its keys (``observers``).
 4. No revision is handed out twice, and a removal that a restart has dropped does not take effect later.
 5. No node stops for good, unless the operator has asked to remove it.
 
@@ -43,9 +43,9 @@ from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
 from vsync.types import NodeList
-from vsync_dev.machines import durability_space
-from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME, Observers
-from vsync_dev.machines.durability_pace import CRASHES_MAX, PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
+from vsync_dev.machines.durability import space
+from vsync_dev.machines.durability.observers import UNKNOWN_OUTCOME, Observers
+from vsync_dev.machines.durability.pace import CRASHES_MAX, PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
 
 T = TypeVar("T")
 
@@ -182,7 +182,7 @@ class DurabilitySearch(NodesMachine):
         self.wait(0)
         if self._is_calm():
             try:
-                self._step(partial(durability_space.outgrow_disks, ballasts=self._ballasts, crowded=crowded), 0)
+                self._step(partial(space.outgrow_disks, ballasts=self._ballasts, crowded=crowded), 0)
             except tools.StorageError as error:
                 raise AssertionError(f"a node cannot start, or no alarm has refused the data: {error}") from None
             self._expect_service()

@@ -1,7 +1,7 @@
-"""Many runs of ``DurabilitySearch``: ``python -m vsync_dev.machines.durability_runs --runs 3000``.
+"""Many runs of ``DurabilitySearch``: ``python -m vsync_dev.machines.durability.runs --runs 3000``.
 
 Each failure is printed as a program. With ``--mutants``, the same runs are made with each fix of
-``durability_mutants`` taken out, until one fails. With ``--procedures``, they are those of ``durability_procedures``.
+``mutants`` taken out, until one fails. With ``--procedures``, they are those of ``procedures``.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ import sys
 from collections.abc import Iterable
 from typing import Final
 
-from vsync_dev.machines.durability import DurabilitySearch
-from vsync_dev.machines.durability_mutants import MUTANTS, PROCEDURE
-from vsync_dev.machines.durability_procedures import REACHED, ProcedureSearch
-from vsync_dev.machines.long_search import LongSearch
+from vsync_dev.machines.durability.long_search import LongSearch
+from vsync_dev.machines.durability.machine import DurabilitySearch
+from vsync_dev.machines.durability.mutants import MUTANTS, PROCEDURE
+from vsync_dev.machines.durability.procedures import REACHED, ProcedureSearch
 
 SEARCH: Final = LongSearch(DurabilitySearch, steps=8)
 PROCEDURES: Final = LongSearch(ProcedureSearch, steps=3)

@@ -15,7 +15,7 @@ from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.virtual_disk import LARGE_BYTES
 from vsync.tools.durability.log_space import AMPLE_SECONDS
-from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME
+from vsync_dev.machines.durability.observers import UNKNOWN_OUTCOME
 
 ROOM_BYTES: Final = 1 << 22
 CROWDED_BYTES: Final = 1 << 19

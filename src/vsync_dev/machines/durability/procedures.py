@@ -35,7 +35,7 @@ from vsync.testing.cluster import Cluster
 from vsync.testing.disks import restore_by_clock
 from vsync.testing.hosts import address_of
 from vsync.testing.virtual_network import Plug
-from vsync_dev.machines.durability import PATIENCE_SECONDS, RESTART_SECONDS, DurabilitySearch
+from vsync_dev.machines.durability.machine import PATIENCE_SECONDS, RESTART_SECONDS, DurabilitySearch
 
 REACHED: Final[Counter[str]] = Counter()
 """How often each procedure was carried out in this process."""
