@@ -73,6 +73,7 @@ MODULES: dict[str, str] = {
     **_moved("tools", "tools.rpc", "background batches caller client destinations entries envelopes filters replies"),
     **_moved("tools", "tools.rpc", "request"),
     **_moved("vsync_dev.machines", "vsync_dev.machines.durability", "lifecycle_steps long_search"),
+    **_moved("vsync_dev.machines", "vsync_dev.machines.system", "recording site_model strategies"),
     "bench": "vsync_dev.bench",
     "campaign": "testing.campaign",
     "check.arguments": "check.explanations.reasoning",

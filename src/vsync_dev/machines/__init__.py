@@ -20,8 +20,6 @@ Each protocol has a package with its machine, its guarantees and its step rules.
 - `mutant_search` numbers the runs, so that another process can repeat one. `mutant_killers` names the search for each
   kind of mutant.
 
-`site_model` runs all protocols together, as whole sites in the simulator, with the oracles of `system` and the choices
-of `strategies`. `recording` shows a run to those oracles, and writes it as a trace.
-
-`durability` stands apart: it searches whole nodes, with disks and an operator.
+Two packages search more than one protocol. `system` runs them all together, as whole sites in the simulator, and
+`durability` searches whole nodes, with disks and an operator.
 """

@@ -9,10 +9,10 @@ from vsync_dev.machines.failure_detector.machine import FailureDetectorSearch
 from vsync_dev.machines.gbcast.machine import GbcastSearch
 from vsync_dev.machines.link.machine import LinkSearch
 from vsync_dev.machines.mutant_search import Kill, first_kill
-from vsync_dev.machines.site_model import STEPS, SystemSearch
 from vsync_dev.machines.site_views.machine import SiteViewsSearch
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.state_transfer.machine import StateTransferSearch
+from vsync_dev.machines.system.site_model import STEPS, SystemSearch
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
 KILLERS: dict[str, tuple[type[Search], int]] = {

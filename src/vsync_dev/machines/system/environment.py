@@ -23,7 +23,7 @@ from vsync.sim.world import Pending, TimerSet
 from vsync.site.linked_site import of_link
 from vsync.types import Address, SiteView
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.recording import Run, WatchedWorld
+from vsync_dev.machines.system.recording import Run, WatchedWorld
 
 SPEEDS: Final = (1, 1, 0.7, 0.4, 0.05)
 """The chances that a channel carries packets in a round."""

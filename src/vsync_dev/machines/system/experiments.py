@@ -16,8 +16,8 @@ from vsync.sim.environment import moves
 from vsync.sim.thresholds import lowered
 from vsync.types import Address
 from vsync.wire.sizes import CALL_BYTES_MAX
-from vsync_dev.machines.recording import Experiment
 from vsync_dev.machines.system.environment import Environment
+from vsync_dev.machines.system.recording import Experiment
 
 
 def conduct(environment: Environment, experiment: Experiment) -> None:

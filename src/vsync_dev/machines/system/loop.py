@@ -33,11 +33,11 @@ from vsync.sim.environment import moves
 from vsync.sim.replaying.move_words import describe_move
 from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.mutant_search import run_numbered
-from vsync_dev.machines.recording import Run
-from vsync_dev.machines.site_model import STEPS, SystemSearch
 from vsync_dev.machines.system import shrinking
 from vsync_dev.machines.system.environment import Environment
+from vsync_dev.machines.system.recording import Run
 from vsync_dev.machines.system.saved_runs import described
+from vsync_dev.machines.system.site_model import STEPS, SystemSearch
 from vsync_dev.machines.system.situations import AT_THREE_SITES, Situation
 from vsync_dev.machines.system.workload import SECRET
 

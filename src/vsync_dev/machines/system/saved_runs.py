@@ -15,9 +15,9 @@ from vsync.sim.environment.moves import Move
 from vsync.sim.replaying.replay import MODEL_CHECKS, describe_error
 from vsync.types import Address
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.recording import CHECKS_VERSION, Experiment
 from vsync_dev.machines.system.environment import Environment
 from vsync_dev.machines.system.experiments import BY_NAME, conduct
+from vsync_dev.machines.system.recording import CHECKS_VERSION, Experiment
 
 
 def repeat(configuration: Mapping[str, Any], made: Sequence[tuple[int, Move]]) -> tuple[str, bool]:

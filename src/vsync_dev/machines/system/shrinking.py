@@ -18,8 +18,8 @@ from attrs import evolve, frozen
 from vsync.sim.environment import moves
 from vsync.types import Address
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.recording import Experiment, Run
 from vsync_dev.machines.system.experiments import conduct
+from vsync_dev.machines.system.recording import Experiment, Run
 from vsync_dev.machines.system.schedules import Player, Step, TooLong
 
 BUDGET: Final = 200_000

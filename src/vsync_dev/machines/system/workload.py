@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from vsync.sim.environment import crash_points, moves
 from vsync.types import Address, Kind
 from vsync_dev.machines.state_machine import Search
-from vsync_dev.machines.strategies import one_of
 from vsync_dev.machines.system.environment import Environment
+from vsync_dev.machines.system.strategies import one_of
 
 T = TypeVar("T")
 

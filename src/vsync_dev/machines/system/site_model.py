@@ -30,10 +30,10 @@ from vsync.messages import Ready, Settled
 from vsync.sim.environment import crash_points, moves
 from vsync.sim.environment.wrong_calls import WRONG_CALLS
 from vsync.types import Address
-from vsync_dev.machines.recording import Experiment
-from vsync_dev.machines.strategies import some
 from vsync_dev.machines.system.environment import Environment
 from vsync_dev.machines.system.experiments import EXPERIMENTS, conduct
+from vsync_dev.machines.system.recording import Experiment
+from vsync_dev.machines.system.strategies import some
 from vsync_dev.machines.system.workload import NODES, SECRET, Workload
 
 Rule = Callable[..., None]
