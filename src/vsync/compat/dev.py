@@ -12,4 +12,7 @@ NAMES: dict[str, dict[str, object]] = {
         name: f"vsync_dev.machines.durability.machine:{name}"
         for name in ("DurabilitySearch", "LISTEN_SECONDS", "PATIENCE_SECONDS", "RESTART_SECONDS", "SETTING", "Store")
     },
+    "vsync_dev.machines.mutant_search": {
+        name: f"vsync_dev.machines.numbered_runs:{name}" for name in ("BACKEND", "IS_NUMBERED")
+    },
 }

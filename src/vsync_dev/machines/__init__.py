@@ -17,8 +17,8 @@ Each protocol has a package with its machine, its guarantees and its step rules.
 - `broken` has the check of a guarantee, and `step_rules` those of a step. `lockstep` compares a protocol with its
   indexed twin in `vsync.site`.
 - `searching` runs a machine, and shrinks a failure. `reports` tells that, with the short phrases of `wording`.
-- `mutant_search` numbers the runs, so that another process can repeat one. `mutant_killers` names the search for each
-  kind of mutant.
+- `numbered_runs` numbers the runs, so that another process can repeat one.
+- `mutant_search` finds the run that kills a mutant, and `mutant_killers` names the machine for each kind of mutant.
 
 Two packages search more than one protocol. `system` runs them all together, as whole sites in the simulator, and
 `durability` searches whole nodes, with disks and an operator.

@@ -1,6 +1,6 @@
 """Runs the state machine of a protocol until a run fails, says so at once, and shrinks that run for a limited time.
 
-The runs are numbered (`mutant_search`), so `pytest`, `vsync verify` and the search for mutants make the same ones.
+The runs are numbered (`numbered_runs`), so `pytest`, `vsync verify` and the search for mutants make the same ones.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from vsync.jobs.hypothesis_internals import has, private
 from vsync_dev.machines import reports
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.mutant_search import BACKEND, IS_NUMBERED, NumberedRuns
+from vsync_dev.machines.numbered_runs import BACKEND, IS_NUMBERED, NumberedRuns
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.wording import History
 

@@ -14,7 +14,7 @@ import hypothesis
 from attrs import frozen
 
 from vsync.testing.nodes_machine import NodesMachine
-from vsync_dev.machines.mutant_search import BACKEND, NumberedRuns
+from vsync_dev.machines.numbered_runs import BACKEND, NumberedRuns
 
 REPORT_RUNS: Final = 50
 

@@ -4,7 +4,7 @@ The two find different mistakes. An oracle notices one only in a run in which it
 the first step that differs from the specification, harmful or not, but takes many times as long for a run. So all runs
 go to the oracles, and TLC gets those that together have the most variety.
 
-The runs are numbered (`mutant_search`). Left to itself, Hypothesis follows each new run with several variations of it,
+The runs are numbered (`numbered_runs`). Left to itself, Hypothesis follows each new run with several variations of it,
 so a brief search would see only a few kinds of network and mixes of rules.
 """
 
@@ -32,7 +32,7 @@ from vsync.shell import command
 from vsync.sim.environment import moves
 from vsync.sim.replaying.move_words import describe_move
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.mutant_search import run_numbered
+from vsync_dev.machines.numbered_runs import run_numbered
 from vsync_dev.machines.system import shrinking
 from vsync_dev.machines.system.environment import Environment
 from vsync_dev.machines.system.recording import Run
