@@ -41,6 +41,12 @@ def of_module(path: Path) -> str:
     return "\n".join(lines)
 
 
+def exported_module(config: Path) -> Path | None:
+    """Return the module beside a configuration that `--export` has written for a model of the specification."""
+    named = [model for model in load_models(spec_directory()) if model.name == config.stem]
+    return next((path for model in named if (path := config.with_name(model.module.name)).is_file()), None)
+
+
 def _has_file(model: Model) -> bool:
     """Whether its configuration is a file, and not generated from a table."""
     return model.configured_in.suffix == ".cfg"

@@ -84,9 +84,9 @@ def new_counts(results: Sequence[ModelResult]) -> str:
 
 
 def scope(result: ModelResult) -> Iterator[Hanging]:
-    """Yield which formulas of a model hold, and within which bounds; nothing unless they hold."""
-    if _holds(result):
-        rows = {"  Checked:": formulas_of(result.model), "  Bounds:": bounds_of(result.model)}
+    """Yield the bounds of a model that has a verdict, and its formulas if they hold."""
+    if result.has_verdict:
+        rows = {"  Checked:": formulas_of(result.model) if _holds(result) else (), "  Bounds:": bounds_of(result.model)}
         yield from in_columns((heading, "; ".join(parts)) for heading, parts in rows.items() if parts)
 
 

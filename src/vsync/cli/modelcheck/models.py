@@ -7,6 +7,7 @@ and as not checked if TLC gives no verdict. `--distributed` uses TLC's distribut
 workers on this host. That mode cannot check temporal properties, so models that have any are checked the ordinary way.
 `--engine apalache` uses another model checker and other models: see `vsync.cli.modelcheck.apalache_models`.
 A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own_models`.
+`--constant` checks one model with other constants: see `vsync.cli.modelcheck.changed_constants`.
 `--export` writes the models into a folder instead of checking them: see `vsync.cli.modelcheck.exported_models`.
 
 JSON: `models`, an object for each model, and `unread`, a sentence for each file that should have been read.
@@ -22,6 +23,7 @@ JSON: `models`, an object for each model, and `unread`, a sentence for each file
   `changes`, `told`, `variables` and `forbidden`. `conclusion` then has `finding`, `rule`, `argument`, `source`,
   `legend` and `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
 - With `--pin`, `pinned` names the models whose counts were rewritten.
+- With `--constant`, `notes` has a sentence for each remark on the model's pinned counts, premises and cases.
 
 Spec: each `models.toml` below `spec/`.
 """
@@ -36,6 +38,7 @@ from rich.text import Text
 from vsync.cli.layout import counted
 from vsync.cli.modelcheck import (
     apalache_models,
+    changed_constants,
     counterexamples,
     edit_verdict,
     exported_models,
@@ -73,7 +76,12 @@ DESCRIPTION = (
     "must be violated. Given a .cfg file, check a model of your own. If you check one model and it is violated, its "
     "counterexample is told step by step, with the reason why it is one. Needs Java."
 )
-EXAMPLES = ("vsync models --list", "vsync models Flush", "vsync models MCFlush_ForwardsNothing")
+EXAMPLES = (
+    "vsync models --list",
+    "vsync models Flush",
+    "vsync models MCFlush_ForwardsNothing",
+    "vsync models MCFlushAnySize --constant N=7",
+)
 EXIT_CODES = {
     0: "every model gave its expected result, or your own model holds",
     1: "a model gave another result, or your own model is violated",
@@ -84,6 +92,12 @@ EXIT_CODES = {
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("name", nargs="*", metavar="NAME", help="a model, a module, or a .cfg file of your own")
+    parser.add_argument(
+        "--constant",
+        action="append",
+        metavar="NAME=VALUE",
+        help="check one model as your own, with this entry added to its CONSTANTS; may be repeated",
+    )
     parser.add_argument("--full", action="store_true", help="include slow models, and the twins of planted bugs")
     parser.add_argument(
         "--changed", action="store_true", help="like --full, but only those that have changed since their last --pin"
@@ -146,12 +160,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     refuse_beside(arguments, "--export", ["--resume", "--dask"], why="it checks nothing")
     refuse_beside(arguments, "--dask", ["--cores", "--distributed"], why="each model runs on one worker of the cluster")
     if arguments.engine == "apalache":
-        for option in ("changed", "distributed", "variables", "resume", "dask", "tlc_cache"):
+        for option in ("changed", "distributed", "variables", "resume", "dask", "tlc_cache", "constant"):
             if getattr(arguments, option):
                 raise InputError(f"--{option.replace('_', '-')} requires --engine tlc")
         return apalache_models.run(arguments, terminal)
     if any(map(own_models.is_file, arguments.name)):
         return own_models.run(arguments, terminal)
+    if arguments.constant:
+        return changed_constants.run(arguments, terminal)
     if arguments.time_limit:
         raise InputError("--time-limit requires --engine apalache")
     full = arguments.full or arguments.changed

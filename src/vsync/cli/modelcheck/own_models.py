@@ -19,6 +19,7 @@ from pathlib import Path
 
 from rich.text import Text
 
+from vsync.cli.layout import command
 from vsync.cli.modelcheck import bundled_checks, counterexamples, exported_models, model_report, tlc_cache
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
@@ -47,6 +48,9 @@ from vsync.modelcheck.tlc.tlc_output import parsed_in, reason_of_failure
 HEAP_MB = 4096
 """How much memory TLC may use for such a model."""
 
+UNSUPPORTED = ("--full", "--changed", "--all", "--list", "--pin", "--distributed", "--time-limit", "--resume", "--dask")
+"""The options that do not apply to such a model."""
+
 _MISSING = re.compile(r"Cannot find source file for module (\w+)(?: imported in module (\w+))?")
 _SYNTAX = re.compile(r"Encountered (.+?) at line (\d+), column (\d+)")
 
@@ -58,14 +62,15 @@ def is_file(name: str) -> bool:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command for models that are files."""
-    options = ("full", "changed", "all", "list", "pin", "distributed", "time_limit", "resume", "dask")
-    unsupported = [f"--{name.replace('_', '-')}" for name in options if getattr(arguments, name)]
-    if unsupported:
+    if unsupported := [option for option in UNSUPPORTED if getattr(arguments, option[2:].replace("-", "_"))]:
         raise InputError(f"{unsupported[0]} applies only to the models of the specification")
     others = [name for name in arguments.name if not is_file(name) and not os.path.isfile(name)]
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
     models = [_model(*files, arguments.spec_directory) for files in _paired([*map(Path, arguments.name)])]
+    if arguments.constant:
+        refuse_several([model.name for model in models])
+        models = [models[0].with_constants(arguments.constant)]
     if arguments.tlc_cache:
         models = list(tlc_cache.turned_on(models))
     if arguments.export:
@@ -80,11 +85,28 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 raise
             # One broken file must not cost the verdicts on the others.
             results.append(ModelResult(model=model, tlc=None, reasons=(str(error),)))
+    return report(results, arguments, terminal)
+
+
+def refuse_several(names: Sequence[str]) -> None:
+    """Raise InputError unless `--constant` is given for exactly one model."""
+    if len(names) != 1:
+        problem = f"not {len(names)}: check them one by one" if names else "but none is named: see --list --full"
+        raise InputError(f"--constant changes one model, {problem}")
+
+
+def report(
+    results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal, notes: Sequence[str] = ()
+) -> Outcome:
+    """Show the verdicts on models of which no result is expected."""
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
+    terminal.show(*(Text(f"Note: {note}", style="yellow") for note in notes))
     terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
+    if arguments.constant:
+        fields["notes"] = list(notes)
     terminal.show(*model_report.files_read(each.files for each in results))
     failure = next((reason for result in results if result.tlc is None for reason in result.reasons), None)
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=failure)
@@ -118,6 +140,9 @@ def _files_of(given: Path) -> tuple[Path, Path]:
             raise InputError(f"{given} is a module without a TLC configuration of its own. {advice}")
         raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
     module = _module_of(config)
+    if module is None and (exported := bundled_checks.exported_module(config)):
+        check = command("vsync", "models", exported, config)
+        raise InputError(f"the model {config.stem} runs the module {exported.name}. Name that too: {check}")
     if module is None:
         raise InputError(
             f"there is no module {config.stem}.tla next to {config}. Name its module too, as in "
@@ -187,12 +212,7 @@ def _check(
                 cache=model.tlc_cache,
                 fingerprint=fingerprint,
             )
-        if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
-            failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
-            terminal.show(*model_report.messages(failed))
-            if tlc.counterexample:  # the run that leads to the error
-                counterexamples.report(failed, arguments, terminal)
-            raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
+        refuse_failure(model, tlc, arguments, terminal)
         refuse_other_text(tlc, modules)
         refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
         refuse_empty(model, tlc)
@@ -205,10 +225,23 @@ def _check(
     )
 
 
+def refuse_failure(model: Model, tlc: TlcResult, arguments: argparse.Namespace, terminal: Terminal) -> None:
+    """If TLC could not check a model, show the run that leads to the error, and raise InputError with the cause."""
+    if tlc.verdict is TlcVerdict.HOLDS or tlc.verdict.violated:
+        return
+    modules = modules_of(model, model.sources.search_path(module_folders()))
+    failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
+    terminal.show(*model_report.messages(failed))
+    if tlc.counterexample:
+        counterexamples.report(failed, arguments, terminal)
+    raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
+
+
 def _failure_message(model: Model, tlc: TlcResult) -> str:
     """Return why TLC could not check a model, and where to look."""
     if tlc.verdict is TlcVerdict.CONFIG_ERROR:
-        return f"{model.config}: {tlc.verdict.value}: {' '.join(tlc.message.split())}"
+        where = f"{model.name} with --constant" if model.changed_constants else model.config
+        return f"{where}: {tlc.verdict.value}: {' '.join(tlc.message.split())}"
     if tlc.verdict is not TlcVerdict.PARSE_ERROR:
         return f"{model.module}: {tlc.verdict.value}: {reason_of_failure(tlc.message)}"
     if missing := _MISSING.search(tlc.output):

@@ -20,7 +20,7 @@ import difflib
 import shutil
 import tempfile
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
@@ -123,6 +123,13 @@ class Configurations:
         return base
 
 
+def constants_in(entries: Sequence[str], where: str) -> dict[str, str]:
+    """Returns what entries of CONSTANTS give to each name. Raises InputError, which names `where`, for a wrong one."""
+    constants = {key: given for entry in entries for key, given in _assignments(where, entry).items()}
+    refuse_ignored_in("\n".join((CONSTANTS, *entries)), where)
+    return constants
+
+
 def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Configuration:
     """Returns the configuration of the base with the differences in a table: first removals, last additions."""
     constants, sections = dict(base.constants), dict(base.sections)
@@ -144,7 +151,7 @@ def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Config
     sections |= {section: () for section, _ in replacing}
     for section, entries in stated:
         if section == CONSTANTS:
-            constants |= {key: given for entry in entries for key, given in _assignments(name, entry).items()}
+            constants |= constants_in(entries, name)
         else:
             words = without_comments("\n".join(entries)).split()
             sections[section] = tuple(dict.fromkeys((*sections.get(section, ()), *words)))

@@ -8,7 +8,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import without_bug
-from vsync.modelcheck.catalog.verdicts import verdict_of
+from vsync.modelcheck.catalog.verdicts import bounds_of, verdict_of
 from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
@@ -27,7 +27,8 @@ def found(result: ModelResult) -> bool:
 def introduction(result: ModelResult) -> str:
     """Returns a sentence with the note of a model that is meant to be violated; else nothing."""
     model = result.model
-    return f"{_NOTES.get(model.kind, 'The model')}: {model.note}." if model.verdict == "violated" else ""
+    is_meant = model.kind in _NOTES or model.verdict == "violated"
+    return f"{_NOTES.get(model.kind, 'The model')}: {model.note}." if is_meant else ""
 
 
 def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
@@ -101,6 +102,8 @@ def _lines(result: ModelResult, story: Story) -> Iterator[str]:
     assert result.tlc is not None, "only a finished run has a counterexample"
     verdict = "violates Deadlock" if result.tlc.verdict is TlcVerdict.DEADLOCK else verdict_of(result)
     yield f"{result.model.name} {verdict}. {introduction(result)}".rstrip()
+    if bounds := bounds_of(result.model):
+        yield f"Bounds: {'; '.join(bounds)}"
     for step in story.steps:
         yield f"\n{step.state}  {step.told}\n     {step.variables}"
     if story.in_flight:

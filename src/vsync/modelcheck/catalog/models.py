@@ -98,7 +98,7 @@ class Model:
     `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
     `recorded` is that of the text on which it last gave its expected result. For a planted bug, `planted` has the
     definitions that it replaces, and its base does not. `tlc_cache` turns TLC's cache on, and `pinned_with_cache` says
-    that it was on for the pinned result.
+    that it was on for the pinned result. `changed_constants` has the entries that `with_constants` has added.
     """
 
     name: str
@@ -132,6 +132,7 @@ class Model:
     base: str | None = None
     planted: tuple[str, ...] = ()
     new_constants: tuple[str, ...] = ()
+    changed_constants: tuple[str, ...] = ()
     listed_in: Path | None = None
     pinned_in: Path | None = None
     sources: Sources = attrs.field(factory=Sources, eq=False, repr=False)
@@ -142,9 +143,26 @@ class Model:
 
         The author may add an invariant to the file while TLC runs, and the report must not say that it holds.
         """
-        if not isinstance(self._config, Path):
+        if not isinstance(self._config, Path) or self.changed_constants:
             return self
         return attrs.evolve(self, snapshot=GeneratedConfig(name=self.name, text=text_of(self._config)))
+
+    def with_constants(self, entries: Sequence[str]) -> "Model":
+        """Returns the model with entries such as `N = 7` added to its CONSTANTS. No file changes.
+
+        Raises InputError for an entry that TLC would not read.
+        """
+        added = Configuration(constants=bases.constants_in(entries, "--constant"), sections={})
+        own = self.configuration
+        text = attrs.evolve(own, constants={**own.constants, **added.constants}).text()
+        config = GeneratedConfig(name=self.name, text=text)
+        return attrs.evolve(
+            self,
+            config=self._config if isinstance(self._config, Path) else config,
+            snapshot=config,
+            new_constants=(*self.new_constants, *added.valued),
+            changed_constants=tuple(entries),
+        )
 
     @property
     def checked_config(self) -> Path:
@@ -201,7 +219,8 @@ class Model:
     @property
     def runs_alone(self) -> bool:
         """Whether the model is long enough to run alone, and can use all cores."""
-        return self.tier == "full" and self.kind != "liveness" and self.length == "long" and not self.random
+        is_long = self.length == "long" and (self.tier == "full" or bool(self.changed_constants))
+        return is_long and self.kind != "liveness" and not self.random
 
     @property
     def brief(self) -> bool:

@@ -232,9 +232,13 @@ def refuse_empty(model: Model, tlc: TlcResult) -> None:
 
 
 def own_among(models: Sequence[Model]) -> list[Model]:
-    """Returns the user's own models: those named by their files, or whose module or configuration the user wrote."""
+    """Returns the user's own models: named by their files, or with a module, configuration or constant of theirs."""
     written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
-    return [model for model in models if not model.listed_in or written & {model.module, model.configured_in}]
+    return [
+        model
+        for model in models
+        if not model.listed_in or model.changed_constants or written & {model.module, model.configured_in}
+    ]
 
 
 def is_unshown(model: Model, tlc: TlcResult, library: Sequence[Path]) -> bool:

@@ -1,0 +1,117 @@
+"""`vsync models MCFlushAnySize --constant N=7`: checks a stored model with other constants.
+
+What its table expects is true of the stored constants only. So the changed model counts as the user's own, as a `.cfg`
+file does: it holds or is violated, even if it has a planted bug. Its pinned counts, its premises and the cases under
+`reaches` give only notes, and nothing is recorded. It keeps its random runs.
+"""
+
+import argparse
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+
+import attrs
+
+from vsync.cli.layout import command
+from vsync.cli.modelcheck import exported_models, own_models
+from vsync.cli.modelcheck.tlc_cache import CacheAdvice
+from vsync.cli.options import refuse_beside
+from vsync.cli.outcome import Outcome
+from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.models import Model, load_models, select
+from vsync.modelcheck.catalog.running import ModelEvent, ModelProgressed, ModelResult, run_models
+from vsync.modelcheck.catalog.twins import fixed, including_twins
+from vsync.modelcheck.tlc.reached import reached_in, runs_reaching
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the command for a model that is named, and not given as a file."""
+    refuse_beside(arguments, "--constant", own_models.UNSUPPORTED, why="it checks one model, as your own")
+    own_models.refuse_several(arguments.name)
+    stored = _named(arguments.name[0], arguments.spec_directory)
+    model = _as_own(stored.with_constants(arguments.constant), tlc_cache=arguments.tlc_cache)
+    if arguments.export:
+        return exported_models.for_tlc([model], arguments, terminal)
+    result = _check(model, arguments.cores, terminal)
+    if result.tlc is None:
+        raise InputError(" ".join(result.reasons))
+    own_models.refuse_failure(model, result.tlc, arguments, terminal)
+    if result.tlc.verdict is not TlcVerdict.HOLDS:
+        return own_models.report([result], arguments, terminal)
+    notes = [*_on_counts(stored, result.tlc), *_on_cases(result, result.tlc)]
+    return own_models.report([attrs.evolve(result, reasons=())], arguments, terminal, notes)
+
+
+def _named(name: str, directory: Path | None) -> Model:
+    """Return the model of this name. Raises InputError if there is none, or if it is the name of a module."""
+    known = including_twins(load_models(directory or spec_directory()))
+    selected = select(known, [name])
+    if model := next((model for model in selected if model.name == name or model.checks != name), None):
+        return model
+    listing = command(
+        "vsync", "models", name, "--list", "--full", *(("--spec-directory", directory) if directory else ())
+    )
+    raise InputError(f"{name} is a module, and --constant changes one model. Name one of its models: {listing}")
+
+
+def _as_own(model: Model, *, tlc_cache: bool) -> Model:
+    """Return the model without its expected result, and with the memory and the cores of a user's own."""
+    try:
+        fixed(model)
+    except InputError:  # a constant has replaced what the fix names, so it is not known which steps are the bug's
+        model = attrs.evolve(model, fix=(), planted=())
+    return attrs.evolve(
+        model,
+        verdict="holds",
+        by=None,
+        states=None,
+        depth=None,
+        length="long",
+        heap_mb=max(model.heap_mb, own_models.HEAP_MB),
+        tlc_cache=model.tlc_cache or tlc_cache,
+    )
+
+
+def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
+    """Run TLC, and show its progress."""
+    with terminal.progress(model.name, None) as meter, contextlib.closing(CacheAdvice(terminal)) as advice:
+
+        def show(event: ModelEvent) -> None:
+            if isinstance(event, ModelProgressed):
+                meter.note(f"{event.progress.distinct} states")
+
+        advice.started(model)
+        return run_models([model], cores=cores, on_event=show, library=module_folders(), watches=True)[0]
+
+
+def _on_counts(stored: Model, tlc: TlcResult) -> Iterator[str]:
+    if stored.states is None:
+        return
+    if stored.states == tlc.distinct:
+        yield (
+            f"{stored.name} has {stored.states} states without the change too, so the change may have had no effect. "
+            "Another of its bounds may name the sites or processes one by one."
+        )
+    else:
+        yield f"Without the change, {stored.name} has {stored.states} states."
+
+
+def _on_cases(result: ModelResult, tlc: TlcResult) -> Iterator[str]:
+    """Yield what a model that holds has not reached, although its table claims it."""
+    model = result.model
+    for premise in result.missed:
+        if premise.guarantees:
+            yield f"No run reaches {premise.name}, so {', '.join(premise.guarantees)} may hold only trivially."
+        else:
+            yield f"No run takes the step {premise.name}."
+    for name in model.reaches:
+        runs = runs_reaching(name, tlc.printed)
+        if name not in reached_in(tlc.printed):
+            yield f"No run reaches the case {name}."
+        elif model.reaching_runs > 1 and runs < model.reaching_runs:
+            yield f"The case {name} is reached in {runs} of the runs, and its table asks for {model.reaching_runs}."
+    if model.unclaimed:
+        yield f"These premises were not looked for, since its table does not claim them: {', '.join(model.unclaimed)}."
