@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import warnings
 from collections import Counter
+from itertools import islice
 
 import pytest
 from hypothesis import is_hypothesis_test
@@ -28,6 +29,7 @@ NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 PROTOCOLS = "tests/models/protocols/"
 
 QUICK_SECONDS = 0.2
+SLOW_SECONDS = 15
 CASE_SECONDS_MAX = 60
 BUDGET_SECONDS = {"main": 430, "rest": 2400}
 """Processor time, by the stored durations."""
@@ -80,15 +82,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     option, stored = config.option, stored_durations(config)
     seconds = {item: stored.get(record_name(item)) for item in items}
     tiers = {item: tier(item, seconds[item]) for item in items}
-    has_paths = config.args_source is not pytest.Config.ArgsSource.TESTPATHS
-    is_whole_suite = not has_paths and not getattr(option, "lf", False)
-    has_own_choice = not is_whole_suite or option.markexpr or option.keyword
+    sources, only_failed = pytest.Config.ArgsSource, getattr(option, "lf", False)
+    has_own_choice = config.args_source is sources.ARGS or only_failed or option.markexpr or option.keyword
+    # Without a path, pytest collects its testpaths in the root folder, and elsewhere the working directory.
+    is_whole_suite = config.args_source is sources.TESTPATHS and not only_failed and not option.guarantees_only
     if is_whole_suite:
         config.stash[COLLECTED] = [(record_name(item), tiers[item], seconds[item]) for item in items]
         _warn_of_budgets(config.stash[COLLECTED])
-    # The protocols' machines come first, because they name a mistake within seconds. Then come the long tests, which
-    # would leave the other workers idle if they started last. The others stay with their module's fixtures.
-    items.sort(key=lambda item: (not item.nodeid.startswith(PROTOCOLS), -((seconds[item] or 0) // 15)))
     wanted = "rest" if option.rest else "long" if option.long else None if option.all or has_own_choice else "main"
     if wanted is None:
         return
@@ -97,6 +97,35 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     config.hook.pytest_deselected(items=left_out)
     if wanted == "main":
         config.stash[_LEFT_OUT] = getattr(config, "workeroutput", {})["left_out"] = len(left_out)
+
+
+@pytest.hookimpl(specname="pytest_collection_modifyitems", trylast=True)  # after -k and -m
+def pytest_put_urgent_tests_first(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """The protocols' machines come first, because they name a mistake within seconds.
+
+    Then come the slow tests, which would leave the other workers idle if they started last. The others stay with their
+    module's fixtures.
+    """
+    stored = stored_durations(config)
+    seconds = {item: stored.get(record_name(item), 0) for item in items}
+    is_machine = {item: item.nodeid.startswith(PROTOCOLS) for item in items}
+    is_urgent = {item: is_machine[item] or seconds[item] >= SLOW_SECONDS for item in items}
+    urgent = sorted(filter(is_urgent.get, items), key=lambda item: (not is_machine[item], -seconds[item]))
+    others = [item for item in items if not is_urgent[item]]
+    items[:] = _dealt(urgent, others, workers=getattr(config, "workerinput", {}).get("workercount", 1))
+
+
+def _dealt(urgent: list[pytest.Item], others: list[pytest.Item], *, workers: int) -> list[pytest.Item]:
+    """Return a list in which the part of each worker begins with its share of the urgent tests.
+
+    `--dist worksteal` cuts the list into one contiguous part for each worker. The last parts are the larger ones.
+    """
+    items, remaining = [], iter(others)
+    for worker in range(workers):
+        size = (len(urgent) + len(others) + worker) // workers
+        share = urgent[workers - 1 - worker :: workers]
+        items += [*share, *islice(remaining, size - len(share))]
+    return items
 
 
 @pytest.hookimpl(optionalhook=True)

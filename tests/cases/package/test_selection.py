@@ -54,11 +54,11 @@ def run(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
 
-    def run(tests, arguments):
+    def run(tests, arguments, folder="."):
         (tmp_path / "tests/test_it.py").write_text(tests)
         plugins = [f"-p{name}" for name in (*PLUGINS, "_hypothesis_pytestplugin")]
         command = [sys.executable, "-m", "pytest", *plugins, "-rA", *arguments.split()]
-        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+        return subprocess.run(command, cwd=tmp_path / folder, capture_output=True, text=True).stdout
 
     return run
 
@@ -115,6 +115,25 @@ def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tm
     (tmp_path / "tests/models/protocols").mkdir(parents=True)
     (tmp_path / "tests/models/protocols/test_flush.py").write_text("def test_flush(): pass")
     assert re.findall(r"PASSED \S+::(\S+)", run(TIERS, ""))[:2] == ["test_flush", "test_chosen"]
+
+
+@pytest.mark.parametrize("selection", ["", "-k machine"])
+def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_path):
+    """An idle worker steals only from the end of another's tests, and leaves it two."""
+    (tmp_path / "tests/models/protocols").mkdir(parents=True)
+    cases = "import pytest\n@pytest.mark.parametrize('number', range({}))\ndef test_{}(number): pass\n"
+    (tmp_path / "tests/models/protocols/test_flush.py").write_text(cases.format(6, "machine"))
+    output = run(cases.format(20, "other"), f"-v -n 3 --dist worksteal {selection}")
+    for worker in range(3):
+        assert re.findall(rf"\[gw{worker}\].* PASSED \S+::test_(\w+)", output)[:2] == ["machine", "machine"]
+
+
+@pytest.mark.parametrize(("arguments", "expected"), [("", {*MAIN, "flush"}), ("--guarantees-only", {"flush"})])
+def test_the_same_tests_run_from_the_folder_tests(arguments, expected, run, tmp_path):
+    """The working directory is no path that the user has chosen."""
+    (tmp_path / "tests/models/protocols").mkdir(parents=True)
+    (tmp_path / "tests/models/protocols/test_flush.py").write_text("def test_flush(): pass")
+    assert set(re.findall(r"PASSED .*::test_(\S+)", run(TIERS, arguments, folder="tests"))) == expected
 
 
 def test_a_duration_includes_children_that_still_run(run, tmp_path):
