@@ -1,4 +1,4 @@
-"""A check in a checkout sees the checkout: pytest refuses to test a copy that differs from `src`."""
+"""A check in a checkout sees the checkout: pytest refuses to test a copy that differs from `src` or `spec`."""
 
 import os
 import shutil
@@ -30,6 +30,9 @@ def checkout(tmp_path: Path) -> Path:
         for module in ("__init__", "flush"):
             (root / "src" / package / f"{module}.py").write_text("# as installed\n")
     shutil.copytree(root / "src", tmp_path / "site-packages")
+    (root / "spec").mkdir()
+    (root / "spec" / "Flush.tla").write_text("\\* as installed\n")
+    shutil.copytree(root / "spec", tmp_path / "site-packages/vsync/_data/spec")
     (tmp_path / "site-packages/vsync/_data/traces").mkdir(parents=True)
     (tmp_path / "site-packages/vsync/_data/traces/hatch_build.py").touch()
     return root
@@ -43,12 +46,19 @@ def run_pytest(checkout: Path, imported: str = "../site-packages", **variables: 
 
 
 def test_a_copy_with_the_same_python_is_tested(checkout: Path) -> None:
-    """The gate relies on that."""
+    """The gate relies on that. What an editor leaves behind is no difference."""
+    for backup in ("src/vsync/flush.py~", "spec/.Flush.tla.swp"):
+        (checkout / backup).touch()
     assert "1 passed" in run_pytest(checkout).stdout
 
 
 @pytest.mark.parametrize(
-    "path", ["src/vsync/flush.py", "src/vsync_dev/new.py", "../site-packages/vsync/removed.py"], ids=os.path.basename
+    "path",
+    [
+        *("src/vsync/flush.py", "src/vsync_dev/new.py", "../site-packages/vsync/removed.py", "src/vsync/page.js"),
+        *("spec/Flush.tla", "spec/models.toml", "../site-packages/vsync/_data/spec/MCRemoved.cfg"),
+    ],
+    ids=os.path.basename,
 )
 def test_pytest_stops_if_a_file_is_edited_new_or_removed(checkout: Path, path: str) -> None:
     """It names the file and the remedy, and runs no test."""
@@ -58,6 +68,14 @@ def test_pytest_stops_if_a_file_is_edited_new_or_removed(checkout: Path, path: s
     assert f"in which {Path(path).name} differs" in done.stderr
     assert 'pip install -e ".[test]"' in done.stderr
     assert done.stdout == ""
+
+
+def test_the_specification_of_another_checkout_is_compared_too(checkout: Path) -> None:
+    """A second worktree may share the environment of the first."""
+    shutil.copytree(checkout, checkout.with_name("first"))
+    assert "1 passed" in run_pytest(checkout, "../first/src").stdout
+    (checkout / "spec/Flush.tla").write_text("edited\n")
+    assert "in which Flush.tla differs" in run_pytest(checkout, "../first/src").stderr
 
 
 def test_pytest_stops_before_it_imports_what_the_copy_lacks(checkout: Path) -> None:
