@@ -16,6 +16,7 @@ import msgspec
 from vsync import __version__, public
 from vsync.cli.commands import COMMANDS
 from vsync.cli.parser import load_command
+from vsync.version import WIRE_VERSION
 
 BEHIND_NONE = {
     "vsync.node.Settings(disk_seconds_max=None)": "vsync.node.lifecycle.state:HUNG_SECONDS",
@@ -38,7 +39,12 @@ def present_defaults():
     for name, place in BEHIND_NONE.items():
         module, constant = place.split(":")
         found[name] = getattr(import_module(module), constant)
-    return {name: _text(value) for name, value in found.items()}
+    return {name: "WIRE_VERSION" if _is_newest_wire(name, value) else _text(value) for name, value in found.items()}
+
+
+def _is_newest_wire(name, value):
+    """Such a default means "as this release behaves", so it has to rise with the wire version."""
+    return name.endswith("(wire_version)") and value == WIRE_VERSION
 
 
 def _of_options():
