@@ -83,6 +83,20 @@ def test_the_page_is_that_of_the_full_trace(vsync: CommandLine) -> None:
     assert Path("golden.html").read_text() == Path("full.html").read_text()
 
 
+@pytest.mark.parametrize("options", [["--step"], ["--until", "crash"], ["--step", "--only", "crash"]], ids=" ".join)
+@pytest.mark.parametrize(
+    ("moves", "code"), [("the system begins with 1.1\n", 1), ("this is no move\n", 2)], ids=["other", "broken"]
+)
+def test_a_golden_trace_that_its_scenario_does_not_repeat_is_shown_as_stored(
+    vsync: CommandLine, options: list[str], moves: str, code: int
+) -> None:
+    """Only the stored run has a crash. The exit code is still that of the scenario."""
+    STORY.write_text(f"{STORY.read_text().partition('---')[0]}---\n{moves}")
+    assert vsync("replay", TRACE, *options, "--page", "run.html") == code
+    assert any("crashes" in line and "(line " in line for line in vsync.out.splitlines())
+    assert "crashes" in Path("run.html").read_text()
+
+
 def test_a_bug_in_a_protocol_fails_the_replay_and_names_no_temporary_file(vsync: CommandLine, monkeypatch) -> None:
     monkeypatch.setattr(FlushMachine, "has_readies", lambda *_: True)
     monkeypatch.setattr("tempfile.tempdir", str(Path.cwd()))
