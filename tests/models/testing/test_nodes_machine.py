@@ -10,6 +10,7 @@ import random
 import textwrap
 import threading
 
+import attrs
 import pytest
 from hypothesis import Phase, assume, note, settings
 from hypothesis import strategies as st
@@ -190,6 +191,16 @@ class Order:
     job: object
 
 
+@attrs.frozen
+class SlottedOrder:
+    job: object
+
+
+@attrs.frozen
+class UrgentOrder(SlottedOrder):
+    """Its slot is that of its base."""
+
+
 @dataclasses.dataclass
 class LockedOrder:
     """It can be copied, but not pickled."""
@@ -232,6 +243,8 @@ def cancelling(new_job, argument_of, job_in) -> type[NodesMachine]:
         (str, lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job=jobs_0)"),
         (Order, lambda jobs: jobs.map(LockedOrder), lambda order: order.job, "LockedOrder(job=jobs_0)"),
         (lambda _: "job", lambda jobs: jobs.map(Order), lambda order: order.job, "Order(job='job')"),
+        (str, lambda jobs: jobs.map(SlottedOrder), lambda order: order.job, "SlottedOrder(job=jobs_0)"),
+        (lambda _: "job", lambda jobs: jobs.map(UrgentOrder), lambda order: order.job, "UrgentOrder(job='job')"),
     ],
 )
 def test_a_string_or_number_from_a_bundle_is_that_of_the_run_at_hand(new_job, argument_of, job_in, printed) -> None:
