@@ -10,7 +10,7 @@ Results are written to the file `--output` as they come; with `--write`, to `vsy
 complete. `--resume` continues after an interruption. `--write` stores which checks kill each mutant in the kill matrix
 (`vsync_dev.mutants.matrix`), which the tests verify. `--hints` only renews the runs that the tests try first.
 
-With `--by-rule`, the mutants are not these hand-written ones, but one for each guard and update of the protocols
+With `--by-rule`, the mutants are not these chosen ones, but one for each guard and update of the protocols
 (`vsync_dev.mutants.by_rule`). Only those without a current result are tried, so the command always resumes.
 
 JSON: `code`, a list of objects: `mutant`, `machine`, `broken`, `killed_by` (names), `judge` (the check), `run`, `runs`,
@@ -59,7 +59,7 @@ from vsync_dev.mutants.unseen import UNSEEN
 DESCRIPTION = (
     "Plant bugs in the code and run it with seeded faults; plant bugs in the specification and check its models. Show "
     "which check finds each bug. All bugs are tried, or those that you name. With --by-rule, the bugs are not "
-    "written by hand: each guard and update of the protocols is broken in turn."
+    "chosen one by one: each guard and update of the protocols is broken in turn."
 )
 EXIT_CODES = {
     0: "every mutant is killed, or survives for a known reason",

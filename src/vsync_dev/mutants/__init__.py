@@ -1,9 +1,9 @@
 """Plants bugs and records which check finds each, for `vsync dev mutants`. A check that finds none shows nothing.
 
-A mutant is the system with one bug, and a check kills it by failing. The modules here are for hand-written mutants,
+A mutant is the system with one bug, and a check kills it by failing. The modules here are for the chosen mutants,
 which imitate known mistakes; `by_rule` breaks every guard and update mechanically.
 
-A hand-written mutant is a function that replaces one method of a protocol while the mutant is applied
+A chosen mutant is a function that replaces one method of a protocol while the mutant is applied
 (`vsync.sim.mutants.planting`). Most are in `vsync.sim.mutants`, since the lessons use them. Those of `cbcast`,
 `failure_detector` and `link` are here, and `catalogue` collects them all.
 

@@ -18,7 +18,7 @@ BY_RULE_SECONDS: Final = 3
 
 
 def matrix_rows() -> Iterator[Work]:
-    """Find the hand-written mutants that have no row in the kill matrix, and the rows of those that are gone."""
+    """Find the chosen mutants that have no row in the kill matrix, and the rows of those that are gone."""
     rows = read_matrix()
     if removed := tuple(name for name in rows if name not in CODE):
         yield Work(parts=removed, seconds=0, run=lambda: write_matrix(rows))  # which leaves them out

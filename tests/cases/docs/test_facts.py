@@ -1,4 +1,4 @@
-"""The tables and figures that are written by hand agree with the code."""
+"""The tables and figures that are not generated agree with the code."""
 
 from __future__ import annotations
 

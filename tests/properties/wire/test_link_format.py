@@ -109,7 +109,7 @@ def test_any_incarnation_fits_the_header(one: int, other: int) -> None:
 
 
 def test_the_bytes_are_those_of_the_table() -> None:
-    """A datagram written by hand from the table of the format is decoded correctly."""
+    """A datagram that is spelled out from the table of the format is decoded correctly."""
     header = "01 03 0003 0001000200000000 0003000400000000 0000000000000005 0000000000000006"
     assert encode(EXAMPLE) == with_crc(bytes.fromhex(header) + bytes(4) + b"abc")
 

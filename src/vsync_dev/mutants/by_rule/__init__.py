@@ -1,6 +1,6 @@
 """Breaks each guard and update of the specification and of the protocols' code in turn: `vsync dev mutants --by-rule`.
 
-Hand-written mutants cover the mistakes that somebody thought of. These cover the rest of the text: each must be killed
+The chosen mutants cover the mistakes that are known. These cover the rest of the text: each must be killed
 by a model or a test, or have a sentence that explains why none can. The two sides are called `spec` and `code`.
 
                   specification            code
