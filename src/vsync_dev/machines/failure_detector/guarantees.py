@@ -1,7 +1,10 @@
 """What a site relies on its failure detector for. It is checked against what has really happened.
 
-Where the specification says "eventually", the bound here is the longest timeout, so no estimator is favoured. The
-module has no formula about partitions, only its header, so ``PartitionReported`` and ``PartitionEnds`` are named here.
+Where a formula says "eventually", the bound here is the longest timeout, so no estimator is favoured.
+
+The module has no formula about partitions, only its header, so ``PartitionReported`` and ``PartitionEnds`` are named
+here. They say what must come of a partition that lasts, and leave open how soon: the detector *owes* a report or a
+suspicion for as long as the cause is there, and fails only if it keeps owing it.
 
 Spec: FailureDetector (ExcludedInv, OverloadInv, OverloadProp, OwnHeartbeatProp, TogetherProp,
 ExcusedProp, PatientInv, StrongCompletenessProp, EventualStrongAccuracyProp).
@@ -10,12 +13,15 @@ ExcusedProp, PatientInv, StrongCompletenessProp, EventualStrongAccuracyProp).
 from __future__ import annotations
 
 from collections.abc import Callable, Set
-from typing import Any
+from typing import Any, Final
 
 from vsync.effects import SendToSite, Suspect, Trust
 from vsync.messages import Unheard
 from vsync.types import Address
 from vsync_dev.machines.failure_detector.observer import Observer, Pair, Step
+
+PATIENCE: Final = 10
+"""For how many of its longest timeouts a detector may owe something. A test has to give up at some point."""
 
 
 class Guarantees:
@@ -29,16 +35,21 @@ class Guarantees:
         self.spoke_ms: dict[Address, int] = {}  # when each peer was last sent something
         self.reported: dict[Address, tuple[Address, ...]] = {}  # the last report that each peer was sent
         self.last_report: tuple[Address, ...] = ()
+        self.owed: dict[object, int] = {}  # what the detector owes at the latest timer, and since when
+        self.owed_before: dict[object, int] = {}  # the same at the timer before
 
     def check(self, step: Step) -> None:
         self.follow_effects(step)
         self.check_timeouts(step)
         for site in step.timed_out:
-            self.check_suspicion(step, site)
+            self.check_suspicion(site)
+            self.check_together(step, site)
         self.check_trust(step)
         if step.is_timer:
             self.check_progress(step)
+            self.owed_before, self.owed = self.owed, {}
             self.check_reports(step)
+            self.check_one_way_partitions()
             self.check_partitions()
 
     def check_view(self, snapshot: dict[str, Any]) -> None:
@@ -79,20 +90,27 @@ class Guarantees:
             is_enough = timeout > peer.longest or timeout >= self.pace.cap_ms
             self.demand("OverloadInv", is_enough, sentence, who, timeout, site, peer.longest)
 
-    def check_suspicion(self, step: Step, site: Address) -> None:
-        who, seen, pace, suspected = self.who, self.seen, self.pace, step.before.suspected | step.after.suspected
+    def check_suspicion(self, site: Address) -> None:
+        who, seen, pace = self.who, self.seen, self.pace
         waited, longest = seen.waited(site), seen.peers[site].longest
         sentence = "{} suspects {} after waiting {} ms, not counting its own pauses, but the shortest timeout is {} ms"
         self.demand("PatientInv", waited >= pace.floor_ms, sentence, who, site, waited, pace.floor_ms)
         sentence = "{} suspects {} after {} ms, although that site has come back from a silence of {} ms before"
         self.demand("OverloadProp", waited > longest or waited >= pace.cap_ms, sentence, who, site, waited, longest)
-        for other in seen.silent_with(site, suspected):
-            # In a chain of silences, the other may have timed out too, and wait for a third that fell silent later.
-            # The module allows that too. The third may get the blame for a partition afterwards, in the same input.
-            awaited = seen.silent_with(other, {*step.before.suspected, *step.timed_out})
-            in_chain = seen.waited(other) >= pace.floor_ms and awaited
-            sentence = "{} suspects {} without {}, although both fell silent together or it hears nobody"
-            self.demand("TogetherProp", in_chain and not seen.hears_nobody(), sentence, who, site, other)
+
+    def check_together(self, step: Step, site: Address) -> None:
+        """All that fell silent with a site have timed out, and are suspected with it unless they wait for a third."""
+        who, seen, before, after = self.who, self.seen, step.before, step.after
+        in_time = {peer for peer in seen.peers if seen.waited(peer) < after.of("timeout", peer)}
+        for other in seen.silent_with(site, before.suspected | after.blamed | step.doubted):
+            sentence = "{} suspects {} before the timeout of {}, although they fell silent together or it hears nobody"
+            self.demand("TogetherProp", other not in in_time, sentence, who, site, other)
+            if other not in after.suspected:
+                sentence = "{} hears nobody, but suspects {} without {}"
+                self.demand("TogetherProp", not seen.hears_nobody(), sentence, who, site, other)
+                awaited = in_time.intersection(seen.silent_with(other, before.suspected & after.suspected))
+                sentence = "{} suspects {} without {}, which fell silent with it and has no other site to wait for"
+                self.demand("TogetherProp", awaited, sentence, who, site, other)
 
     def check_trust(self, step: Step) -> None:
         who, heard, before, after = self.who, step.heard, step.before, step.after
@@ -129,54 +147,79 @@ class Guarantees:
                 sentence = "{} does not suspect {} after {} ms, the longest timeout, and has no other site to wait for"
                 self.demand("StrongCompletenessProp", waits, sentence, who, site, self.pace.cap_ms)
 
+    # -- Partitions -----------------------------------------------------------------------------
+
+    def owes(self, guarantee: str, sentence: str, *values: object, about: object = None) -> None:
+        """Note that the detector has yet to do something. It fails if that was so at every timer for too long."""
+        key = sentence, about
+        since_ms = self.owed[key] = self.owed_before.get(key, self.seen.now_ms)
+        owed_ms = self.seen.now_ms - since_ms
+        self.demand(guarantee, owed_ms < PATIENCE * self.pace.cap_ms, "for {} ms, " + sentence, owed_ms, *values)
+
     def check_reports(self, step: Step) -> None:
-        """A site that hears a majority tells all others whom it has missed for long, and when it hears them again."""
+        """A site that hears a majority tells all others whom it keeps missing, and when it hears them again."""
         who, seen = self.who, self.seen
         if not seen.hears_majority(step.before.suspected | step.after.suspected):
             return
-        missed = {site for site in seen.peers if seen.waited(site) >= self.bound_ms(2)} | self.unresponsive(4)
-        if missed:
-            self.situations.add("a lasting partition must be reported")
+        silent = {site for site in seen.peers if seen.waited(site) >= self.pace.floor_ms}
+        unresponsive = self.unresponsive()
+        if silent.intersection(self.last_report):
+            self.situations.add("a silent site is reported")
+        if unresponsive.intersection(self.last_report):
+            self.situations.add("a site that does not answer is reported")
         for to in seen.peers:
-            untold = missed.difference(self.reported[to])
-            sentence = "{} hears a majority and has long had no packet or no answer from {}, but does not tell {}"
-            self.demand("PartitionReported", not untold, sentence, who, untold, to)
+            # One cause has to last. A slow site may be silent and unresponsive by turns, and never either for long.
+            for missed, what in (silent, "packet"), (unresponsive, "answer"):
+                for site in sorted(missed.difference(self.reported[to])):
+                    sentence = "{} hears a majority and has no {} from {}, but does not tell {}"
+                    self.owes("PartitionReported", sentence, who, what, site, to, about=(what, site, to))
             back = [site for site in self.reported[to] if site in seen.peers and self.is_steady(site)]
             sentence = "{} has long heard {} again, but does not withdraw its report to {}"
             self.demand("PartitionReported", not back, sentence, who, back, to)
 
+    def check_one_way_partitions(self) -> None:
+        """A site that is heard, but keeps answering nothing, is suspected."""
+        for site in sorted(self.unresponsive()):
+            if site in self.suspects:
+                self.situations.add("a one-way partition lasts")
+            else:
+                sentence = "{} does not blame {}, which is heard but answers nothing"
+                self.owes("PartitionEnds", sentence, self.who, site, about=site)
+
     def check_partitions(self) -> None:
-        """If a partition lasts, each site suspects the same side of it, and so that a majority is left if possible."""
+        """If partial partitions last, a view without the suspected sites has none, and can make progress."""
         who, seen = self.who, self.seen
-        for site in sorted(self.unresponsive(2)):
-            self.situations.add("a one-way partition lasts")
-            sentence = "{} does not blame {}, which is heard but has answered nothing for two timeouts"
-            self.demand("PartitionEnds", site in self.suspects, sentence, who, site)
         pairs = seen.pairs()
-        if not pairs or not all(map(self.lasts, pairs)):
+        named = {site for pair in pairs for site in pair}
+        if not pairs or named & self.doubted or not all(map(self.lasts, pairs)):
             return
         self.situations.add("a partial partition lasts")
-        due = {*map(seen.dispensable, pairs)}
-        common = set(seen.view).intersection(*pairs)
-        if len(due) > 1 and common and not seen.leaves_majority(due):
-            self.situations.add("only the common site of several reports can go")
-            due = common
-        found = {site for pair in pairs for site in pair if site in self.suspects} - self.doubted
-        sentence = "{} blames {} instead of {}: in the view {} (oldest first; voters {}), {} do not hear each other"
-        due -= {who, *self.doubted}
-        self.demand("PartitionEnds", found == due, sentence, who, found, due, seen.view, seen.voters, pairs)
+        leaving = named & self.suspects
+        # A site never suspects itself. If it keeps one that does not hear it, it expects to be excluded.
+        if any(who in pair and leaving.isdisjoint(pair) for pair in pairs):
+            leaving.add(who)
+        facts = who, leaving, seen.view, seen.voters, pairs
+        choice = "{} lets {} leave the view {} (oldest first; voters {}), in which {} do not hear each other. "
+        if any(leaving.isdisjoint(pair) for pair in pairs):
+            self.owes("PartitionEnds", choice + "That does not end the partition", *facts)
+        # The module says which of two has to go, so that all sites make the same choice.
+        if len(named) == 2 and leaving != {seen.dispensable(pairs[0])}:
+            self.owes("PartitionEnds", choice + "The other sites choose differently", *facts)
+        enough = [site for site in named if all(site in pair for pair in pairs) and seen.leaves_majority({site})]
+        if enough and not seen.leaves_majority(named.difference(enough)) and len(named) > 2:
+            self.situations.add("one site is partitioned from half of the voters")
+        if enough and not seen.leaves_majority(leaving):
+            self.owes("PartitionEnds", choice + "That leaves no majority, although one site would be enough", *facts)
 
     def lasts(self, pair: Pair) -> bool:
         return all(self.is_steady(site, self.seen.peers[pair[0]].report_ms) for site in pair)
 
-    def bound_ms(self, timeouts: int) -> int:
-        """So many of the longest timeouts, and the time to notice that they are over."""
-        return timeouts * self.pace.cap_ms + self.seen.apart_ms
+    def unresponsive(self) -> set[Address]:
+        """The sites that are heard and do not answer, if most voters do answer."""
+        mute = {site for site, peer in self.seen.peers.items() if peer.unanswered_ms}
+        return mute if self.seen.leaves_majority(mute) else set()
 
-    def unresponsive(self, timeouts: int) -> set[Address]:
-        """The sites that have not answered for so many timeouts, if most voters do answer."""
-        mute = {site: peer.unanswered_ms for site, peer in self.seen.peers.items() if peer.unanswered_ms}
-        return {site for site in mute if mute[site] >= self.bound_ms(timeouts) and self.seen.leaves_majority({*mute})}
+    # -- The end --------------------------------------------------------------------------------
 
     def at_rest(self, crashed: Set[Address]) -> None:
         """The sites that run have long been heard, have answered, and have withdrawn their reports."""

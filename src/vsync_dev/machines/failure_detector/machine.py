@@ -21,7 +21,7 @@ from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, 
 from vsync.messages import Unheard
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.types import Address
-from vsync_dev.machines.failure_detector.guarantees import Guarantees
+from vsync_dev.machines.failure_detector.guarantees import PATIENCE, Guarantees
 from vsync_dev.machines.failure_detector.observer import Observer, Step, Variables
 from vsync_dev.machines.failure_detector.step_rules import DetectorRules
 from vsync_dev.machines.state_machine import Search
@@ -54,10 +54,11 @@ class FailureDetectorSearch(Search):
         "a late site waits for another",
         "an outage ends",
         "only some sites are excused",
-        "a lasting partition must be reported",
+        "a silent site is reported",
+        "a site that does not answer is reported",
         "a one-way partition lasts",
         "a partial partition lasts",
-        "only the common site of several reports can go",
+        "one site is partitioned from half of the voters",
     )
 
     def __init__(self) -> None:
@@ -212,6 +213,14 @@ class FailureDetectorSearch(Search):
             self.tell("{} crashes", *self.crashed)
         self.wait(ticks)
 
+    @rule()
+    def let_the_faults_last(self) -> None:
+        """Time passes until the detector has done what it owes about partitions, or it has taken too long."""
+        for _ in range(PATIENCE * self.pace.cap_ms // self.pace.period_ms + 1):
+            if not self.guarantees.owed:
+                return
+            self.wait(2)
+
     @rule(places=PLACES, ticks=TICKS)
     def stop_answering(self, places: Places, ticks: int) -> None:
         """From now on, these sites acknowledge nothing, and the others do."""
@@ -234,6 +243,8 @@ class FailureDetectorSearch(Search):
             if other != self.who:
                 self.hear_report(other, [site])
         self.wait(2 * (self.pace.cap_ms // self.pace.period_ms + 6) if lasts else ticks)
+        if lasts:
+            self.let_the_faults_last()
 
     @rule(places=PLACES, after_ms=st.sampled_from((0, 1)), ticks=TICKS)
     def doubt(self, places: Places, after_ms: int, ticks: int) -> None:

@@ -166,8 +166,10 @@ class DetectorRules:
                 has_majority = seen.hears_majority(step.before.suspected & step.after.suspected)
                 sentence = "{} reports {} as unheard, although it suspects {} and so hears no majority"
                 require("Partitions.missed", has_majority, sentence, who, site, step.after.suspected)
-                is_mute = site in self.mute(step, timeouts=4) and seen.leaves_majority(self.mute(step, timeouts=2))
-                sentence = "{} reports {}, which has been neither silent for two timeouts nor unresponsive for four"
+                # The module leaves open how much later than its blame a site reports one that does not answer.
+                is_past_blame = seen.peers[site].unanswered_ms > 2 * step.after.of("timeout", site)
+                is_mute = is_past_blame and seen.leaves_majority(self.mute(step, timeouts=2))
+                sentence = "{} reports {}, which has been neither silent for two timeouts nor unresponsive for longer"
                 require("Partitions.missed", self.is_late(step, site, timeouts=2) or is_mute, sentence, who, site)
             self.reported = sites
 
