@@ -1,4 +1,4 @@
-"""The report of a failing run: what is wrong, the last steps, and a program that repeats the run."""
+"""The report of a failing run: what is wrong, which check says so, the last steps, and a program that repeats it."""
 
 from __future__ import annotations
 
@@ -16,12 +16,14 @@ from typing import Final
 from vsync.actions import SENDING
 from vsync.modelcheck.validation.methods import methods_of
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.step_rules import WrongStep
+from vsync_dev.machines.step_rules import Owed, WrongStep
 
 WIDTH: Final = 120
 FACTS_SHOWN: Final = 6
 FRAMES_SHOWN: Final = 3
 BYTES_IN_A_LITERAL: Final = 24
+CHECKS: Final = frozenset({"demand", "require", "require_equal", "require_refusal"})
+"""These functions raise the error for the rule that calls them."""
 
 
 def first_sentence(error: Exception) -> str:
@@ -32,10 +34,32 @@ def first_sentence(error: Exception) -> str:
     return f"{frame.f_code.co_qualname} raises {type(error).__name__}: {error!s:.300}".removesuffix(": ")
 
 
+def places_of(error: BaseException) -> list[tuple[str, int]]:
+    """The file and the line of the rule that has failed, or of the exception; nothing if the error was not raised.
+
+    If the rule has called for a packet, the place at which that was checked follows.
+    """
+    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
+    raised = [(code.co_filename, line) for code, line in frames if code.co_name not in CHECKS][-1:]
+    if isinstance(error, WrongStep) and isinstance(error.source, Owed):
+        return [error.source.place, *raised]
+    return raised
+
+
+def kind_of_check(error: Broken) -> str:
+    """Whether a step rule or a guarantee has failed, and where that is."""
+    kind = "step rule" if isinstance(error, WrongStep) else "guarantee"
+    places = places_of(error)
+    return f"the {kind} at {_told(*places[0])}" if places else f"a {kind}"
+
+
 def report(error: Exception, steps: Sequence[str], program: str) -> str:
     """The text for an error that has ended a run after these steps."""
     lines = textwrap.wrap(first_sentence(error), WIDTH, subsequent_indent="  ")
     lines += _details(error)
+    if isinstance(error, Broken):
+        for advice in _advice(error):
+            lines += textwrap.wrap(advice, WIDTH, break_long_words=False, break_on_hyphens=False)
     if steps:
         lines.append("The last steps:")
         lines += [f"  {step}" if len(step) < WIDTH - 2 else f"  {step[: WIDTH - 5]}..." for step in steps]
@@ -58,6 +82,23 @@ def _details(error: Exception) -> Iterator[str]:
     yield from (f"  {fact}" for fact in error.facts[:FACTS_SHOWN])
     if len(error.facts) > FACTS_SHOWN:
         yield f"  and {len(error.facts) - FACTS_SHOWN} more"
+
+
+def _advice(error: Broken) -> Iterator[str]:
+    """Which check has failed, and whether it may be the check that has to change."""
+    yield f"This is {kind_of_check(error)}."
+    yield from (f"The packet that it calls for is checked at {_told(*place)}." for place in places_of(error)[1:])
+    if not isinstance(error, WrongStep):
+        yield "Users rely on it, so it has to hold after a change of the module too. Correct the protocol."
+        return
+    changed = "the module" if "!" in error.source else f"the module, or of what {error.source} promises"
+    yield f"It has to follow a change of {changed}. If you have made none, correct the Python."
+
+
+def _told(file: str, line: int) -> str:
+    """A place in the form that an editor opens."""
+    path, here = Path(file), Path.cwd()
+    return f"{path.relative_to(here) if path.is_relative_to(here) else path}:{line}"
 
 
 def program_in(error: Exception, machine: type) -> str:

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import contextlib
 import signal
+import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from attrs import frozen
-from hypothesis import HealthCheck, Phase, seed, settings
+from attrs import evolve, frozen
+from hypothesis import HealthCheck, Phase, assume, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from vsync.jobs.hypothesis_internals import has, private
@@ -21,6 +22,7 @@ from vsync_dev.machines import reports
 from vsync_dev.machines.broken import Broken
 from vsync_dev.machines.numbered_runs import BACKEND, IS_NUMBERED, NumberedRuns
 from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.step_rules import WrongStep
 from vsync_dev.machines.wording import History
 
 SHRINK_SECONDS: Final = 40.0
@@ -45,8 +47,9 @@ class Failure:
 
     @property
     def sentence(self) -> str:
-        """Which run has failed, and why."""
-        return f"run {self.run} of {self.machine.__name__} fails: {self.why}"
+        """Which run has failed, why, and by which check."""
+        check = f" ({reports.kind_of_check(self.error)})" if isinstance(self.error, Broken) else ""
+        return f"run {self.run} of {self.machine.__name__} fails: {self.why}{check}"
 
     @property
     def program(self) -> str:
@@ -55,7 +58,7 @@ class Failure:
 
     @property
     def report(self) -> str:
-        """What is wrong, the last steps, and the program."""
+        """What is wrong, which check says so, the last steps, and the program."""
         return reports.report(self.error, self.steps, self.program)
 
     @property
@@ -82,12 +85,15 @@ def first_failure(machine: type[Search], *, first: int, runs: int) -> Searched:
 
 
 def shrunk(failure: Failure, seconds: float = SHRINK_SECONDS) -> Failure:
-    """Return the shortest variant of a failing run that Hypothesis finds in this time."""
+    """Return the shortest variant of a failing run that Hypothesis finds in this time. It breaks the same rule."""
     if failure.is_endless or not IS_NUMBERED or not has("engine.MAX_SHRINKING_SECONDS", "with_reporter"):
         return failure
+    rule = _rule_of(failure.error)
     with _shrinking_ends_after(seconds):
-        smaller = _run(failure.machine, failure.run, 1, (Phase.generate, Phase.shrink)).failure
-    return failure if smaller is None or smaller.is_endless else smaller
+        smaller = _run(_failing_only_by(rule, failure.machine), failure.run, 1, (Phase.generate, Phase.shrink)).failure
+    if smaller is None or _rule_of(smaller.error) != rule:  # such as an endless run
+        return failure
+    return evolve(smaller, machine=failure.machine)
 
 
 def search(
@@ -107,6 +113,29 @@ def search(
         failure = shrunk(failure)
     failure.error.__notes__ = [failure.report]
     raise failure.error
+
+
+def _rule_of(error: BaseException) -> object:
+    """What two errors have in common if one rule has raised them, or one line of the code."""
+    name = error.source if isinstance(error, WrongStep) else error.guarantee if isinstance(error, Broken) else ""
+    return type(error), name, reports.places_of(error)
+
+
+def _failing_only_by(rule: object, machine: type[Search]) -> type[Search]:
+    """Return the machine, but with each run discarded that fails in another way. Hypothesis would shrink to any."""
+
+    def teardown(state: Search) -> None:
+        error = sys.exception()  # Hypothesis calls this in a `finally`
+        if error and not isinstance(error, Exception):  # it has given up the run already
+            return
+        try:
+            machine.teardown(state)
+        except Exception as at_the_end:
+            assume(_rule_of(at_the_end) == rule)
+            raise
+        assume(error is None or _rule_of(error) == rule)
+
+    return type(machine.__name__, (machine,), {"teardown": teardown})
 
 
 def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]) -> Searched:

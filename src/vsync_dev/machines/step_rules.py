@@ -21,6 +21,7 @@ Each check has a sentence that says who has done what, and what was due instead.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable
 from typing import Final
 
@@ -29,6 +30,23 @@ from vsync_dev.machines.wording import differences, filled
 
 STEP_RULE: Final = "StepRule"
 """The name under which all step rules count, beside the names of the guarantees."""
+
+
+class Owed(str):
+    """The source of a rule that calls for a packet, with the file and the line of that rule.
+
+    One check compares all packets with what is owed, so its own line would not say which rule to edit.
+    """
+
+    __slots__ = ("place",)
+    place: tuple[str, int]
+
+
+def owed(source: str) -> Owed:
+    """Return the source with the line that has called the caller, such as the one with ``self.must_send(...)``."""
+    marked, rule = Owed(source), sys._getframe(2)
+    marked.place = rule.f_code.co_filename, rule.f_lineno
+    return marked
 
 
 class WrongStep(Broken):

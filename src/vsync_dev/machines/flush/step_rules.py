@@ -24,7 +24,7 @@ from vsync.effects import CompleteFlush, Deliver, InstallView, RecordMulticast, 
 from vsync.messages import Close, Data, Flush, Handover, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
 from vsync_dev.machines.multicast.wording import Brief
-from vsync_dev.machines.step_rules import WrongStep, require, require_equal
+from vsync_dev.machines.step_rules import WrongStep, owed, require, require_equal
 from vsync_dev.machines.wording import filled
 
 Variables = Mapping[str, Any]
@@ -264,7 +264,7 @@ class FlushRules:
     def must_send(self, source: str, to: Iterable[Address], packet: Packet) -> None:
         """Note that an action calls for a packet to these members, except this one."""
         key, others = heading(packet), frozenset(to) - {self.who}
-        self.sendings[key] = Sending(source, packet, others)
+        self.sendings[key] = Sending(owed(source), packet, others)
         if others:
             self.unsent[key] = set(others)
 

@@ -17,7 +17,7 @@ from vsync.protocols.site_views import SiteViewsMachine, WitnessMachine
 from vsync.types import Address, SiteView
 from vsync_dev.machines.site_views.definitions import Packet, Short, owner, replaces, was_added
 from vsync_dev.machines.site_views.guards import Variables
-from vsync_dev.machines.step_rules import WrongStep, require, require_equal
+from vsync_dev.machines.step_rules import WrongStep, owed, require, require_equal
 
 Machine = SiteViewsMachine | WitnessMachine
 
@@ -48,7 +48,7 @@ class Voter(Variables):
         self.action = "SiteViewsDefinitions!SiteViewsInit"  # the last that has changed a variable, for reports
 
     def owe(self, source: str, to: Iterable[Address], packet: Packet) -> None:
-        due = dict.fromkeys([(site, packet) for site in to if site != self.who], source)
+        due = dict.fromkeys([(site, packet) for site in to if site != self.who], owed(source))
         self.due |= due
         self.allowed.update(due)
 
