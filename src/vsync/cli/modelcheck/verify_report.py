@@ -97,7 +97,7 @@ def _of_tlc(campaign: Campaign) -> str:
     return f"agrees on {len(campaign.spec)} of the runs; their {campaign.steps} steps conform to the specification"
 
 
-def last_line(
+def conclusion(
     results: Sequence[ModelResult],
     scenarios: Sequence[ScenarioReport],
     campaign: Campaign,
@@ -105,14 +105,16 @@ def last_line(
     seconds: float,
     meaning: str,
     left: str,
-) -> Text:
-    """Return the verdict, with its `meaning` for an edit, and the models that are `left`."""
+) -> Iterator[Text]:
+    """Yield the changed counts, if any; then the verdict, with its `meaning` for an edit and what is `left`."""
     runs = f"{counted(len(results), 'model')}, {len(scenarios)} scenarios and {counted(campaign.report.runs, 'run')}"
     new_counts = model_report.new_counts(results)
+    if new_counts:
+        yield Text(new_counts, style="yellow")
     if problems:
         verdict, style = f"NOT VERIFIED: {counted(len(problems), 'problem')}, see above", "bold red"
     elif left or new_counts:
         verdict, style = f"NO VIOLATION SO FAR: {runs}", "bold yellow"
     else:
         verdict, style = f"VERIFIED: {runs}", "bold green"
-    return Text(" ".join(filter(None, [f"{verdict} ({seconds:.0f} s).", meaning, new_counts, left])), style=style)
+    yield Text(" ".join(filter(None, [f"{verdict} ({seconds:.0f} s).", meaning, left])), style=style)

@@ -180,7 +180,7 @@ def test_a_configuration_may_have_any_extension(vsync, spec, monkeypatch, name) 
 
 @pytest.mark.parametrize(
     ("limit", "rejection", "words"),
-    [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "counts have")],
+    [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "No model has")],
 )
 def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limit, rejection, words) -> None:
     run_and_check = campaigns.run_and_check
@@ -196,7 +196,9 @@ def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limi
     edit(spec / "CounterSmall.cfg", "= 2", f"= {limit}")
     assert vsync("verify", "--runs", "1", "--sample", "0", "--cores", "1", "--spec-directory", spec) == 1
     assert words in vsync.out.splitlines()[-1]
-    assert ("The code was not compared with Counter." in vsync.out.splitlines()[-1]) == (words == "counts have")
+    assert ("The code was not compared with Counter." in vsync.out.splitlines()[-1]) == (words == "No model has")
+    assert vsync.out.splitlines()[-2].startswith("The counts have changed") == (limit == 1)
+    assert "counts" not in vsync.out.splitlines()[-1]
     assert ("NOT AS EXPECTED" in vsync.out + vsync.err) == (limit == 3)
     assert ("Deadlocks were not checked" in vsync.out) == (limit == 1)
 
