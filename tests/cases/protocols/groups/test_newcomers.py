@@ -5,6 +5,8 @@ Spec: Groups (``unwelcomed``, ``waiting``).
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 
 from support.drivers import settle
@@ -258,7 +260,8 @@ def test_a_site_remembers_how_messages_came_only_while_their_receiver_waits() ->
     newcomers.welcomed([(H, B)])
     newcomers.update(frozenset({(G, C)}))
     assert newcomers.dismiss((G, B))[0] == {in_g.id}
-    assert [*newcomers.reached] == [(C, in_h.id)]
+    assert deepcopy(newcomers).dismiss((G, C))[0] == {in_h.id}
+    assert not deepcopy(newcomers).dismiss((H, B))[0]
     newcomers.welcomed([(G, C)])
     assert not newcomers.reached
 
@@ -282,7 +285,10 @@ def test_a_process_that_stops_is_forgotten_and_other_newcomers_are_not() -> None
     groups.apply_changes((AddMember(group=G, process=B), AddMember(group=G, process=other)))
     groups.deliver(ProcessMessage(id=MessageId(C, 1), kind="cbcast", to=(G,), payload=as_message("x")))
     groups.process_crashed(B)
-    assert ([*groups.newcomers.joining], [*groups.newcomers.reached]) == ([(G, other)], [(other, MessageId(C, 1))])
+    assert groups.newcomers.dismiss((G, B)) == (frozenset(), None)
+    lost, request = groups.newcomers.dismiss((G, other))
+    assert lost == {MessageId(C, 1)}
+    assert request.process == other
 
 
 def test_a_member_may_take_in_its_successor_and_leave(run: Run) -> None:
