@@ -5,14 +5,14 @@ import pytest
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 
 
-def assert_accepted(traces, results=None) -> None:
-    """Fails unless TLC accepts some steps of each trace. Give the `results`, if they are known."""
+def assert_accepted(traces, results=None, names=()) -> None:
+    """Fails unless TLC accepts some steps of each trace. Give the `results`, if they are known, and any `names`."""
     __tracebackhide__ = True
     traces = list(traces)
     results = check_protocol_with_tlc(traces) if results is None else results
     rejected = [place for place, result in enumerate(results) if not result.accepted]
     if rejected:
         (result,) = check_protocol_with_tlc([traces[rejected[0]]], explain=True)
-        report = "\n".join(result.told(f"traces[{rejected[0]}]"))
+        report = "\n".join(result.told(str(names[rejected[0]]) if names else f"traces[{rejected[0]}]"))
         pytest.fail(f"TLC rejects {len(rejected)} of {len(results)} traces. In the first, {report}")
     assert all(result.steps for result in results), "a trace has no steps that TLC checks"

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from support.effort import seeds
+from support.rejections import assert_accepted
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -99,11 +100,10 @@ def test_tlc_accepts_good_traces() -> None:
     verdicts = iter(check_protocol_with_tlc([trace for kind in traces.values() for trace in kind]))
     results = {kind: list(islice(verdicts, len(of_kind))) for kind, of_kind in traces.items()}
     assert len(GOOD) >= 3
-    assert [path.name for path, verdict in zip(GOOD, results["good"], strict=True) if not verdict.accepted] == []
+    for kind, of_kind in traces.items():
+        assert_accepted(of_kind, results[kind], names=GOOD if kind == "good" else ())
     assert all(verdict.steps > 50 for verdict in results["good"])
-    assert [verdict for verdict in results["simulated"] if not verdict.accepted] == []
-    assert [verdict for verdict in results["over links"] if not verdict.accepted or verdict.unchecked] == []
-    assert [verdict.accepted for verdict in results["interrupted"]] == [True, True]
+    assert [verdict for verdict in results["over links"] if verdict.unchecked] == []
 
 
 @pytest.mark.java
