@@ -178,6 +178,11 @@ class LeaseSearch(Search):
 
     def calm_down(self) -> None:
         """Without faults, each site gets a lease. Then all suspect the youngest, and must be able to exclude it."""
+        # A site votes by its latest review. Without a new one, a suspicion that has ended could still commit a view.
+        for site in self.sites.values():
+            if site.excludable and site.who not in self.ended_ms:
+                site.suspects.clear()
+                self.give(site, "review")
         self.heal(ms=2 * TURN_MS + 10)
         view = self.latest
         voters = [voter for voter in view.voters if voter not in self.ended_ms]
