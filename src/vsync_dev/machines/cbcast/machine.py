@@ -16,7 +16,11 @@ class CbcastSearch(MulticastSearch):
     protocols = ("Cbcast",)
     step_rules = CbcastRules
     phases = (*MulticastSearch.phases, (Acknowledgement,))
-    hard_situations = ("a message waits for a cause", "an acknowledgement of a later view arrives")
+    hard_situations = (
+        "a message waits for a cause",
+        "an acknowledgement of a later view arrives",
+        "an acknowledgement for a waiting flush overtakes a held message of its sender",
+    )
     runs = 60
     runs_in_verify = 20
     long_runs = 240
@@ -25,3 +29,15 @@ class CbcastSearch(MulticastSearch):
     def start(self, founders: tuple[int, ...]) -> None:
         """The founders install view 1."""
         self.begin(CbcastMachine, founders)
+
+    def calm_down(self) -> None:
+        """All call flush, and the slow packets arrive last, so that no later acknowledgement hides the loss of one."""
+        self.run.on_send = lambda p, send: None
+        for p in self.run.stayers():
+            self.run.call_flush(p)
+        for _ in range(self.rounds_max):
+            if not (moves := self.moves(with_timers=True)):
+                break
+            for move, *arguments in moves:
+                move(*arguments)
+        super().calm_down()

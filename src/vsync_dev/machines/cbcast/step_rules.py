@@ -31,9 +31,17 @@ class CbcastRules(FlushRules):
         super().learn(q, packet)
         if isinstance(packet, Acknowledgement):
             self.heard[packet.view, q] = packet.time
+            if self.tickets and packet.view == self.current and self.overtakes(q, packet):
+                self.reach("an acknowledgement for a waiting flush overtakes a held message of its sender")
             if packet.view > self.current:
                 self.reach("an acknowledgement of a later view arrives")
                 self.early.add(packet.view)
+
+    def overtakes(self, q: Address, acknowledgement: Acknowledgement) -> bool:
+        """Whether a message of q waits here that counts fewer of this member's multicasts than q has now."""
+        rank = self.members.index(self.who)
+        earlier = [m for m in self.held.values() if m.view == self.current and m.id.sender == q]
+        return any(m.time[rank] < acknowledgement.time[rank] and not all(map(le, m.time, self.time)) for m in earlier)
 
     def is_stale(self, packet: Packet) -> bool:
         return packet.view < self.current if isinstance(packet, Acknowledgement) else super().is_stale(packet)
