@@ -16,7 +16,7 @@ from vsync.protocols.failure_detector import Pace
 from vsync.protocols.heartbeats import FEW, TURN_PERIODS, Heartbeats
 from vsync.types import Address
 from vsync_dev.driven import DrivenSites
-from vsync_dev.machines.heartbeats.guarantees import PERIOD_MS, Guarantees
+from vsync_dev.machines.heartbeats.guarantees import PATIENCE_MS, PERIOD_MS, Guarantees
 from vsync_dev.machines.heartbeats.step_rules import StepRules
 from vsync_dev.machines.state_machine import Search
 
@@ -34,6 +34,7 @@ class HeartbeatsSearch(Search):
         "a vouch covers a stalled peer",
         "a sign for a peer that is stalled",
         "a sign for a peer that was just sent a datagram",
+        "an outage ends after a site has long waited for an answer",
     )
     steps = 5
     runs = 40
@@ -138,12 +139,18 @@ class HeartbeatsSearch(Search):
         if sources := sources - {self.at(to)}:
             self.history.add("from {} ms on, nothing from {} reaches {}", self.sites.now_ms, sources, self.at(to))
         self.sites.cut.update((each, self.at(to)) for each in sources)
-        self.guarantees.spoilt.update(map(frozenset, self.sites.cut))
 
     def heal(self) -> None:
         self.history.add("from {} ms on, all channels work", self.sites.now_ms)
+        if any(self.has_waited_long(who, other) for other, who in self.sites.cut):
+            self.situations.add("an outage ends after a site has long waited for an answer")
+        self.guarantees.note_heal()
         self.sites.cut.clear()
-        self.guarantees.waits_ms.clear()
+
+    def has_waited_long(self, who: Address, other: Address) -> bool:
+        """Whether the link has had time to back off, so that only heartbeats can end the silence soon."""
+        since_ms = self.guarantees.waits_ms.get((who, other), self.sites.now_ms)
+        return self.sites.now_ms - since_ms > 2 * PATIENCE_MS and self.guarantees.watches(other, who)
 
     def meet_strays(self, who: Address) -> None:
         """Ask a site about vouches of other views and other senders, and about a peer that has restarted."""
