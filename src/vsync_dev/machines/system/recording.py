@@ -92,7 +92,7 @@ class WatchedWorld(World):
         super().__init__(**options)
         self.seen = seen = Observed(self.sites, only)
         self.calls, self.notifications = CallsOracle(seen), MonitorsOracle(seen)
-        self.situations, self._states = Situations(seen, self.cut), StatesOracle(seen, self.states)
+        self.situations, self._states = Situations(seen, self.cut, self.linked), StatesOracle(seen, self.states)
         self.oracles = (
             self.calls, ViewsOracle(seen), self._states, DeliveryOracle(seen), RepliesOracle(seen), self.notifications,
             SitesOracle(seen), self.situations,

@@ -140,10 +140,19 @@ class SystemSearch(Workload):
         load: int,
         seed: int,
     ) -> None:
-        """The system starts with one group that spans the sites, and a smaller one that overlaps it."""
+        """The system starts with one group that spans the sites, and a smaller one that overlaps it.
+
+        Packets pile up only if narrow links, small buffers and large messages come together, so they are drawn as one.
+        Such a run uses up its moves before many nodes have restarted, so all its nodes have run before.
+        """
         self.rules_called = 1
+        if "link_window" in network:
+            thresholds = thresholds | _SMALL_BUFFERS
         configuration = {**network, **transfers, "thresholds": thresholds}
         self.begin(data, Environment(configuration, Random(seed), self.only), kinds, load)
+        if self.is_congested:
+            for node in NODES:
+                self.environment.next_site(node)  # its first incarnation has ended
         self.attempt(lambda: self.populate(sites))
 
     def populate(self, count: int) -> None:

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import enum
 from collections import defaultdict
+from collections.abc import Mapping
 
 from vsync import effects
 from vsync.messages import MessageBatch, ProcessMessage
 from vsync.sim.environment import crash_points, moves
 from vsync.site import Site
+from vsync.site.linked_site import LinkedSite
 from vsync.types import Address, MessageId
 from vsync_dev.machines.system.observed import Observed, SystemOracle
 
@@ -43,6 +45,7 @@ class Situation(enum.StrEnum):
     REFUSAL = "a call is refused"
     REPLY = "a reply arrives"
     NOTIFICATION = "a monitor reports a change"
+    BACKLOG = "a view is installed while packets to or from a restarted node are held up in a link"
     DATAGRAM_LOST = "a datagram is lost"
 
 
@@ -66,10 +69,12 @@ _BY_TYPE: dict[type, Situation] = {
 class Situations(SystemOracle):
     """Notes the situations of one run. It demands nothing."""
 
-    def __init__(self, seen: Observed, cut: set[tuple[Address, Address]]) -> None:
+    def __init__(self, seen: Observed, cut: set[tuple[Address, Address]], linked: Mapping[Address, LinkedSite]) -> None:
         super().__init__(seen)
         self.reached: set[Situation] = set()
-        self._cut = cut
+        self._cut, self._linked = cut, linked
+        self._backlogs: dict[Address, set[Address]] = defaultdict(set)  # of each site, after its previous step
+        self._started: set[Address] = set()  # the sites that have come after the first view
         self._sites: dict[MessageId, set[Address]] = defaultdict(set)  # at which each message was delivered
         self._waiting: dict[Address, list[str]] = defaultdict(list)  # the kinds of each process's queued multicasts
 
@@ -82,6 +87,8 @@ class Situations(SystemOracle):
             case moves.Multicast(process=p, kind=kind):
                 self._note(Situation.MIXED_KINDS, set(self._waiting[p]) - {kind})
                 self._waiting[p].append(kind)
+            case moves.StartSite(site=site):
+                self._started.add(site)
             case moves.CrashSite(site=site, lost=lost):
                 self._crashes(self.seen.sites[site], {to for to, _ in lost})
             case moves.CrashProcess(process=p):
@@ -117,11 +124,21 @@ class Situations(SystemOracle):
                 self._note(Situation.BATCH, any(isinstance(m.payload, MessageBatch) for m in held))
             case effects.RecordSiteView(view=view):
                 self._note(Situation.PARTITION, self._cut)
-                self._note(Situation.RECOVERY, any(site.incarnation > 1 for site in view.members))
+                restarted = {site for site in view.members if site.incarnation > 1}
+                self._note(Situation.RECOVERY, restarted & self._started)
+                # The step is over already, and may have queued the first packets of the new view.
+                self._note(Situation.BACKLOG, restarted & self._backlogs[who] & self._backlog(who))
             case _ if type(effect) in _BY_TYPE:
                 self.reached.add(_BY_TYPE[type(effect)])
 
+    def _backlog(self, site: Address) -> set[Address]:
+        """The peers for whose full link packets wait, or of whose packet only some parts have arrived."""
+        linked = self._linked.get(site)
+        return {*linked.waiting, *linked.sizes.parts} if linked else set()
+
     def stepped(self, site: Site) -> None:
+        if self._linked:
+            self._backlogs[site.who] = self._backlog(site.who)
         if Situation.UNIFORM not in self.reached and (released := site.multicasts.released):
             held = site.multicasts.received.values()
             self._note(Situation.UNIFORM, any(m.id in released and len(m.to) > 2 for m in held))

@@ -18,6 +18,7 @@ T = TypeVar("T")
 
 SECRET: Final = "secret"  # the credentials of every group
 NODES: Final = range(1, 6)
+CONGESTING_BYTES: Final = 600  # with small buffers, a message of this size has enough parts to fill a narrow link
 
 
 class Workload(Search):
@@ -31,6 +32,7 @@ class Workload(Search):
         """Begin a run with these kinds of multicast, of which at most ``load`` follow each rule."""
         self.data, self.kinds, self.load = data, kinds, load
         self.environment, self.world, self.chance = environment, environment.world, environment.chance
+        self.is_congested = bool(self.world.link_options)  # its links are full after a few fragments
         self.make, self.flow = environment.make, environment.flow
         self.counts: Counter[object] = Counter()  # numbers payloads and tickets, and limits costly rules
 
@@ -77,6 +79,8 @@ class Workload(Search):
             groups = [each for each in to if each.kind is Kind.GROUP and self.chance.random() < 0.25]
             cached = tuple((group, self.world.look_up(process, group)) for group in groups)
             text = "again" if self.chance.random() < 0.3 else f"m{self.next_number('text')}"
+            if self.is_congested:
+                size = size or self.chance.choice((0, CONGESTING_BYTES))
             payload, kind = text.ljust(size, "."), kind or self.chance.choice(self.kinds)
             self.make(moves.Multicast(process=process, to=to, payload=payload, kind=kind, cached=cached, more=more))
 
@@ -112,6 +116,9 @@ class Workload(Search):
     def meanwhile(self) -> None:
         """After each rule the load goes on, a little time passes, and what has been lost is replaced."""
         self.chatter(self.chance.randint(0, self.load))
+        if self.is_congested and self.sites() and self.chance.random() < 0.5:  # few rules fit into such a run
+            self.change_view()
+            self.under_load(12)
         self.flow(self.chance.choice((0, 1, 2, 4, 8)))
         if self.chance.random() < 0.25:
             self.environment.speeds.clear()
@@ -130,6 +137,13 @@ class Workload(Search):
         site = self.environment.next_site(node)
         self.make(moves.StartSite(site=site, contacts=tuple(self.sites())))
         return site
+
+    def change_view(self) -> None:
+        """A node starts; or a site crashes, if all run."""
+        if stopped := self.stopped_nodes():
+            self.start_node(self.chance.choice(stopped))
+        else:
+            self.crash_one_of(self.sites())
 
     def crash_one_of(self, sites: Collection[Address]) -> None:
         if victims := set(sites).intersection(self.dispensable()):
