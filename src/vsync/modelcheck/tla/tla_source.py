@@ -24,6 +24,24 @@ _UNIT: Final = re.compile(
     r"|RECURSIVE|THEOREM|VARIABLES?)\b)",
     re.MULTILINE,
 )
+_OTHER_HEAD: Final = re.compile(
+    r"^[ \t]*+(?:LOCAL[ \t]+)?(?:(?P<function>\w++)[ \t]*\[(?:[^\[\]]|\[(?:[^\[\]]|\[[^\[\]]*\])*\])*\]\s*"
+    r"|\w++[ \t]*(?P<symbol>\\[a-z]++|\((?:[-+./]|\\X)\)|[^\w\s()]+?)[ \t]*\w*[ \t]*"
+    r"|(?P<prefix>-)\.[ \t]*\w+[ \t]*)==(?!=)",
+    re.MULTILINE,
+)
+"""The head of a definition that is no `Definition`: that of a function, or of a symbol such as `a ++ b` or `a^+`."""
+_SPELLINGS: Final = (
+    ("\\o", "\\circ"),
+    ("\\leq", "<=", "=<"),
+    ("\\geq", ">="),
+    ("\\oplus", "(+)"),
+    ("\\ominus", "(-)"),
+    ("\\odot", "(.)"),
+    ("\\oslash", "(/)"),
+    ("\\otimes", "(\\X)"),
+)
+"""The symbols that a module may define in one spelling, and use in another."""
 _LET_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|LET(?<!\wLET)\b|IN(?<!\wIN)\b')
 _FURTHER_UNIT: Final = re.compile(r"==|\b(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|INSTANCE|VARIABLES?)\b")
 _MENTION: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\.\.|\.\w+|[\[,]\s*\w+\s*\|->|(\w+)')
@@ -67,6 +85,30 @@ class Module:
     def uses(self) -> tuple[str, ...]:
         """The modules that it extends, or has an instance of."""
         return (*self.extends, *re.findall(r"\bINSTANCE\s+(\w+)", self.plain))
+
+    @cached_property
+    def bodies(self) -> Mapping[str, str]:
+        """The body of each of its definitions, also of a function or a symbol, by its name or symbol.
+
+        A name that an unnamed INSTANCE replaces has the whole list of substitutions as its body.
+        """
+        bodies = {name: each.body for name, each in self.definitions.items()}
+        text = without_lets(up_to_end(self.plain))
+        heads = list(_OTHER_HEAD.finditer(text))
+        starts = sorted(each.start() for each in (*heads, *_UNIT.finditer(text)))
+
+        def body_after(head: re.Match[str]) -> str:
+            return self.plain[head.end() : next((start for start in starts if start >= head.end()), len(text))]
+
+        for head in heads:
+            name = head["function"] or head["symbol"] or head["prefix"]
+            spellings = next((each for each in _SPELLINGS if name in each), (name,))
+            bodies |= dict.fromkeys(spellings, body_after(head))
+        for instance in re.finditer(r"^(?:LOCAL\s+)?INSTANCE\b", text, re.MULTILINE):
+            substitutions = body_after(instance)
+            for name in re.findall(r"(\w+)\s*<-", substitutions):
+                bodies[name] = bodies.get(name, "") + substitutions
+        return bodies
 
     @property
     def variables(self) -> tuple[str, ...]:
@@ -232,12 +274,13 @@ def definitions_behind(name: str, modules: Mapping[str, Module], replacements: M
 
     `replacements` has the names that take the place of others, which count as well.
     """
+    symbols = {each for module in modules.values() for each in module.bodies if not re.fullmatch(r"\w+", each)}
     seen, waiting = {name}, [name]
     for used in waiting:
-        bodies = [module.definitions[used].body for module in modules.values() if used in module.definitions]
+        bodies = [module.bodies[used] for module in modules.values() if used in module.bodies]
         for body in (*bodies, replacements.get(used, "")):
             yield body
-            new = set(filter(None, _MENTION.findall(body))) - seen
+            new = {*filter(None, _MENTION.findall(body)), *(each for each in symbols if each in body)} - seen
             seen |= new
             waiting += new
 

@@ -10,7 +10,7 @@ from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.comments import sentences_on
 from vsync.modelcheck.tla.pruned import pruned
-from vsync.modelcheck.tla.tla_source import outline
+from vsync.modelcheck.tla.tla_source import definitions_behind, outline, read_module
 from vsync.modelcheck.tla.values import read_state, read_value
 from vsync.modelcheck.tlc.reached import reached_in
 from vsync.modelcheck.tlc.tlc import RandomRuns, TlcResult, TlcVerdict, run_tlc
@@ -135,3 +135,23 @@ def test_only_a_model_with_a_constraint_is_warned_of_one(tmp_path: Path, constra
     """The constraint with which vsync checks the start of random runs is not the model's."""
     result = check(tmp_path, f"Counts PROPERTY StaysSmall {constraint}", random=RandomRuns(runs=1, steps=3, seed=1))
     assert any("constraints during liveness" in warning for warning in result.warnings) == bool(constraint)
+
+
+@pytest.mark.parametrize(
+    ("definition", "use"),
+    [
+        ("f[n \\in {m \\in S : g[m] = 1},\n  k \\in S] == x'", "f[1, 2]"),
+        ("LOCAL a ++ b == x'", "1 ++ 2"),
+        ("  a (+) b == x'", "1 \\oplus 2"),
+        ("a^# == x'", "1^#"),
+        ("-. a == x'", "-1"),
+        ("INSTANCE Other WITH c <- x'", "c"),
+    ],
+)
+def test_a_formula_is_followed_through_every_kind_of_definition(tmp_path: Path, definition, use) -> None:
+    """A formula that does not use the definition is not."""
+    text = f"---- MODULE M ----\nVARIABLE x\nUnused == 0\n{definition}\nUses == {use}\nPlain == x = 1\n====\n"
+    (tmp_path / "M.tla").write_text(text)
+    modules = {"M": read_module(tmp_path / "M.tla")}
+    assert "x'" in " ".join(definitions_behind("Uses", modules, {}))
+    assert "x'" not in " ".join(definitions_behind("Plain", modules, {}))
