@@ -5,6 +5,7 @@ with the real program if that is installed, which keeps the two alike.
 """
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -25,6 +26,8 @@ Nowhere == x = 0 /\ x > 1
 Up == x' = x + 2
 UpToLimit == x < Limit /\ x' = x + 1
 UpOrFromSeven == Up \/ (x = 7 /\ x' = 8)
+UpOrRest == Up \/ UNCHANGED x
+UpThenRest == (x < 2 /\ Up) \/ (x >= 2 /\ UNCHANGED x)
 
 NotEight == x # 8
 Even == x % 2 = 0
@@ -38,6 +41,11 @@ Grows == x' > x
 Shrinks == x' < x
 AlwaysShrinks == Shrinks
 Named == [Shrinks |-> "Shrinks'"].Shrinks # ""
+StaysBelowTwo == x' < 2
+shrinks[d \in {1}] == x' = x - d
+ShrinksByFunction == shrinks[1]
+  a \prec b == a' < b
+ShrinksBySymbol == x \prec x
 ====
 """
 _NUMBERS = range(-20, 20)
@@ -46,6 +54,8 @@ _TRANSITIONS = {
     "Up": [lambda x, limit: {x + 2}],
     "UpToLimit": [lambda x, limit: {x + 1} if x < limit else set()],
     "UpOrFromSeven": [lambda x, limit: {x + 2}, lambda x, limit: {8} if x == 7 else set()],
+    "UpOrRest": [lambda x, limit: {x + 2}, lambda x, limit: {x}],
+    "UpThenRest": [lambda x, limit: {x + 2} if x < 2 else set(), lambda x, limit: {x} if x >= 2 else set()],
 }
 _PREDICATES = {
     "Init": lambda x: x == 0,
@@ -56,13 +66,27 @@ _PREDICATES = {
     **dict.fromkeys(("Even", "AnyEven", "GeneratedEven", "QuantifiedEven"), lambda x: x % 2 == 0),
     "Named": lambda x: True,
 }
-_ACTIONS = {"Grows": lambda x, after: after > x, "AlwaysShrinks": lambda x, after: after < x}
+_ACTIONS = {
+    "Grows": lambda x, after: after > x,
+    "StaysBelowTwo": lambda x, after: after < 2,
+    **dict.fromkeys(("AlwaysShrinks", "ShrinksByFunction", "ShrinksBySymbol"), lambda x, after: after < x),
+}
 
 
-def satisfies(run, invariant):
+def is_checked(run, tuning):
+    """Whether a formula with a prime is checked on the last step of a run.
+
+    The filter must admit that step. And the step must change x, unless the filter has excluded the step before.
+    """
+    wanted = tuning.partition("search.invariantFilter=")[2] or ".*"
+    before, last = (re.fullmatch(wanted, f"{step}->action0") for step in (len(run) - 2, len(run) - 1))
+    return len(run) > 1 and last and (run[-1] != run[-2] or not before)
+
+
+def satisfies(run, invariant, tuning):
     """Whether the last state of a run satisfies an invariant. One with a prime is about the last step, if any."""
     if invariant in _ACTIONS:
-        return len(run) < 2 or _ACTIONS[invariant](*run[-2:])
+        return not is_checked(run, tuning) or _ACTIONS[invariant](*run[-2:])
     return invariant != "GeneratedEven" and _PREDICATES[invariant](run[-1])
 
 
@@ -77,7 +101,7 @@ def check(asked):
                 return "ExecutionsTooShort", None, None
             return ("Deadlock", "violation0", shorter[0]) if shorter else ("Deadlock", None, None)
         for run in runs:
-            if not satisfies(run, asked["inv"]):
+            if not satisfies(run, asked["inv"], asked.get("tuning-options", "")):
                 return "Error", "violation1", run
         shorter, runs = runs, []
         for number, transition in enumerate(_TRANSITIONS[asked["next"]]):

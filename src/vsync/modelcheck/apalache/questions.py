@@ -4,6 +4,9 @@ A bounded model is one question. An inductive one asks whether the invariant hol
 step from a state of `start`, and whether `start` implies the property. A property with a prime is about the steps from
 `start`, so its question takes one step: without any, Apalache would find nothing to check, and report success.
 
+Apalache checks a formula with a prime only on the transitions that change one of its variables, unless its filter has
+excluded the step before. So such a formula is checked on the odd steps alone, and then on any even ones.
+
 Those answers prove nothing about the states outside `start`. With `x \\in 0..5` in it, `x # 7` seems inductive for a
 counter that begins at 0. So two more questions ask whether every run stays within `start`. They come last, and only if
 the model is expected to hold, because a counterexample to an earlier question stands without them.
@@ -23,7 +26,7 @@ from vsync.modelcheck.tla.tla_source import Module, definitions_behind
 
 KINDS = ("bounded", "inductive")
 VERDICTS = ("holds", "violated")
-AT_FIRST, STEP, IMPLIES = "at first", "step", "implies"
+BOUNDED, AT_FIRST, STEP, IMPLIES = "bounded", "at first", "step", "implies"
 START_AT_FIRST, START_STEP = "start at first", "start step"
 
 _REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "note")
@@ -35,6 +38,9 @@ _KEYS = TableKeys(
 )
 _NEEDED_BY_KIND = {"bounded": "length", "inductive": "start"}
 _REFUSED_BY_KIND = {"bounded": ("start", "implies", "fails"), "inductive": ("length",)}
+_ODD_STEPS, _EVEN_STEPS = (
+    f"--tuning-options=search.invariantFilter=.*[{digits}]->action.*|.*->state.*" for digits in ("13579", "02468")
+)
 _STRING_OR_ACTION = re.compile(r""""(?:[^"\\]|\\.)*"|('|\bUNCHANGED\b|\]_|>>_)""")
 """Its group is what makes a formula one about a step. Strings are matched only to be skipped."""
 
@@ -42,20 +48,25 @@ _STRING_OR_ACTION = re.compile(r""""(?:[^"\\]|\\.)*"|('|\bUNCHANGED\b|\]_|>>_)""
 def questions_of(table: Mapping[str, Any], modules: Mapping[str, Module]) -> tuple[Question, ...]:
     """Returns the questions about the invariant of a model, which has these modules."""
     init, invariant, options = table["init"], table["invariant"], _options(table)
+    each_step = (_ODD_STEPS,) if _is_about_a_step(invariant, modules) else ()
     if table["kind"] == "bounded":
-        return (Question("bounded", init, invariant, table["length"], options),)
+        whole = Question(BOUNDED, init, invariant, table["length"], (*options, *each_step))
+        if not each_step or whole.length < 2:
+            return (whole,)
+        # A deadlock must not end the first search before the second has looked at the steps that lead to it.
+        return (whole._replace(options=(NO_DEADLOCK, _ODD_STEPS)), whole._replace(options=(*options, _EVEN_STEPS)))
     start, implies = table["start"], table.get("implies")
-    induction = (Question(AT_FIRST, init, invariant, 0), Question(STEP, start, invariant, 1, options))
+    induction = (Question(AT_FIRST, init, invariant, 0), Question(STEP, start, invariant, 1, (*options, *each_step)))
     if implies is None:
         return induction
     if _is_about_a_step(implies, modules):
-        return (*induction, Question(IMPLIES, start, implies, 1, options))
+        return (*induction, Question(IMPLIES, start, implies, 1, (*options, _ODD_STEPS)))
     return (*induction, Question(IMPLIES, start, implies, 0))
 
 
 def _is_about_a_step(name: str, modules: Mapping[str, Module]) -> bool:
     """Whether a definition may refer to the next state, directly or not."""
-    names = (each for module in modules.values() for each in module.definitions)
+    names = (each for module in modules.values() for each in module.bodies)
     overrides = {each.removeprefix(OVERRIDE): each for each in names if each.startswith(OVERRIDE)}
     return any(any(_STRING_OR_ACTION.findall(body)) for body in definitions_behind(name, modules, overrides))
 

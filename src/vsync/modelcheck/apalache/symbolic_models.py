@@ -223,7 +223,7 @@ def _model(directory: Path, name: str, table: Any, sources: Sources | None) -> S
         raise InputError(f"{name}: there is no {module.name} beside apalache.toml: set `module`")
     folders = (sources or Sources.beside(module)).search_path(module_folders())
     questions = questions_of(table, modules_used(module, folders))
-    fails = table.get("fails", questions[-1].name if len(questions) == 1 else STEP)
+    fails = table.get("fails", STEP if table["kind"] == "inductive" else questions[0].name)
     if fails not in {question.name for question in questions}:
         raise InputError(f"{name}: `fails` is {fails!r}, which is not one of its questions: correct it")
     return SymbolicModel(

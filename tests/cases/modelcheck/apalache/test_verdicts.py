@@ -142,17 +142,44 @@ def test_a_transition_that_is_never_enabled_fails_only_an_assumed_start(check, v
     assert vsync.out.count("are never enabled") == 1
 
 
-@pytest.mark.parametrize(("implies", "code"), [("Grows", 0), ("AlwaysShrinks", 1)])
+@pytest.mark.parametrize(
+    ("implies", "code"), [("Grows", 0), ("AlwaysShrinks", 1), ("ShrinksByFunction", 1), ("ShrinksBySymbol", 1)]
+)
 def test_a_property_with_a_prime_is_checked_on_the_steps(check, vsync, implies, code):
-    """Without a step, Apalache would find no error in either."""
+    """Without a step, Apalache would find no error in any of them."""
     assert check(INDUCTIVE | {"implies": implies}, "--json") == code
     assert "implies" in questions(vsync)
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        INDUCTIVE | {"next": "UpOrRest", "implies": "Grows"},
+        INDUCTIVE | {"next": "UpOrRest", "invariant": "Grows"},
+        BOUNDED | {"next": "UpOrRest", "invariant": "Grows", "length": 1},
+        BOUNDED | {"next": "UpThenRest", "invariant": "Grows", "length": 2},
+    ],
+    ids=["implies", "inductive", "an odd step", "an even step"],
+)
+def test_a_formula_with_a_prime_is_checked_on_a_step_that_leaves_its_variables_alone(check, vsync, keys):
+    """Plain Apalache skips it there."""
+    assert check(keys, "--json") == 1
+    assert vsync.json["models"][0]["verdict"] == "violated"
+
+
+def test_the_two_searches_for_a_formula_with_a_prime_give_one_verdict(check, vsync):
+    """Runs end after two steps. A violation in the second step comes before that deadlock."""
+    assert check(BOUNDED | {"invariant": "StaysBelowTwo", "verdict": "violated"}) == 0
+    assert check(BOUNDED | {"invariant": "Grows", "length": 2}) == 0
+    assert check(BOUNDED | {"invariant": "Grows"}, "--json") == 1
+    assert vsync.json["models"][0]["verdict"] == "deadlock reached"
 
 
 def test_a_property_without_a_prime_is_asked_without_a_step(check, vsync, tmp_path):
     """So its pin stays valid. A string or a field is no mention of an action."""
     assert check(INDUCTIVE | {"implies": "Named"}, "--export", tmp_path / "out") == 0
     assert "--inv=Named --length=0" in " ".join(vsync.out.split())
+    assert "tuning" not in vsync.out
 
 
 @pytest.mark.parametrize("has_results", [True, False], ids=["results.toml", "table"])
