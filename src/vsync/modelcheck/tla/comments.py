@@ -11,6 +11,7 @@ on a definition stands directly above it, and that on a variable behind its name
 
 import re
 from collections.abc import Mapping, Sequence
+from itertools import dropwhile
 from typing import Final
 
 from vsync.check.narration import listed
@@ -20,6 +21,8 @@ TITLE_WORDS_MAX: Final = 4
 """A first sentence of at most this many words is only the title of a formula, such as "Genuine Senders."."""
 
 _MARKS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
+_FRAME: Final = re.compile(r"[-=*]{3}|\s{3}\*\)")
+"""What sets off a banner: a rule, or the spaces that fill its line."""
 _ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*(?:@|[\w ]+ definitions? @model[A-Z])")
 """A comment for a program: a type for Apalache, or the Toolbox's `INIT definition @modelBehaviorInit:0`."""
 _CITATION: Final = re.compile(r"\s*\([^()]*\b(?:19|20)\d\d\b[^()]*\)")
@@ -45,12 +48,33 @@ def sentences_on(definition: Definition, module: Module) -> list[str]:
         if code.strip() or not line.strip() or re.match(r"\s+\\\*", line):
             break
         if not _ANNOTATION.match(line):
-            comment.insert(0, _MARKS.sub(" ", line))
+            comment.insert(0, line)
+    comment = [_MARKS.sub(" ", line) for line in _without_banner(comment, definition)]
     line = module.text[before + 1 :].partition("\n")[0]
     if not comment and "\n" not in definition.body.strip():
         comment = [line.partition("\\*")[2]]
     text = " ".join(_CITATION.sub("", " ".join(comment)).split())
     return [each if each.endswith((".", "?")) else f"{each}." for each in _SENTENCE_END.split(text) if each]
+
+
+def _without_banner(comment: list[str], definition: Definition) -> list[str]:
+    """Returns the lines of a comment without a heading such as "Decisions", which is about a whole section.
+
+    A heading is a short line by itself, without a full stop or a parameter. It has a frame, or is a single word.
+    """
+    rest = list(dropwhile(_has_no_words, comment))
+    if not rest or not all(map(_has_no_words, rest[1:2])):
+        return comment
+    text = _MARKS.sub(" ", rest[0]).strip(" \t-=*")
+    is_sentence = text.endswith((".", "?")) or _names_in(text).intersection(definition.parameters)
+    is_framed = any(map(_FRAME.search, comment))
+    if is_sentence or len(text.split()) > (TITLE_WORDS_MAX if is_framed else 1):
+        return comment
+    return list(dropwhile(_has_no_words, rest[1:]))
+
+
+def _has_no_words(line: str) -> bool:
+    return not re.search(r"\w", line)
 
 
 def sentence_for_step(action: Definition, module: Module) -> str:

@@ -337,6 +337,30 @@ def test_each_planted_bug_violates_a_formula_that_a_sentence_states() -> None:
     assert {f"{model.module.stem}!{model.by}" for model in unstated} == set(), "these need a comment"
 
 
+BANNER = "(*******************)\n(* Small decisions *)\n(*******************)"
+
+
+@pytest.mark.parametrize(
+    ("comment", "statement"),
+    [
+        (BANNER, ""),
+        ("(* The specification        *)", ""),
+        ("\\* ---- Some helpers ----", ""),
+        ("\\* Helpers", ""),
+        (f"{BANNER}\n(* The other lamp. *)", "The other lamp."),
+        (BANNER.replace("Small decisions", "The other lamp."), "The other lamp."),
+        (BANNER.replace("Small decisions", "r is dark"), "r is dark."),
+        ("\\* The other lamp", "The other lamp."),
+        ("(* The lamp         *)\n(* that is opposite *)", "The lamp that is opposite."),
+    ],
+)
+def test_the_banner_of_a_section_says_nothing_about_a_definition(tmp_path: Path, comment, statement) -> None:
+    """A short sentence does, also in a frame."""
+    (tmp_path / "Lamp.tla").write_text(f"---- MODULE Lamp ----\n\n{comment}\nOther(r) == 3 - r\n====\n")
+    module = read_module(tmp_path / "Lamp.tla")
+    assert statement_of(module.definitions["Other"], module) == statement
+
+
 def test_comments_are_read_without_marks_annotations_and_citations(tmp_path: Path) -> None:
     """A comment on a variable is not taken for one on the definition below it."""
     (tmp_path / "Tanks.tla").write_text(TANKS.replace("Fill(t) ==", "\\* @type: TANK => Bool;\nFill(t) =="))
