@@ -9,7 +9,7 @@ from vsync.cli.layout import command, counted
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.unread import smallest_readers
-from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.sources import Sources, bundled_modules
 
 NAMES_MAX = 3
 
@@ -45,6 +45,13 @@ def exported_module(config: Path) -> Path | None:
     """Return the module beside a configuration that `--export` has written for a model of the specification."""
     named = [model for model in load_models(spec_directory()) if model.name == config.stem]
     return next((path for model in named if (path := config.with_name(model.module.name)).is_file()), None)
+
+
+def of_namesake(path: Path) -> str:
+    """Return how to check the bundled module that has the name of this file; nothing if there is none."""
+    bundled = bundled_modules().get(path.stem)
+    advice = of_module(bundled) if bundled else ""
+    return advice and f"The bundled specification has a module {path.stem}. {advice}"
 
 
 def _has_file(model: Model) -> bool:

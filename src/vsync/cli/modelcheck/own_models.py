@@ -33,9 +33,9 @@ from vsync.modelcheck.catalog.running import (
     ModelResult,
     differences_from,
     modules_of,
+    refuse_doubtful_violation,
     refuse_empty,
     refuse_other_text,
-    search_for_verdict,
     with_warnings_on,
 )
 from vsync.modelcheck.catalog.verdicts import verdict_of
@@ -136,6 +136,8 @@ def _files_of(given: Path) -> tuple[Path, Path]:
     """Return the module and the configuration of a model that is named by one of them."""
     config = given.with_suffix(".cfg")
     if not config.is_file():
+        if given.suffix == ".tla" and not given.is_file():
+            raise InputError(f"{given} does not exist. {bundled_checks.of_namesake(given) or 'Correct the name.'}")
         if advice := bundled_checks.of_module(given):
             raise InputError(f"{given} is a module without a TLC configuration of its own. {advice}")
         raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
@@ -197,28 +199,28 @@ def _check(
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
     events = basic_events(model, library)
-
-    def search(fingerprint: int) -> TlcResult:
-        with terminal.progress(model.name, None) as meter, contextlib.closing(advice):
-            advice.started(model)
-            tlc = run_tlc(
-                model.module,
-                model.checked_config,
-                workers=arguments.cores or usable_cores(),
-                heap_mb=model.heap_mb,
-                library=library,
-                premises=events,
-                on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
-                cache=model.tlc_cache,
-                fingerprint=fingerprint,
-            )
-        refuse_failure(model, tlc, arguments, terminal)
-        refuse_other_text(tlc, modules)
-        refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
-        refuse_empty(model, tlc)
-        return tlc
-
-    tlc = search_for_verdict(model, search, library)
+    with terminal.progress(model.name, None) as meter, contextlib.closing(advice):
+        advice.started(model)
+        tlc = run_tlc(
+            model.module,
+            model.checked_config,
+            workers=arguments.cores or usable_cores(),
+            heap_mb=model.heap_mb,
+            library=library,
+            premises=events,
+            on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
+            cache=model.tlc_cache,
+        )
+    if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
+        failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
+        terminal.show(*model_report.messages(failed))
+        if tlc.counterexample:  # the run that leads to the error
+            counterexamples.report(failed, arguments, terminal)
+        raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
+    refuse_other_text(tlc, modules)
+    refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
+    refuse_empty(model, tlc)
+    refuse_doubtful_violation(model, tlc, library)
     tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
         model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)

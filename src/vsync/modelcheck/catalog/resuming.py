@@ -18,7 +18,7 @@ import msgspec
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelResult, is_unshown, modules_of, with_warnings_on
+from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_doubtful_violation, with_warnings_on
 from vsync.modelcheck.catalog.toml_files import replace_file
 from vsync.modelcheck.tlc.caveats import with_caveats
 from vsync.modelcheck.tlc.reached import Premise
@@ -52,8 +52,7 @@ class OwnResults:
         """Returns the saved result of a model. A file that cannot be read is no result."""
         try:
             saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
-            if is_unshown(model, saved.tlc, self._library):  # releases up to 0.9.0 have saved those too
-                return None
+            refuse_doubtful_violation(model, saved.tlc, self._library)  # an earlier release may have saved one
         except (OSError, msgspec.MsgspecError, EngineError):
             return None
         is_constrained = model.configuration.constraints or model.configuration.action_constraints

@@ -8,7 +8,6 @@ Brief models whose result is known share a JVM for each core (see `vsync.modelch
 
 import contextlib
 import threading
-import time
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from functools import partial
@@ -31,18 +30,12 @@ from vsync.modelcheck.tlc.newer_features import advice_on, how_to_confirm, is_bu
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
-from vsync.modelcheck.tlc.steps import flaw_of
+from vsync.modelcheck.tlc.steps import doubt_about
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
 
 SHARING_MIN = 4
 """Fewer models than this do not repay the slower start of a shared JVM."""
-OTHER_FINGERPRINTS = (6, 7, 9)
-"""The fingerprint functions with which a search is repeated, if its run does not show the violation.
-
-In general none is better than another. These give a right loop for the one known model whose loop is mostly wrong.
-"""
-REPEATED_SECONDS_MAX = 60
-"""A search that has taken as long as this is not repeated."""
+_CONSTANT_PART = "a condition on constants, or a quantifier over an empty set, under a temporal operator"
 
 
 @attrs.frozen(kw_only=True)
@@ -241,59 +234,41 @@ def own_among(models: Sequence[Model]) -> list[Model]:
     ]
 
 
-def is_unshown(model: Model, tlc: TlcResult, library: Sequence[Path]) -> bool:
-    """Whether `search_for_verdict` would not accept this result."""
-    return bool(_is_in_doubt(model, tlc, library, None) and _flaw(model, tlc, library, None))
-
-
-def search_for_verdict(
+def refuse_doubtful_violation(
     model: Model,
-    search: Callable[[int], TlcResult],
+    tlc: TlcResult,
     library: Sequence[Path],
     stop: threading.Event | None = None,
     is_own: bool | None = None,
-) -> TlcResult:
-    """Returns the result of `search`, which has TLC check the model with the fingerprint function of a given number.
+) -> None:
+    """Raises EngineError for a violation of liveness that a known fault of the bundled TLC can explain.
 
-    The bundled TLC can report a violation of liveness that is none, and it can print a wrong loop for a real one. So
-    for a model of the user's own, the run must show the violation. The loop depends on the fingerprints, so a short
-    search is repeated with others. `is_own` is for a caller that knows better than `own_among`.
+    That needs a model of the user's own, a run that does not show the violation, and a cause: random runs, or a
+    constant part under a temporal operator of the property (tlaplus issue 604). A wrong run alone is not enough,
+    because TLC also prints wrong loops for real violations.
 
-    Raises EngineError if no run shows the violation.
+    `is_own` is for a caller that knows better than `own_among`.
     """
-    began = time.monotonic()
-    tlc = search(0)
-    is_short = time.monotonic() - began < REPEATED_SECONDS_MAX
-    flaw = _is_in_doubt(model, tlc, library, is_own) and _flaw(model, tlc, library, stop)
-    if not flaw:
-        return tlc
-    for fingerprint in OTHER_FINGERPRINTS if is_short and not model.random else ():
-        again = search(fingerprint)
-        if again.verdict is TlcVerdict.TEMPORAL and not _flaw(model, again, library, stop):
-            return again
-    raise EngineError(
-        f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its run "
-        f"does not show that. {flaw} This TLC has known wrong results. {how_to_confirm(is_random=tlc.is_random)}"
-    )
-
-
-def _is_in_doubt(model: Model, tlc: TlcResult, library: Sequence[Path], is_own: bool | None) -> bool:
-    """Whether the bundled TLC calls a user's liveness violated, and nothing but its faults could explain a flaw."""
     if tlc.verdict is not TlcVerdict.TEMPORAL or not is_bundled():
-        return False
+        return
     if is_own is None:
         is_own = bool(own_among([model]))
-    return is_own and is_repeatable(model.configuration, text_used_by(model, library))
-
-
-def _flaw(model: Model, tlc: TlcResult, library: Sequence[Path], stop: threading.Event | None) -> str:
+    if not is_own or not is_repeatable(model.configuration, text_used_by(model, library)):
+        return
     folders = model.sources.search_path(library)
-    return flaw_of(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop)
+    doubt = doubt_about(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop)
+    if doubt.flaw and (tlc.is_random or doubt.has_constant_part):
+        cause = "liveness in random runs" if tlc.is_random else _CONSTANT_PART
+        raise EngineError(
+            f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its "
+            f"run does not show that. {doubt.flaw} This TLC has known wrong results for {cause}. "
+            f"{how_to_confirm(is_random=tlc.is_random)}"
+        )
 
 
 def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
     """Returns a result with the warnings about the parts of its modules that TLC does not look at, or misreads."""
-    shadowing = shadowing_warnings(model.module.stem, modules)
+    shadowing = shadowing_warnings(model.module.stem, modules, model.configuration)
     warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules), *shadowing)
     return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
 
@@ -429,26 +404,22 @@ class _Runner:
         events = basic_events(model, library) if is_watched else ()
         is_live = model.kind == "liveness"
         alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=(*due, *events), random=model.random)
-
-        def search(fingerprint: int) -> TlcResult:
-            confirmed = None if distributed else self._confirm(model, library, due, events)
-            tlc = confirmed or (run_distributed if distributed else partial(alone, fingerprint=fingerprint))(
-                model.module,
-                model.checked_config,
-                workers=workers,
-                deadlock=model.deadlock,
-                heap_mb=model.heap_mb,
-                on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
-                library=library,
-                stop=self.stop,
-                brief=model.brief,
-                cache=model.tlc_cache,
-            )
-            refuse_other_text(tlc, modules)
-            refuse_empty(model, tlc)
-            return tlc
-
-        tlc = search_for_verdict(model, search, library, self.stop, self.is_own)
+        confirmed = None if distributed else self._confirm(model, library, due, events)
+        tlc = confirmed or (run_distributed if distributed else alone)(
+            model.module,
+            model.checked_config,
+            workers=workers,
+            deadlock=model.deadlock,
+            heap_mb=model.heap_mb,
+            on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
+            library=library,
+            stop=self.stop,
+            brief=model.brief,
+            cache=model.tlc_cache,
+        )
+        refuse_other_text(tlc, modules)
+        refuse_empty(model, tlc)
+        refuse_doubtful_violation(model, tlc, library, self.stop, self.is_own)
         tlc = with_warnings_on(modules, model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)

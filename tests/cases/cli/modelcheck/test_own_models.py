@@ -103,6 +103,15 @@ def test_the_advice_on_a_module_is_about_the_directory_that_has_it(vsync: Comman
     assert f"vsync models Service --spec-directory {copy}\n" in vsync.err
 
 
+def test_a_missing_module_is_not_blamed_on_its_configuration(vsync: CommandLine, tmp_path: Path) -> None:
+    """Outside a checkout, the path of a bundled module still leads to its models."""
+    assert vsync("models", tmp_path / "spec" / "service" / "Service.tla") == 2
+    assert "Service.tla does not exist" in vsync.err
+    assert "run: vsync models Service\n" in vsync.err
+    assert vsync("models", tmp_path / "Mine.tla") == 2
+    assert "Mine.tla does not exist. Correct the name." in vsync.err
+
+
 def test_missing_files_are_reported(vsync: CommandLine, my: Path) -> None:
     """Without its module, or with a wrong name, a model is not checked; the message says what is there."""
     assert vsync("models", my / "Smal.cfg") == 2

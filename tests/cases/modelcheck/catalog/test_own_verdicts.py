@@ -1,8 +1,6 @@
-"""The verdict on a user's own model names its TLC, and a violation that its run does not show is no verdict."""
+"""The verdict on a user's own model names its TLC, and is withheld only if a known fault of that TLC explains it."""
 
 import json
-import math
-import re
 import shutil
 import textwrap
 from pathlib import Path
@@ -11,13 +9,11 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine
-from vsync.errors import EngineError
 from vsync.locate import docs_directory, spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tla.configurations import Configuration
-from vsync.modelcheck.tlc.caveats import is_repeatable
 from vsync.modelcheck.tlc.installation import find_jar
+from vsync.modelcheck.tlc.steps import Doubt, doubt_about
 from vsync.modelcheck.tlc.tlc import run_tlc
 
 pytestmark = pytest.mark.java
@@ -32,6 +28,7 @@ Next == \E p \in Workers : Finish(p)
 Spec == finished = {} /\ [][Next]_finished /\ \A p \in Workers : WF_finished(Finish(p))
 AllFinish == \A p \in Workers : (p \notin Broken) ~> (p \in finished)  \* needs no TLCGet
 BrokenFinish == <>(Broken \subseteq finished)
+EvenBroken == (2 \in Broken) ~> (2 \in finished)
 FairToAll == WF_finished(finished' = Workers)
 Same == finished
 Early == TLCGet("level") \in {0, 1, 2, 3, 4}
@@ -90,27 +87,37 @@ def test_a_violation_that_its_run_does_not_show_is_no_verdict(vsync: CommandLine
     assert "set VSYNC_TLA2TOOLS" in said(vsync)
 
 
-def test_a_choice_among_numbers_explains_nothing(vsync: CommandLine, tmp_path: Path) -> None:
-    """Their order is the same in every JVM."""
-    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANT Least"), "--cores", "1") == 2
+def test_a_choice_in_a_model_with_strings_explains_nothing(vsync: CommandLine, tmp_path: Path) -> None:
+    """The message names the cause."""
+    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANTS Least Named"), "--cores", "1") == 2
     assert "Work has no verdict" in said(vsync)
+    assert "a condition on constants" in said(vsync)
+
+
+def with_goal(folder, text, goal, constants):
+    config = work(folder, expects='verdict = "holds"\n')
+    config.with_suffix(".tla").write_text(text.replace("====", f"Goal == {goal}\n===="))
+    config.write_text(f"SPECIFICATION Spec\nCONSTANTS {constants}\nPROPERTY Goal\n")
+    return config
 
 
 @pytest.mark.parametrize(
-    ("definitions", "constants", "repeats"),
+    ("goal", "replaced"),
     [
-        ("CHOOSE n \\in {1, 2} : \\A m, k : [i \\in S |-> n] = (m :> k)", "S = {a, b}", True),
-        ('x = "CHOOSE"', "S = {}", True),
-        ('CHOOSE n \\in {"a", "b"} : TRUE', "S = {}", False),
-        ("CHOOSE n \\in S : TRUE", 'S = {"a", "b"}', False),
-        ("CHOOSE n \\in {ToString(i) : i \\in S} : TRUE", "S = {}", False),
-        ("CHOOSE r \\in {[a |-> 1, b |-> 2], x} : TRUE", "S = {}", False),
-        ("CHOOSE r \\in [a : S, b : S] : TRUE", "S = {}", False),
+        (r"<>(\A p \in Workers \ Workers : p \in finished)", ""),
+        (r"[](\A p \in Workers \ Workers : <>(p \in finished))", ""),
+        (r"LET Serves(p) == (p \notin Broken) ~> (p \in finished) IN Serves(1) /\ Serves(2)", ""),
+        (r"IsIdle ~> (2 \in finished)", "IsIdle = FALSE"),
+        (r"IsIdle ~> (2 \in finished)", "IsIdle <- IsAlone"),
     ],
+    ids=["empty", "empty around <>", "in a definition", "given a value", "replaced"],
 )
-def test_a_choice_may_not_repeat_in_a_model_with_strings(definitions, constants, repeats) -> None:
-    """They may come from the module, from the configuration, from ToString, or be the fields of a record."""
-    assert is_repeatable(Configuration.parse(f"CONSTANT {constants}"), definitions) == repeats
+def test_a_correct_property_with_a_constant_part_has_no_verdict(vsync: CommandLine, tmp_path, goal, replaced) -> None:
+    """The bundled TLC calls each of them violated."""
+    text = WORK.replace("====", "IsIdle == finished = {}\nIsAlone == Workers = {1}\n====")
+    config = with_goal(tmp_path, text, goal, f"Workers = {{1, 2}} Broken = {{2}} {replaced}")
+    assert vsync("models", config, "--cores", "1") == 2
+    assert "Work has no verdict" in said(vsync)
 
 
 def test_a_violation_stands_if_choose_picks_a_computed_string(vsync: CommandLine, tmp_path: Path) -> None:
@@ -128,25 +135,24 @@ def test_a_violation_stands_if_choose_picks_a_computed_string(vsync: CommandLine
     assert "CHOOSE among strings" in said(vsync)
 
 
-# The fair run 0, 1, 2, 1, 2, ... violates Settles. With most fingerprint functions, TLC prints the loop 0, 1, 0, ...
+# The fair run 0, 1, 2, 1, 2, ... violates Settles, but TLC prints the loop 0, 1, 0, ...
 WALK = r"""---- MODULE Work ----
+CONSTANT Fair
 VARIABLE x
 Go(a, b) == x = a /\ x' = b
 Up == Go(1, 2)
 Along == Go(0, 1) \/ Go(1, 0) \/ Go(2, 1) \/ Go(3, 2)
 Aside == Go(0, 3) \/ Go(1, 0) \/ Go(3, 0)
-Spec == x = 0 /\ [][Up \/ Along \/ Aside]_x /\ WF_x(Up) /\ WF_x(Along)
+Spec == x = 0 /\ [][Up \/ Along \/ Aside]_x /\ WF_x(Up) /\ (Fair => WF_x(Along))
 Settles == <>[](x \in {1, 3} => [](x \in {0, 1}))
 ====
 """
 
 
 @pytest.mark.parametrize("where", ["file", "table", "cluster"])
-def test_a_real_violation_with_a_wrong_loop_is_searched_again(vsync: CommandLine, tmp_path, monkeypatch, where) -> None:
-    """The result is that of the search whose run shows the violation."""
-    config = work(tmp_path, expects='verdict = "holds"\n')
-    config.with_suffix(".tla").write_text(WALK)
-    config.write_text("SPECIFICATION Spec\nPROPERTY Settles\n")
+def test_a_real_violation_with_a_wrong_loop_stands(vsync: CommandLine, tmp_path, monkeypatch, where) -> None:
+    """Its counterexample has a note. A condition on constants in the fairness is no cause for doubt."""
+    config = with_goal(tmp_path, WALK, "Settles", "Fair = TRUE")
     if where == "cluster":
         run_seeds = remote.run_seeds
         monkeypatch.setattr(remote, "run_seeds", lambda *given, scheduler, **more: run_seeds(*given, cores=1, **more))
@@ -154,31 +160,25 @@ def test_a_real_violation_with_a_wrong_loop_is_searched_again(vsync: CommandLine
         assert result.refutes
     else:
         assert vsync("models", *([config] if where == "file" else ["--spec-directory", tmp_path])) == 1
-        assert "Settles is violated. It says:" in said(vsync)
+        assert "TLC reports that Goal is violated, but its run does not show that" in said(vsync)
 
 
-@pytest.mark.parametrize(("seconds_max", "searches"), [(math.inf, 4), (0, 1)], ids=["short", "long"])
-def test_only_a_short_search_is_repeated_and_only_three_times(tmp_path: Path, monkeypatch, seconds_max, searches):
-    """Each has another fingerprint function. TLC is given it, and the first is always the same."""
-    monkeypatch.setattr(running, "REPEATED_SECONDS_MAX", seconds_max)
-    monkeypatch.setattr(running, "flaw_of", lambda *_, **__: "A flaw.")
-    config = work(tmp_path)
-    used = []
-
-    def search(fingerprint):
-        tlc = run_tlc(config.with_suffix(".tla"), config, brief=True, fingerprint=fingerprint)
-        used.append(int(re.search(r"with fp (\d+)", tlc.output)[1]))
-        return tlc
-
-    with pytest.raises(EngineError, match="has no verdict"):
-        running.search_for_verdict(load_models(tmp_path)[0], search, ())
-    assert used == [0, *running.OTHER_FINGERPRINTS][:searches]
-    assert len(set(used)) == searches
+@pytest.mark.parametrize(
+    "goal",
+    ["Fair => Settles", "[]Fair /\\ Settles", r"<>[]((Fair /\ x \in {1, 3}) => [](x \in {0, 1}))"],
+    ids=["outside the temporal operators", "an invariant", "within a condition on the state"],
+)
+def test_a_constant_that_tlc_handles_rightly_is_no_cause(tmp_path: Path, goal) -> None:
+    """The run is wrong, and the violation is real."""
+    config = with_goal(tmp_path, WALK, goal, "Fair = TRUE")
+    (result,) = running.run_models(load_models(tmp_path), cores=1)
+    assert result.refutes
+    assert doubt_about(config.with_suffix(".tla"), config, result.tlc).flaw
 
 
 def test_random_runs_without_a_verdict_call_for_a_full_search(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
     """A newer TLC would not help."""
-    monkeypatch.setattr(running, "flaw_of", lambda *_, **__: "A flaw.")
+    monkeypatch.setattr(running, "doubt_about", lambda *_, **__: Doubt(flaw="A flaw."))
     work(tmp_path, "PROPERTY BrokenFinish")
     table = TABLE.replace("liveness", "safety")
     (tmp_path / "models.toml").write_text(f'{table}verdict = "holds"\nruns = 20\n')
@@ -193,7 +193,7 @@ def test_a_table_does_not_pass_on_it_even_with_a_saved_result(
     """Earlier releases saved such a violation as the expected result."""
     work(tmp_path)
     with monkeypatch.context() as earlier:
-        earlier.setattr(running, "flaw_of", lambda *_, **__: "")
+        earlier.setattr(running, "doubt_about", lambda *_, **__: Doubt())
         assert vsync("models", "--full", "--spec-directory", tmp_path) == 0
     assert vsync("models", "--resume", "--spec-directory", tmp_path, "--json") == 2
     (model,) = json.loads(vsync.out)["models"]
@@ -215,12 +215,13 @@ def test_a_table_does_not_pass_on_it_on_a_cluster(tmp_path: Path, monkeypatch: p
     ("checks", "broken"),
     [
         ("PROPERTY BrokenFinish", "= {2}"),
+        ("PROPERTY EvenBroken", "= {2}"),
         ("PROPERTY FairToAll", "= {2}"),
         ("PROPERTY AllFinish VIEW Same", "= {2}"),
         ("PROPERTY AllFinish CONSTRAINT Early", "= {2}"),
         ("PROPERTY AllFinish", "<- Drawn"),
     ],
-    ids=["shown", "not evaluated", "view", "TLCGet", "random"],
+    ids=["shown", "shown, with a constant part", "not evaluated", "view", "TLCGet", "random"],
 )
 def test_a_violation_stands_if_it_is_shown_or_explained_or_not_evaluated(tmp_path: Path, checks, broken) -> None:
     """Only a fault of TLC can explain the run that is refused."""
@@ -289,7 +290,7 @@ def test_a_loop_that_no_action_closes_is_a_flaw(tmp_path: Path) -> None:
     """Here TLC's run is made to return to its first state, although no worker can start anew."""
     config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
     tlc = attrs.evolve(run_tlc(config.with_suffix(".tla"), config, brief=True), loops_to=1)
-    assert running.flaw_of(config.with_suffix(".tla"), config, tlc).startswith("No action leads from the last state")
+    assert doubt_about(config.with_suffix(".tla"), config, tlc).flaw.startswith("No action leads from the last state")
 
 
 def test_the_verdict_of_another_tlc_stands_under_its_name(
@@ -314,7 +315,7 @@ def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
     config.write_text("SPECIFICATION Spec\nPROPERTY Stays\n")
     tlc = run_tlc(module, config, brief=True)
     off, on = sorted(tlc.counterexample[:2], key=lambda state: state.text)
-    assert running.flaw_of(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)) == ""
+    assert doubt_about(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)).flaw == ""
 
 
 def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_path: Path) -> None:

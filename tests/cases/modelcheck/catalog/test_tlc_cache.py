@@ -10,7 +10,7 @@ from vsync.cli.modelcheck import tlc_cache
 from vsync.locate import docs_directory, spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tlc.tlc import NO_CACHE
+from vsync.modelcheck.tlc.tlc import NO_CACHE, run_tlc
 
 pytestmark = pytest.mark.java
 
@@ -115,6 +115,34 @@ def test_the_explanation_follows_the_choice(vsync, tmp_path):
     assert "`x` is 1" in said(vsync)
     assert "r = r" not in said(vsync)
     assert "--tlc-cache --variables" in said(vsync)
+
+
+DICE = r"""---- MODULE Dice ----
+EXTENDS Naturals, TLC
+VARIABLE rolls
+Init == rolls = <<>>
+Roll == \E r \in {RandomElement(1..1000)} : rolls' = rolls @@ (r :> r)
+Few == \A r, s, t \in DOMAIN rolls : r = s \/ s = t \/ r = t
+Guarded == Few /\ Roll
+====
+"""
+
+
+def dice(folder, action):
+    (folder / "Dice.tla").write_text(DICE)
+    (folder / "Dice.cfg").write_text(f"INIT Init\nNEXT {action}\nINVARIANT Few\n")
+    return run_tlc(folder / "Dice.tla", folder / "Dice.cfg", brief=True)
+
+
+@pytest.mark.parametrize(("action", "verdict"), [("Roll", "holds"), ("Guarded", "invariant violated")])
+def test_only_a_choice_within_a_conjunction_is_drawn_in_each_step(tmp_path, action, verdict):
+    """The manual says so. At the head of an action, TLC draws one number for its whole search."""
+    assert dice(tmp_path, action).verdict == verdict
+
+
+def test_a_search_with_one_worker_makes_the_same_random_choices_each_time(tmp_path):
+    """The counterexample has three of a thousand numbers."""
+    assert dice(tmp_path, "Guarded").counterexample == dice(tmp_path, "Guarded").counterexample
 
 
 SHELVES = r"""---- MODULE Shelves ----
