@@ -82,7 +82,11 @@ def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
     results = protocol.check_protocol_with_tlc([*good, *(trace for _, trace in bad)])
     assert_accepted(good, results[:3])
     rejected = [each.line and trace[each.line - 2]["action"] for each, (_, trace) in zip(results[3:], bad, strict=True)]
-    assert rejected == [action for action, _ in bad]
+    for place, (found, (action, _)) in enumerate(zip(rejected, bad, strict=True)):
+        assert found == action, (
+            f"TLC accepts the code, but no longer rejects the planted bug bad[{place}] of this test at {action}. "
+            "If the module now allows that step on purpose, plant another bug there."
+        )
 
 
 @pytest.mark.parametrize("action", ["Lease!Grant", "Watermarks!Enter", "Watermarks!Adopt"])
