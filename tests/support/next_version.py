@@ -1,7 +1,8 @@
 """Begins the version after a release. In the folder `tests`, run `python -m support.next_version COMMIT`.
 
-Run it once the release is out, and before any change of behavior, since replays are strict with files of the same
-version. It does four things:
+COMMIT is the one that was released. While the version lacks `.dev0`, that is the last commit that has landed, so
+`HEAD` will do until you have made one of your own. Run it before a change of behavior lands, since replays are strict
+with files of the same version. It does four things:
 
 - It adds the commit to `release_commits.txt`, for the tests that run the release beside the present code.
 - It records the digests by which vsync recognizes a copy of the release's specification.
@@ -55,7 +56,7 @@ def _git(*arguments: str) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m support.next_version", description="Begin the next version.")
-    parser.add_argument("commit", help="the commit that has been released")
+    parser.add_argument("commit", help="the commit that has been released: the last one before yours")
     commit = _git("rev-parse", "--verify", f"{parser.parse_args().commit}^{{commit}}").strip()
     texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in (COMMITS, LEFT_OUT, VERSION, CHANGELOG)}
     released = _git("show", f"{commit}:{VERSION}")

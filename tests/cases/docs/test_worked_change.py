@@ -13,7 +13,10 @@ from support.paths import ROOT
 
 PAGE = (ROOT / "docs" / "contributing" / "index.md").read_text(encoding="utf-8")
 DIFFS = re.findall(r"^```diff\n--- (\S+)\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
-TRACES = "pytest -n0 tests/models/test_system.py -k follows_the_specification -x"
+MODEL = "vsync models MCAbcastAnySize"
+TRACES = "pytest -n0 tests/models/test_system.py::test_the_system_follows_the_specification"
+MACHINE = "pytest -n0 tests/models/protocols/test_abcast.py"
+RECORDINGS = "tests/cases/package/test_released_behavior.py::test_its_recordings_and_its_simulated_run_replay"
 SHOWN = PAGE.partition("```text\n")[2].partition("```")[0]
 FAILURE = [line.strip(" .0123456789") for line in SHOWN.splitlines() if line != "..."]
 
@@ -38,16 +41,28 @@ def test_the_diffs_apply() -> None:
 @pytest.mark.parametrize(
     ("steps", "command", "exit_code", "phrases"),
     [
-        ([0], "vsync verify --spec-directory spec", 1, ["the edit is refuted"]),
-        ([0, 1], "vsync models MCAbcastServiceExcluded --spec-directory spec", 1, ["No model has refuted"]),
+        ([0], MODEL, 1, ["the edit is refuted"]),
+        ([0, 1], MODEL, 0, ["No model has refuted the edit"]),
         ([0, 1], TRACES, 1, FAILURE),
         ([2], TRACES, 1, [FAILURE[0], FAILURE[-1]]),
         ([0, 1, 2], TRACES, 0, ["passed"]),
+        ([0, 1, 2], MACHINE, 0, ["passed"]),
     ],
-    ids=["refuted", "repaired", "without_python", "without_specification", "implemented"],
+    ids=["refuted", "repaired", "without_python", "without_specification", "implemented", "step_rules"],
 )
 def test_each_step_has_its_result(steps, command, exit_code, phrases, tmp_path: Path) -> None:
     assert f"`{command}`" in PAGE
+    assert_result(steps, command, exit_code, phrases, tmp_path)
+
+
+@pytest.mark.long
+def test_the_old_recordings_ask_for_a_new_wire_version(tmp_path: Path) -> None:
+    phrases = ["only for landing", "a site has other effects for the same inputs", "Raise WIRE_VERSION"]
+    assert_result([0, 1, 2], f"pytest -n0 {RECORDINGS}", 1, phrases, tmp_path)
+
+
+def assert_result(steps, command, exit_code, phrases, tmp_path: Path) -> None:
+    """Run a command in a copy of the checkout with these diffs."""
     for folder in ("src", "spec", "tests", "traces", "docs"):
         shutil.copytree(ROOT / folder, tmp_path / folder)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
