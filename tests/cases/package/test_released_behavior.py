@@ -1,6 +1,7 @@
 """Each release's defaults and `--json` output stay as they were, and the files that it has written still work.
 
-`support.releases` has stored them. If one of these tests fails, change the code, and not what is stored.
+`support.releases` has stored them. If one of these tests fails, change the code, and not what is stored. After a change
+of a protocol, "Landing a change" in the contributors' manual says how.
 """
 
 import json
@@ -8,7 +9,7 @@ import json
 import pytest
 
 from support.effort import sample
-from support.paths import of_each_release
+from support.paths import ROOT, of_each_release
 from support.released_defaults import present_defaults
 from support.released_outputs import facts, facts_of, lost
 from support.releases import DEFAULTS, unpack_files
@@ -16,6 +17,16 @@ from support.releases import DEFAULTS, unpack_files
 OUTPUTS = of_each_release("{}.outputs.json")
 MARKS = {"specification": [pytest.mark.java], "cluster": [pytest.mark.sockets]}
 OLDEST, *_, NEWEST = OUTPUTS
+
+ROW_OF_RECORDINGS = "a site has other effects for the same inputs"
+ROW_OF_SIMULATIONS = "users have to act on the change"
+LANDING = """\
+Your code does not repeat {what} of {release}. That matters only for landing a change, and not for an experiment.
+If you have changed a protocol on purpose, this row of docs/contributing/index.md#landing-a-change applies:
+"{row}". {remedy}
+
+For users, the replay says:
+{output}"""
 
 
 def samples():
@@ -52,10 +63,29 @@ def test_a_lost_key_another_type_and_another_verdict_are_noticed():
 
 @pytest.mark.parametrize("release", OUTPUTS)
 def test_its_recordings_and_its_simulated_run_replay(release, tmp_path, vsync):
+    """Many correct changes of a protocol fail nothing else, so `.ci/run` runs this before its slow parts."""
     recordings = sorted(unpack_files(release, tmp_path).glob("*/recordings"))
     assert recordings
-    for path in (*recordings, tmp_path / "simulated.jsonl"):
-        assert vsync("replay", path) == 0, vsync.out + vsync.err
+
+    def replay(path, **words):
+        __tracebackhide__ = True
+        if vsync("replay", path) != 0:
+            pytest.fail(LANDING.format(release=release, output=vsync.out + vsync.err, **words), pytrace=False)
+
+    for path in recordings:
+        remedy = "Raise WIRE_VERSION, and keep the old rule for older recordings."
+        replay(path, what="a recording", row=ROW_OF_RECORDINGS, remedy=remedy)
+    remedy = (
+        "The simulator has only today's rules. So if the run departs without a fault, say in the\n"
+        "changelog that older simulated runs may, and let this test expect exit code 2 for this one."
+    )
+    replay(tmp_path / "simulated.jsonl", what="the simulated run", row=ROW_OF_SIMULATIONS, remedy=remedy)
+
+
+def test_the_manual_has_the_rows_to_which_a_failing_replay_points():
+    landing = (ROOT / "docs/contributing/index.md").read_text(encoding="utf-8").partition("# Landing a change\n")[2]
+    assert f"\n| {ROW_OF_RECORDINGS}" in landing
+    assert f"\n| {ROW_OF_SIMULATIONS}" in landing
 
 
 @pytest.mark.java
