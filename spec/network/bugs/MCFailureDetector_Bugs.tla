@@ -49,4 +49,27 @@ ExcusesNobody(s, u) == {}
 (* MCFailureDetector_BeatsToTrusted: heartbeats go only to sites that are   *)
 (* not suspected, so two sites that suspect each other do so forever.       *)
 BeatsToTrusted(t) == ((view[t] \ {t}) \cap Observers) \ suspected[t]
+
+(* MCFailureDetector_SuspectsOne: of the sites that are due, it suspects    *)
+(* one at a time.                                                           *)
+SuspectsOne(s, Q) ==
+    /\ Running(s)
+    /\ Q = Due(s)
+    /\ \E t \in Q : suspected' = [suspected EXCEPT ![s] = @ \cup {t}]
+    /\ UNCHANGED <<crashed, view, blamed, silence, waited, longest, timeout, withdrawn, since, paused, net>>
+
+(* MCFailureDetector_WeakFairness: a site has to suspect only what is due   *)
+(* without interruption.                                                    *)
+WeakFairness ==
+    /\ WF_vars(Tick)
+    /\ \A s \in Site : WF_vars(Beat(s)) /\ WF_vars(Suspect(s, Due(s)))
+    /\ \A s, t \in Site : WF_vars(Attend(s, t))
+
+(* MCFailureDetector_LateTogether drops a condition of accuracy: the other  *)
+(* sites may be late together for ever.                                     *)
+LateTogether(s) == TRUE
+
+(* MCFailureDetector_ToldLate drops an assumption: a site may be told of a  *)
+(* view long after the others.                                              *)
+ToldLate(s) == TRUE
 =============================================================================
