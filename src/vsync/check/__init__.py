@@ -20,6 +20,8 @@ promises less:
    sets aside what cannot be held against the system because of its gaps and its profile.
 3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
 4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
+5. `gap_notes` says which guarantees the gaps have kept from being checked, and which violations a late start of the
+   logs would explain.
 
 The second step keeps missing events from being reported as violations. Suppose that p and q both deliver m and then
 install the next view, but the log collector drops q's delivery and marks a gap there. Taken literally, the trace

@@ -21,6 +21,7 @@ from typing import Any
 import attrs
 
 import vsync.hooks as hooks
+from vsync.check.guarantees.after_gap import CRASH_AFTER_GAP, CrashedAfterGap
 from vsync.check.guarantees.custom import custom_violation
 from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
@@ -265,7 +266,8 @@ class TraceChecker:
         self._kinds[event.kind] += 1
         self._processes.add(event.process)
         placed = self._places.place(event)
-        self._observed.append(placed)
+        if not isinstance(event, CrashedAfterGap):  # the `Ending` has those
+            self._observed.append(placed)
         observation, violations = self._whole.observe(placed)
         for group in placed.groups:
             _, in_group = self._group(group).observe(placed, observation)
@@ -362,7 +364,8 @@ class _ScopeChecker:
         if event.kind == "install":
             self.views.add(now.view.id)
         broken: list[Violation] = []
-        for name, checker in self._active.get("belated" if now.belated else event.kind, ()):
+        kind = CRASH_AFTER_GAP if isinstance(event, CrashedAfterGap) else event.kind
+        for name, checker in self._active.get("belated" if now.belated else kind, ()):
             violation = checker.check(now, self.histories)
             if violation is not None:
                 violation = attrs.evolve(violation, group=self.name)
@@ -374,7 +377,7 @@ class _ScopeChecker:
 
     def _index_by_kind(self, active: Mapping[str, Checker]) -> None:
         self._active = {}
-        for kind in (*KINDS, "belated"):
+        for kind in (*KINDS, "belated", CRASH_AFTER_GAP):
             concerned = {kind, "multicast"} if kind == "belated" else {kind}
             self._active[kind] = [(n, c) for n, c in active.items() if not concerned.isdisjoint(c.concerns)]
 

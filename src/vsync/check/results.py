@@ -2,7 +2,8 @@
 
 *Not checked is not the same as held.* A guarantee is not checked if the trace lacks the events that it needs (without
 multicasts, nothing can be said about Delivery Integrity), if the header does not claim it, if the caller did not
-request it, or if it was never exercised (a single process cannot break Virtual Synchrony).
+request it, or if it was never exercised (a single process cannot break Virtual Synchrony). A gap in a log may
+keep it from being checked, too (`vsync.check.gap_notes`).
 
 *The first violation counts.* A guarantee is checked up to the first event that breaks it.
 
@@ -39,6 +40,8 @@ NOT_EXERCISED: Final = "it was not exercised"
 """How the reason begins if nothing in the trace could have violated the guarantee."""
 MISSING_EVENTS: Final = "no event of this kind is recorded: "
 """How the reason begins if the trace lacks a kind of event that the guarantee needs."""
+BECAUSE_OF_GAP: Final = "what it needs may be in a gap in the "
+"""How the reason begins if a gap has kept the guarantee from being checked. The logs follow."""
 _FOLLOWS_AT_END: Final = {
     "ABCASTOrder": ("WeakTotalOrder",),
     "StrongTotalOrder": ("WeakTotalOrder", "ABCASTOrder"),
@@ -58,15 +61,17 @@ class Ending:
 
     Attributes:
         complete: Whether they record every crash and leave.
-        crashed: The processes whose crashes are left out of the events, because they come after a gap.
+        crashed: The processes whose crashes come after a gap, and so end none of their views in the events.
         unpromised: The guarantees that the system does not promise, whether or not the caller asks for them.
         recorded: The kinds of events that the logs would have, if any had happened.
+        lacking_views: If gaps may hide changes of view: the processes whose logs may lack some.
     """
 
     complete: bool = False
     crashed: frozenset[str] = frozenset()
     unpromised: frozenset[str] = frozenset()
     recorded: frozenset[str] = frozenset()
+    lacking_views: frozenset[str] = frozenset()
 
     @property
     def lossy(self) -> bool:

@@ -5,7 +5,7 @@ A trace holds if nothing is violated, nothing is left open, and at least one gua
 
 from typing import Final, NamedTuple
 
-from vsync.check.results import NOT_REQUESTED, CheckResult, Status
+from vsync.check.results import BECAUSE_OF_GAP, NOT_REQUESTED, CheckResult, Status
 from vsync.check.unused import undecided_because, unexcused
 from vsync.traces.format import Delivered, Installed, Multicasted
 
@@ -101,6 +101,9 @@ def _tally(result: CheckResult) -> str:
     requested = {finding.guarantee for finding in result.findings if finding.reason != NOT_REQUESTED}
     checked = {finding.guarantee for finding in result.findings if finding.status is not Status.NOT_CHECKED}
     words = "1 guarantee held" if held == 1 else f"{held} guarantees held"
-    if unchecked := len(requested - checked):
+    behind_gaps = {finding.guarantee for finding in result.findings if finding.reason.startswith(BECAUSE_OF_GAP)}
+    if unchecked := len(behind_gaps - checked):
+        words += f"; {unchecked} not checked because of gaps"
+    if unchecked := len(requested - checked - behind_gaps):
         words += f"; {unchecked} more {'does' if unchecked == 1 else 'do'} not apply"
     return words

@@ -4,7 +4,7 @@ The sentences come from `narration`. An explanation adds only what matters to th
 they are in question, the sender of a message if a receiver was told a wrong one.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple, TypeVar
 
@@ -50,12 +50,21 @@ ABOUT_MEMBERS: Final = {
 """The guarantees for which the members of a view matter."""
 VIEW_UNKNOWN: Final = "(view unknown)"
 """The suffix of the group that holds the messages about which a gap may hide something."""
+NAMED_MAX: Final = 5
 
 
 def recorded_group(event: ServiceEvent) -> str:
     """Returns the group that an event names in the trace, even if normalization has moved it to another one."""
     group: str = getattr(event, "group", DEFAULT_GROUP)
     return group.removesuffix(VIEW_UNKNOWN).removesuffix(" ") if group.endswith(VIEW_UNKNOWN) else group
+
+
+def logs_of(processes: Collection[str]) -> str:
+    """Returns words such as "logs of a and b". Of many processes, it names the first few."""
+    names = sorted(processes)
+    if len(names) > NAMED_MAX:
+        names[NAMED_MAX:] = [f"{len(names) - NAMED_MAX} more"]
+    return f"{'logs' if names[1:] else 'log'} of {listed(names)}"
 
 
 def told(

@@ -183,6 +183,16 @@ class CompactTrace:
             for column in (log.sent, log.delivered, log.safe):
                 yield from zip(column.lines, column.messages, strict=True)
 
+    def with_late_starts(self, processes: Iterable[str]) -> CompactTrace:
+        """Returns a copy in which the logs of these processes begin with a gap."""
+        other = copy.copy(self)
+        other.logs = {name: copy.copy(log) for name, log in self.logs.items()}
+        for log in other.logs.values():
+            log.gaps = [*log.gaps]
+        for process in processes:
+            other.add_gaps(process, [0])
+        return other
+
     def until_gaps(self) -> CompactTrace:
         """Returns a copy in which each log ends at its first gap."""
         other, routes = copy.copy(self), self.routes

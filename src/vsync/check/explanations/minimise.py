@@ -25,9 +25,10 @@ from typing import Final
 import attrs
 
 from vsync.check.checker import checker_for
+from vsync.check.guarantees.after_gap import gaps_before
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.lacks import MINIMISED
-from vsync.check.normalized import HIDDEN
+from vsync.check.normalized import GAPS_BEFORE, HIDDEN
 from vsync.check.results import CheckResult
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
@@ -263,7 +264,8 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
     """Writes the events on these lines as a trace, each with its original line number; returns how many there are.
 
     The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
-    other messages than in the whole. For the same reason, views without numbers get those that were inferred.
+    other messages than in the whole. For the same reason, views without numbers get those that were inferred, and an
+    event after a gap says so.
     The same trace and lines give the same bytes.
     """
     configuration = {**header.configuration, MINIMISED: guarantee}
@@ -275,6 +277,8 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
                 fields[HIDDEN] = True
             elif isinstance(event, Installed) and event.view.id and fields["view"].get("id") is None:
                 fields["view"] = {**fields["view"], "id": event.view.id}
+            if gaps := gaps_before(event):
+                fields[GAPS_BEFORE] = gaps
             writer.write(fields)
             count += 1
     return count

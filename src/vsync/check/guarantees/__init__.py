@@ -4,7 +4,8 @@ A checker sees one event at a time, together with everything that happened befor
 event that makes its formula false. It uses no other checker and no code of the protocols, so a mistake there cannot
 hide itself. Begin with `properties`, which has the base class `Checker`, the `Violation` and the registry; then read
 `SelfInclusion` in `membership`, the simplest case. `past` is the index of past events that all checkers read: the views
-and deliveries of each process, and the causal past of each multicast.
+and deliveries of each process, and the causal past of each multicast. `after_gap` has the events that follow a gap in
+their log.
 
 - `membership`: views, their order, the ranks of members, the primary component, and the state at a join. `succession`
   tracks for it whether some member survives from each view to the next.

@@ -7,6 +7,9 @@ Otherwise, they may be one: a host that fails takes several processes with it.
 The order is a graph of who fails after whom. It has an edge for each two failures that a process sees next to each
 other, so its size depends on the number of crashes, and not on that of messages. The prefilter uses it, too.
 
+Only the first time that a process sees a failure counts. So a failure gets no edges at a process that may have seen it
+earlier, in a gap of its log; or where a gap in the log of the failed process leaves open whether that had left.
+
 Spec: VSGroups!FailureOrder. Paper: Birman and Joseph 1987, section 2.4.
 """
 
@@ -16,9 +19,10 @@ from typing import NamedTuple
 
 import attrs
 
+from vsync.check.guarantees.after_gap import CRASH_AFTER_GAP, gaps_before
 from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import Checker, Violation, guarantee
-from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
+from vsync.traces.format import NO_VIEW, Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 
 
 @attrs.frozen(kw_only=True)
@@ -29,6 +33,8 @@ class _Seen:
     failed: str
     line: int
     done: int
+    shared: frozenset[str] | None = None
+    """After a gap in its log: the groups in which it has since had a view with the failed process."""
 
 
 @attrs.frozen(kw_only=True)
@@ -60,14 +66,35 @@ class _Observer:
     views: dict[str, View] = attrs.field(factory=dict)
     left: dict[str, int] = attrs.field(factory=dict)
     """By group: the last view that it left altogether."""
+    gaps: dict[str, int] = attrs.field(factory=dict)
+    """By group: how many gaps its log had at its last install or leave, if any."""
     known: set[str] = attrs.field(factory=set)
-    """The processes that it has seen fail."""
+    """The processes that it has seen fail, or may have."""
     failures: list[_Seen] = attrs.field(factory=list)
     """Those failures in the order of their lines; without the first ones, if nothing can come between them any more."""
     compared: bool = False
     """Whether two of them came one after the other."""
     waiting: int = 0
     """How many exclusions it has seen that may yet turn out to be failures."""
+
+    def passes_gap(self, event: Installed | Left) -> bool:
+        """Notes an install or a leave, and says whether a gap lies between it and the previous one in its group."""
+        gaps = gaps_before(event)
+        if gaps == self.gaps.get(event.group, 0):
+            return False
+        self.gaps[event.group] = gaps
+        return True
+
+    def changed_since(self, gaps: int) -> set[str]:
+        """Returns the groups in which it has had an install or a leave since its log has had so many gaps."""
+        return {group for group, count in self.gaps.items() if count == gaps}
+
+    def shared_with(self, name: str, event: Installed) -> frozenset[str] | None:
+        """Returns `_Seen.shared` for a member that this install excludes."""
+        if not gaps_before(event):
+            return None
+        views = ((group, self.views.get(group, NO_VIEW)) for group in self.changed_since(gaps_before(event)))
+        return frozenset((event.group, *(group for group, view in views if name in view.members)))
 
 
 class Failures:
@@ -79,6 +106,8 @@ class Failures:
         """By process: its exclusions that no leave or crash explains yet. Each counts in an observer's `waiting`."""
         self._crashed: dict[str, dict[str, int]] = {}
         """By crashed process: its last view in each group in which it was then."""
+        self._certain_in: dict[str, set[str]] = {}
+        """By process that has crashed after a gap: the only groups of which its log shows whether it was in them."""
         self._after: defaultdict[str, dict[str, Step]] = defaultdict(dict)
         """The graph: by failed process, those whose failures somebody has seen directly after it."""
         self._compared = 0
@@ -94,12 +123,14 @@ class Failures:
         observer = self._observers[event.process]
         before = observer.views.get(event.group)
         observer.views[event.group] = event.view
-        if before is None or before.members == event.view.members:
+        if observer.passes_gap(event) or before is None or before.members == event.view.members:
             return ()
         for name in sorted({*before.members} - {*event.view.members}):
-            seen = _Seen(by=event.process, failed=name, line=event.line, done=done)
+            seen = _Seen(
+                by=event.process, failed=name, line=event.line, done=done, shared=observer.shared_with(name, event)
+            )
             if name in self._crashed:
-                if self._has_failed(name, event.group, before.id) and (cycle := self._sees(seen)):
+                if cycle := self._excludes_crashed(seen, event.group, before.id):
                     return cycle
             elif before.id > self._observers[name].left.get(event.group, 0):
                 self._excluded[name].append(_Exclusion(seen, event.group, before.id))
@@ -109,6 +140,7 @@ class Failures:
     def left(self, event: Left) -> None:
         """Records that a process has left a group, so that its exclusion from it is not a failure."""
         own = self._observers[event.process]
+        own.passes_gap(event)
         view = own.views.pop(event.group, None)
         if view is None:
             return
@@ -124,12 +156,25 @@ class Failures:
         own = self._observers.pop(name, None)
         views = own.views.items() if own else ()
         self._crashed[name] = {group: view.id for group, view in views if group not in leaving}
+        if gaps := gaps_before(event):
+            self._certain_in[name] = own.changed_since(gaps) if own else set()
         if own and own.waiting:  # what it has seen still counts, if those members turn out to have crashed
             self._observers[name] = own
         for seen, group, before in self._excluded.pop(name, ()):
             self._observers[seen.by].waiting -= 1
-            if self._has_failed(name, group, before) and (cycle := self._sees(seen)):
+            if cycle := self._excludes_crashed(seen, group, before):
                 return cycle
+        return ()
+
+    def _excludes_crashed(self, seen: _Seen, group: str, before: int) -> Sequence[Step]:
+        """Notes that a process has excluded one that has crashed, after this view; returns a cycle, if any."""
+        certain_in = self._certain_in.get(seen.failed)
+        if certain_in is None or group in certain_in:
+            if not self._has_failed(seen.failed, group, before):
+                return ()
+            if seen.shared is None or (certain_in is None and seen.shared.issuperset(self._crashed[seen.failed])):
+                return self._sees(seen)
+        self._observers[seen.by].known.add(seen.failed)  # it is unknown when it has first seen that failure
         return ()
 
     def _has_failed(self, name: str, group: str, before: int) -> bool:
@@ -183,7 +228,7 @@ class FailureOrder(Checker):
     """All processes that see two failures one after the other see them in the same order, in whichever groups."""
 
     needs = ("install", "crash")
-    concerns = ("install", "leave", "crash")
+    concerns = ("install", "leave", "crash", CRASH_AFTER_GAP)
     unexercised = "no two processes see failures one after the other"
     across_groups = True
 

@@ -1,5 +1,8 @@
 """The guarantees about views and their members. Each has a checker with the name of its formula in VSProperties.
 
+Where a log has a gap, the next install of its process counts neither as a move nor as an entry from no view
+(`vsync.check.guarantees.after_gap`). The view itself is compared with all others, as usual.
+
 Spec: VSProperties, "Membership". Paper: 2.4, 3.2; names of Chockler, Keidar, Vitenberg, Group Communication
 Specifications, ACM Computing Surveys 33(4), 2001.
 """
@@ -8,7 +11,8 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Sequence
 from functools import partial
 
-from vsync.check.guarantees.past import Histories, Move, Observation, crash_in
+from vsync.check.guarantees.after_gap import CRASH_AFTER_GAP
+from vsync.check.guarantees.past import Histories, Move, Observation, crash_in_known_view
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.check.guarantees.succession import Succession
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, Stated, View
@@ -92,7 +96,7 @@ class PrimaryComponentMembership(Checker):
     """
 
     needs = ("install",)
-    concerns = ("install", "leave", "crash")
+    concerns = ("install", "leave", "crash", CRASH_AFTER_GAP)
     unexercised = "no view is installed twice, and no two successive views are installed"
 
     def __init__(self) -> None:
@@ -117,13 +121,16 @@ class PrimaryComponentMembership(Checker):
 
     def _no_survivor(self, now: Observation, histories: Histories) -> Violation | None:
         """Returns the violation if no member of two successive views goes from the one to the other."""
-        crash_of = partial(crash_in, histories)
+        crash_of = partial(crash_in_known_view, histories)
         match now.event:
             case Installed() as event:
-                broken_link = self._succession.installed(event, now.move is not None, crash_of)
+                broken_link = self._succession.installed(event, now.move is not None or now.after_gap, crash_of)
+            case Left() as event if now.after_gap:
+                self._succession.left_unknown_view(event)
+                return None
             case Left() as event:
                 broken_link = self._succession.left(event, now.view.id, crash_of)
-            case Crashed() as event:
+            case Crashed() as event if crash_of(event.process):
                 broken_link = self._succession.crashed(event, crash_of)
             case _:
                 return None
@@ -165,13 +172,13 @@ class PrimaryComponentMembership(Checker):
 
     def _goes_past(self, now: Observation, new: bool) -> Violation | None:
         """Returns the violation if a process goes from one view to another, and others have installed one between."""
-        if now.move is not None:
-            source, target = now.move.source.view.id, now.move.target.view.id
+        if (move := now.certain_move) is not None:
+            source, target = move.source.view.id, move.target.view.id
             if target > source + 1:
-                self._leaps.setdefault((source, target), {})[now.process.name] = now.move
+                self._leaps.setdefault((source, target), {})[now.process.name] = move
                 for number in self._numbers[bisect_right(self._numbers, source) : bisect_left(self._numbers, target)]:
                     if now.process.name not in self._installed[number].view.members:
-                        return self._past(now, now.move, self._installed[number])
+                        return self._past(now, move, self._installed[number])
         # The view that a process went past may appear in the trace only after its move.
         if new and now.view.id != self._numbers[-1]:
             for (source, target), moves in self._leaps.items():
@@ -221,7 +228,7 @@ class AgreementOnSuccessors(Checker):
         """By the number of a view: the processes that have come to it from no view."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
-        if not isinstance(now.event, Installed):
+        if not isinstance(now.event, Installed) or now.after_gap:
             return None
         violation = self._rejoins(now, now.event)
         if violation is None and now.move is not None:
@@ -294,7 +301,7 @@ class TransitionalSet(Checker):
         """Whether any process has been told who came with it."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
-        move = now.move
+        move = now.certain_move
         if move is None:
             return None
         by_source = self._moves_to.setdefault(move.target.view.id, {})

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 
 import attrs
 
+from vsync.check.guarantees.after_gap import gaps_before
 from vsync.check.guarantees.past import (
     Delivery,
     Histories,
@@ -250,7 +251,7 @@ class SafeIndication(_AllDeliver):
         return self._becomes_due(now, _Due(message=shown.message, shown=shown))
 
     def _reported(self, now: Observation, event: ToldSafe, message: Message, histories: Histories) -> Violation | None:
-        if now.installed is None and not _has_seen(event.process, message, histories):
+        if now.installed is None and not gaps_before(event) and not _has_seen(event.process, message, histories):
             return self.violation(
                 f"{event.process} is told that {message.id} is stable ({at(event)}), but it is in no view and has "
                 "neither multicast nor delivered it",

@@ -23,6 +23,7 @@ from typing import NamedTuple
 
 import attrs
 
+from vsync.check.guarantees.after_gap import CrashedAfterGap, gaps_before
 from vsync.traces.format import (
     ABCAST,
     CBCAST,
@@ -176,6 +177,15 @@ class Process:
     """How many deliveries it had made when it installed its view."""
     abcasts_since_install: int = 0
     """How many ABCASTs, of all groups, it had delivered by then."""
+    gaps: int = 0
+    """How many gaps its log had at its last install or leave."""
+    crash_after_gap: CrashedAfterGap | None = None
+    """Its crash, if that follows a gap, and so is not among its `ends`."""
+
+    def passes_gap(self, event: Installed | Left) -> bool:
+        """Notes an install or a leave, and says whether a gap lies between it and the previous one."""
+        before, self.gaps = self.gaps, gaps_before(event)
+        return before != self.gaps
 
     @property
     def abcasts_of_all_groups(self) -> list[Delivery]:
@@ -219,6 +229,13 @@ class Observation:
     """Whether this is a multicast of a message that was already multicast or delivered."""
     misdelivered: bool = False
     """Whether this is a delivery of a message that is addressed only to other processes."""
+    after_gap: bool = False
+    """Whether this is an install or a leave of a process whose previous view, if it had one, may be in a gap."""
+
+    @property
+    def certain_move(self) -> Move | None:
+        """The move, unless a gap lies within it."""
+        return None if self.after_gap else self.move
 
     @property
     def view(self) -> View:
@@ -263,6 +280,10 @@ class Histories:
                 return Observation(event=event, process=process, installed=process.installed, told_safe=message)
             case Stated():
                 process = self._process(event.process)
+                return Observation(event=event, process=process, installed=process.installed)
+            case CrashedAfterGap():
+                process = self._process(event.process)
+                process.crash_after_gap = event
                 return Observation(event=event, process=process, installed=process.installed)
             case Left() | Crashed():
                 return self._ended(event, self._process(event.process))
@@ -322,13 +343,15 @@ class Histories:
         process.since_install = len(process.deliveries)
         process.abcasts_since_install = len(process.abcasts_of_all_groups)
         process.ends.append(ViewEnd(process.place, event))
-        return Observation(event=event, process=process, installed=event, move=move, ends=True)
+        after_gap = process.passes_gap(event)
+        return Observation(event=event, process=process, installed=event, move=move, ends=True, after_gap=after_gap)
 
     def _ended(self, event: Left | Crashed, process: Process) -> Observation:
         observation = Observation(event=event, process=process, installed=process.installed, ends=True)
         process.ends.append(ViewEnd(process.place, event))
         if isinstance(event, Left):
             process.installed = None
+            observation.after_gap = process.passes_gap(event)
         return observation
 
     def _multicasted(self, event: Multicasted, in_whole: Observation | None) -> Observation:
@@ -434,6 +457,15 @@ def crash_in(histories: Histories, process: str) -> ServiceEvent | None:
     if own and own.ends and isinstance(own.ends[-1].event, Crashed):
         return own.ends[-1].event
     return None
+
+
+def crash_in_known_view(histories: Histories, process: str) -> ServiceEvent | None:
+    """Returns the crash of a process, unless a gap lies between that and its last install or leave in this group."""
+    own = (histories.whole or histories).processes.get(process)
+    if own is None or own.crash_after_gap is None:
+        return crash_in(histories, process)
+    in_group = histories.processes.get(process)
+    return own.crash_after_gap if in_group and in_group.gaps == own.crash_after_gap.gaps else None
 
 
 def add_past(past: Past, multicast: Multicast) -> Past:

@@ -52,7 +52,8 @@ class Checker(ABC):
         formula: Its name in the specification.
         needs: The kinds of events without which a trace says nothing about it.
         concerns: The kinds of events that `check` must see. The extra kind `belated` is a multicast of a message that
-            was already multicast or delivered; a checker that sees multicasts sees these, too.
+            was already multicast or delivered; a checker that sees multicasts sees these, too. Only those that name
+            `CRASH_AFTER_GAP` see such a crash.
         unexercised: Completes the sentence "it was not exercised: ...".
         across_groups: Whether it is checked once for all groups together.
     """

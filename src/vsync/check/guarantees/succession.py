@@ -3,7 +3,7 @@
 A member of two successive views survives if it installs the second, or a later one, coming from another view. It does
 not survive if it first crashes or leaves, or if it enters the second view as a newcomer. Until one of these happens, it
 may still survive. For each pair of views, one such member is watched; if it turns out not to survive, another is looked
-for.
+for. A member that may have survived in a gap of its log counts as a survivor.
 
 Spec: VSProperties!SomebodyGoesOn. Paper: Chockler, Keidar, Vitenberg, Group Communication Specifications, ACM Computing
 Surveys 33(4), 2001, section 3.
@@ -43,6 +43,7 @@ class _Install(NamedTuple):
     place: int  # its position among the installs and leaves of its process
     event: Installed
     moved: bool  # whether the process came from another view
+    follows_lost_views: bool  # whether it may have gone through earlier views in a gap, and then left
 
 
 class _Leave(NamedTuple):
@@ -59,6 +60,7 @@ class _ViewHistory:
     installs: list[_Install] = attrs.field(factory=list)
     numbers: list[int] = attrs.field(factory=list)
     left: dict[int, _Leave] = attrs.field(factory=dict)  # its first leave in each view, by the view's number
+    has_lost_views: bool = False  # whether it has left after a gap, and installed nothing since
 
     def fate_after(self, view: int) -> _Fate | None:
         """Returns whether the process has survived from this view to the next; None if no install or leave says so."""
@@ -67,7 +69,8 @@ class _ViewHistory:
         if index < len(self.installs):
             install = self.installs[index]
             if leave is None or install.place < leave.place:
-                return _Fate(survived=install.moved, event=install.event)
+                may_have = install.follows_lost_views and install.event.view.id > view + 1
+                return _Fate(survived=install.moved or may_have, event=install.event)
         if leave is not None:
             return _Fate(survived=False, event=leave.event)
         return None
@@ -89,12 +92,13 @@ class Succession:
         self._watching: defaultdict[str, list[int]] = defaultdict(list)
 
     def installed(self, event: Installed, moved: bool, crash_of: CrashOf) -> NoSurvivor | None:
-        """Notes an install; ``moved`` says whether its process came from another view."""
+        """Notes an install; ``moved`` says whether its process came from another view, or may have."""
         history, number = self._histories[event.process], event.view.id
         history.place += 1
         if not history.numbers or number > history.numbers[-1]:
             history.numbers.append(number)
-            history.installs.append(_Install(history.place, event, moved))
+            history.installs.append(_Install(history.place, event, moved, history.has_lost_views))
+            history.has_lost_views = False
         is_new_view = self._views.setdefault(number, event) is event
         broken = self._recheck(event.process, number - 1, crash_of)
         if broken or not is_new_view:
@@ -108,6 +112,10 @@ class Succession:
         history.place += 1
         history.left.setdefault(view, _Leave(history.place, event))
         return self._recheck(event.process, view, crash_of)
+
+    def left_unknown_view(self, event: Left) -> None:
+        """Notes that a process leaves the group after a gap, in which it may have gone on to any later view."""
+        self._histories[event.process].has_lost_views = True
 
     def crashed(self, event: Crashed, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes a crash, which ``crash_of`` knows already."""
@@ -147,5 +155,5 @@ class Succession:
         if name in self._histories and (fate := self._histories[name].fate_after(view)):
             return fate
         if crash := crash_of(name):
-            return _Fate(survived=False, event=crash)
+            return _Fate(survived=name in self._histories and self._histories[name].has_lost_views, event=crash)
         return None

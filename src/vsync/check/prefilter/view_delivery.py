@@ -49,7 +49,7 @@ class ViewDelivery:
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
         self.compact, self.found, self.causes, self.order = normalized.compact, found, causes, order
-        self.ending = normalized.ending
+        self.ending, self.gaps_before = normalized.ending, normalized.gaps_before
         self.is_gbcast = order.flags(GBCAST)
         self.is_ordered = order.flags(GBCAST, UNIFORM)  # within its view
         self.has_ordered = 1 in self.is_ordered
@@ -273,7 +273,7 @@ class ViewDelivery:
         if self.compact.in_order and {self.compact.sender[m] for m in stable} == {log.number}:
             return
         safe, last = zip(log.safe.messages, log.safe.lines, strict=True), span.last
-        early = [(m, at) for m, at in safe if m in stable and span.first < at < last]
+        early = [(m, at) for m, at in safe if m in stable and span.first < at < last and at not in self.gaps_before]
         for column in (log.sent, log.delivered):
             if early:
                 seen = {

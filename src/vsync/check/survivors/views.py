@@ -17,8 +17,13 @@ def conflicts(end: End) -> Iterator[Conflict]:
 
 
 def _second_primary(end: End, last: LastView) -> Iterator[Conflict]:
-    """Yields a conflict if a later view lacks survivors of this one. Both sides would continue as the primary."""
-    if not last.alive:
+    """Yields a conflict if a later view lacks survivors of this one. Both sides would continue as the primary.
+
+    There is none if missing lines may have the leave of the survivor, or the views that lead to the later one.
+    """
+    lacking_views = end.ending.lacking_views
+    alive = [span for span in last.alive if span.log.name not in lacking_views]
+    if not alive:
         return
     view = last.spans[0].view
     for number, spans in end.views[last.group].items():
@@ -26,7 +31,9 @@ def _second_primary(end: End, last: LastView) -> Iterator[Conflict]:
             continue
         first_of_each_view = {span.view: span for span in reversed(spans)}
         for later in first_of_each_view.values():
-            if lacking := [span for span in last.alive if span.log.name not in later.view.members]:
+            if not lacking_views.isdisjoint(later.view.members):
+                return
+            if lacking := [span for span in alive if span.log.name not in later.view.members]:
                 who = enumerated((span.log for span in lacking), "and")
                 are, have = ("are", "have") if len(lacking) > 1 else ("is", "has")
                 sentence: Words = [f"{later.log.name} installs {later.view} (", Line(later.first), f"), but {who} "]

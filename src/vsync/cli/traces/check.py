@@ -30,7 +30,8 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
   `violations`.
 - With `--spec`, `spec` has TLC's `accepted`, `violated`, `conflicts`, `steps`, `unjudged`, `unusable` and `rejected`
   (null, or `module`, `line`, `reason`, `explanation` and the accepted `steps_before`). `prefix` and `events_for_tlc`
-  say how much TLC got, if not all, and `disagreement` how the two checkers differ.
+  say how much TLC got, if not all, and `disagreement` how the two checkers differ. `left_out_by_tlc` lists the
+  guarantees that TLC has not checked, because it cannot be told of a gap in a log.
 - In `spec`, `checked` and `not_checked` have the `steps` of each `module`. `lacks` and `not_compared` list what the
   verdict leaves out, `unread_edits` the edited definitions that TLC has not read, and `warnings` its warnings. The
   files `*.steps` of a run are one more trace, at the end.
@@ -91,7 +92,7 @@ from vsync.traces.writer import write_whole
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
     "violations. If a trace does not exercise a guarantee, the summary counts it among those that do not apply, and "
-    "--all lists it as not checked. "
+    "--all lists it as not checked. If a gap in a log is the reason, the summary names the guarantee and the log. "
     "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises."
 )
 EXAMPLES = (

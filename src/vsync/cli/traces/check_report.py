@@ -14,6 +14,7 @@ from rich.console import RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
+from vsync.check.gap_notes import gap_notes
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.profiles import PRIMARY
 from vsync.check.results import CheckResult, Finding, Status
@@ -32,6 +33,8 @@ EXPLAINED_EVENTS_MAX = 100_000
 """With more events than this, an explanation takes too long."""
 SNIFFED_LINES = 1000
 """The number of lines that are searched for protocol events."""
+GAP_NOTES_MAX = 3
+"""For how many of several traces the summary says how gaps affect them."""
 LOGGING_HINTS = {
     "RankByAge": "If views do not list their members by age, add --without RankByAge.",
     "RankAgreement": "If the order of members means nothing, add --without RankAgreement --without RankByAge.",
@@ -253,13 +256,18 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
     for note, files in notes.items():
         more = f", like {len(files) - 1} more," if files[1:] else ""
         yield Text(f"{files[0]}{more} {note}.", style="yellow")
-    ignored: dict[str, list[str]] = defaultdict(list)
+    sentences: dict[str, list[str]] = defaultdict(list)
     for each in results:
         if each.ignored:
-            ignored[each.ignored].append(each.file)
-    for note, files in ignored.items():
+            sentences[each.ignored].append(each.file)
+    about_gaps = {each.file: own for each in results if each.check_result and (own := gap_notes(each.check_result))}
+    for file, of_file in islice(about_gaps.items(), GAP_NOTES_MAX):
+        sentences[" ".join(of_file)].append(file)
+    for note, files in sentences.items():
         more = f" and {len(files) - 1} more" if files[1:] else ""
         yield Text(f"{files[0]}{more}: {note}", style="yellow")
+    if more := [*about_gaps][GAP_NOTES_MAX:]:
+        yield Text(f"Gaps affect {counted(len(more), 'more trace')}, such as {more[0]}: check each alone.", "yellow")
     errors = (each.error for each in results if each.error and each.check_result is not None)
     yield from (Text(error, style="yellow") for error in dict.fromkeys(errors))
 

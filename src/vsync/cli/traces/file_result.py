@@ -163,4 +163,5 @@ class FileResult(CheckedTrace):
             "unused": dict(self.unused),
             "views": [attrs.asdict(view) for view in self.views] or None,
             "events_for_tlc": self.parts.events if self.parts else None,
+            "left_out_by_tlc": list(self.parts.left_out) if self.parts else None,
         }

@@ -26,6 +26,7 @@ from rich.text import Text
 
 from vsync.check.explanations.explain import Explanation, explanation, explanations
 from vsync.check.file_check import FileCheck, without_garbage_collection
+from vsync.check.gap_notes import gap_notes
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.results import CheckResult, Status
@@ -185,6 +186,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal, *, suggests: bool = T
     total = len(first.model.step_of if timeline else record.events)
     terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
+    terminal.show(*(Text(note, style="yellow") for note in gap_notes(check_result)))
     if loaded.ignored:
         terminal.show(Text(loaded.ignored, style="yellow"))
     if holds:

@@ -128,7 +128,11 @@ def _guarantees(agreed: Sequence[FileResult]) -> Iterator[Text]:
         sampled = sum(each.events for each in parts)
         scope += f", but only on samples of {PART_MESSAGES} messages at a time ({sampled:,} of {events:,} events)"
     is_accepted = all(each.spec and each.spec.accepted for each in agreed)
-    yield Text(f"TLC agrees on the guarantees{scope}.", style="green" if is_accepted else "red")
+    left_out = [*dict.fromkeys(name for each in parts for name in each.left_out)]
+    if left_out:
+        yield Text(f"TLC cannot be told of a gap in a log, so it has left out {listed(left_out)}.", style="yellow")
+    which = "the other guarantees" if left_out else "the guarantees"
+    yield Text(f"TLC agrees on {which}{scope}.", style="green" if is_accepted else "red")
 
 
 def _scope(results: Sequence[FileResult]) -> str:

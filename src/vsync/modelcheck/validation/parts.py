@@ -5,6 +5,9 @@ installs, leaves and crashes, and with a few consecutive messages. The messages 
 checker reports are one more part. If that is still too much, the parts next to view changes have priority. Of a
 run with many groups or processes, a part has only those that its messages concern, and a few more groups.
 
+The formulas cannot be told that an event follows a gap. So TLC takes such events literally, and a guarantee is left out
+if the Python checker finds that this changes the verdict on it.
+
 Spec: TraceService.
 """
 
@@ -19,6 +22,8 @@ import attrs
 
 from vsync.check.checker import check_without
 from vsync.check.file_check import FileCheck
+from vsync.check.guarantees.after_gap import gaps_before, without_gaps
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import CheckResult, Ending, TlcCheckResult
 from vsync.traces.format import Crashed, Installed, Left, Multicasted, ServiceEvent, Stated
 from vsync.traces.groups import named_groups
@@ -33,16 +38,21 @@ WHOLE_GROUPS_MAX: Final = 60
 PART_GROUPS: Final = 20
 EVENTS_MAX: Final = 12_000
 """The most events in all parts together."""
+LEFT_OUT: Final = "TLC cannot be told of a gap"
 
 
 @attrs.frozen
 class Parts:
-    """Sequences of events in causal order, and the guarantees that are not checked on them."""
+    """Sequences of events in causal order, and the guarantees that are not checked on them.
+
+    `left_out` are those of the `excluded` that the Python checker checks, because only it can be told of gaps.
+    """
 
     sequences: list[list[ServiceEvent]]
     excluded: Mapping[str, str]
     is_whole: bool = True
     ending: Ending = attrs.field(factory=Ending)
+    left_out: tuple[str, ...] = ()
 
     @property
     def events(self) -> int:
@@ -70,6 +80,29 @@ class Parts:
 
 def whole_of(checked: FileCheck, lines: int | None = None) -> Parts:
     """Returns one sequence with all events; or with as many as the first `lines` have, taken in causal order."""
+    return _for_tlc(_whole(checked, lines))
+
+
+def _for_tlc(parts: Parts) -> Parts:
+    """Returns the parts without what they say of gaps, and without the guarantees whose verdicts depend on that."""
+    if not parts.ending.lacking_views and not any(gaps_before(event) for each in parts.sequences for event in each):
+        return parts
+    ending = attrs.evolve(parts.ending, lacking_views=frozenset())
+    literal = attrs.evolve(parts, sequences=[*map(without_gaps, parts.sequences)], ending=ending)
+    differing = set[str]()
+    for knowing, plain in zip(parts.sequences, literal.sequences, strict=True):
+        one, two = check_without(knowing, parts.excluded, parts.ending), check_without(plain, parts.excluded, ending)
+        differing.update(name for (_, name), _ in one.first_events.items() ^ two.first_events.items())
+        if one.first_events != two.first_events:
+            # A violation hides the conflicts at the end, which would show once its guarantee is left out.
+            excluded = {**parts.excluded, **dict.fromkeys(differing, LEFT_OUT)}
+            one, two = check_without(knowing, excluded, parts.ending), check_without(plain, excluded, ending)
+        differing.update(name for _, name in one.in_conflict ^ two.in_conflict)
+    left_out = tuple(name for name in GUARANTEES if name in differing)
+    return attrs.evolve(literal, excluded={**parts.excluded, **dict.fromkeys(left_out, LEFT_OUT)}, left_out=left_out)
+
+
+def _whole(checked: FileCheck, lines: int | None) -> Parts:
     events = checked.normalized.events()
     count = None if lines is None else sum(event.line <= lines + 1 for event in events)
     ending = _ending(checked, is_cut=count is not None and count < len(events))
@@ -89,7 +122,7 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
     """
     normalized = checked.normalized
     membership, messages = normalized.membership_events(), len(normalized.route)
-    beginning = None if lines is None else {event.line for event in whole_of(checked, lines).sequences[0]}
+    beginning = None if lines is None else {event.line for event in _whole(checked, lines).sequences[0]}
     present: Collection[int] = range(messages)
     if beginning is not None:
         membership = [event for event in membership if event.line in beginning]
@@ -126,7 +159,7 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
         if sequence not in sequences:
             sequences.append(sequence)
     ending = _ending(checked, is_cut=beginning is not None or is_long)
-    return Parts(sequences, normalized.excluded, is_whole=False, ending=ending)
+    return _for_tlc(Parts(sequences, normalized.excluded, is_whole=False, ending=ending))
 
 
 def _first_views(events: Iterable[ServiceEvent]) -> Iterator[ServiceEvent]:

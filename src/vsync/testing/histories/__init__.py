@@ -18,6 +18,7 @@ operations that it names, or is undecided.
 - ``jepsen`` reads what Jepsen and Maelstrom write, and checks their workloads.
 - ``files`` checks a file or folder of either kind, for ``vsync check`` and ``vsync.check.check_file``.
 - ``report`` adds to a verdict what ``vsync check`` shows: the lines of the operations, and a minimal contradiction.
+- ``late_start`` finds the initial state that would explain a violation, if a history begins in the middle of its run.
 - ``progress`` tells ``vsync check`` how far the check of a long history has come.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 

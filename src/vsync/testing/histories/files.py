@@ -6,7 +6,7 @@ cannot disagree.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,9 +20,10 @@ from vsync.errors import InputError
 from vsync.testing.histories.history import FORMAT, History, Operation
 from vsync.testing.histories.jepsen.checking import UNCHECKED, Request, report_jepsen
 from vsync.testing.histories.jepsen.workloads import WITH_KEYS, workload_named
-from vsync.testing.histories.linearizability import BUDGET, NAME
+from vsync.testing.histories.late_start import late_start_notes
+from vsync.testing.histories.linearizability import BUDGET, NAME, check_linearizable
 from vsync.testing.histories.models import MODELS
-from vsync.testing.histories.report import Report, report_linearizability
+from vsync.testing.histories.report import Report, model_named, report_linearizability
 from vsync.testing.histories.verdict import Verdict
 from vsync.traces.decoding import unreadable
 from vsync.traces.ends import EarlyEnd
@@ -165,9 +166,15 @@ def _check_ours(name: str, path: Path, request: Request, *, with_spec: bool) -> 
     unused = {CUT_OFF: f"line {history.cut_lines[0]} is cut off"} if history.cut_lines else {}
     if report.verdict and (left := unexcused(unused, request.allow)):
         raise InputError(undecided_because(left))
-    if history.ends_early:
-        return attrs.evolve(report, ends_early=True, notes=[ending_early([EarlyEnd(log=name)])])
-    return report
+    model = request.model
+
+    def check_from(operations: Sequence[Operation], initial: Any) -> Verdict:
+        return check_linearizable(operations, model_named(model, initial), budget=request.budget)
+
+    notes = [ending_early([EarlyEnd(log=name)])] if history.ends_early else []
+    if request.initial is None and "--initial" not in report.verdict.reason:
+        notes += late_start_notes(model, calls, report.verdict, check_from)
+    return attrs.evolve(report, ends_early=history.ends_early, notes=notes)
 
 
 def _report_all(path: str, request: Request) -> dict[str, Report]:

@@ -274,3 +274,43 @@ def test_check_file_takes_a_history_of_vsync(vsync: CommandLine, tmp_path: Path,
     assert vsync("check", path, "--model=register", f"--initial={initial}", *options) == code
     result = check_file(path, model="register", initial=initial, allow=allow)
     assert (result.holds, result.accepted) == (code == 0, code != 1)
+
+
+@pytest.mark.parametrize(
+    ("entries", "model", "initial"),
+    [
+        ("0 read 3; 1 write 4; 0 read 4", "register", "3"),
+        ("0 cas [3,4]; 1 read 4", "register", "3"),
+        ("0 add 1; 1 read 8; 0 add 2; 1 read 10", "counter", "7"),
+        ("0 add 1; 0 add 2; 1 read 10", "pn-counter", "7"),
+        ("0 enqueue 3; 1 dequeue 1; 1 dequeue 2; 1 dequeue 3", "queue", "[1,2]"),
+        ("0 release; 1 acquire", "lock", "true"),
+    ],
+)
+def test_a_history_that_may_begin_late_gets_the_initial_value_with_which_it_holds(
+    vsync: CommandLine, tmp_path: Path, entries: str, model: str, initial: str
+) -> None:
+    folder = run_folder(tmp_path, entries, "{}")
+    assert vsync("check", folder, "--model", model, "--json") == 1
+    note = vsync.json["files"][0]["notes"][-1]
+    assert "may begin in the middle" in note
+    assert note.replace("'", "").endswith(f"--initial {initial}.")
+    assert vsync("check", folder, "--model", model, "--initial", initial) == 0
+
+
+@pytest.mark.parametrize(
+    ("entries", "model", "may_begin_late"),
+    [
+        ("0 write 1; 1 read 3", "register", False),
+        ("0 read 3; 1 write 4; 0 read 3", "register", False),
+        ("0 add 1; 1 read 8; 0 add 2; 1 read 8", "counter", False),
+        ("0 add 1; 1 read []", "set", False),
+        ("0 add 1; 1 read [1,2]", "set", True),
+        ("0 enqueue 1; 1 dequeue 2", "unordered-queue", True),
+    ],
+)
+def test_a_late_start_is_suggested_only_if_it_would_explain_the_violation(
+    vsync: CommandLine, tmp_path: Path, entries: str, model: str, may_begin_late: bool
+) -> None:
+    assert vsync("check", run_folder(tmp_path, entries, "{}"), "--model", model, "--json") == 1
+    assert ("may begin in the middle" in " ".join(vsync.json["files"][0]["notes"])) == may_begin_late

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -25,9 +26,10 @@ from vsync.testing.histories.jepsen.workloads import (
     recognize,
     workload_named,
 )
+from vsync.testing.histories.late_start import late_start_notes
 from vsync.testing.histories.linearizability import BUDGET, check_linearizable
 from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
-from vsync.testing.histories.verdict import evidence_optional
+from vsync.testing.histories.verdict import Verdict, evidence_optional
 from vsync.traces.jepsen_store import HISTORY_NAMES, Run, run_of
 
 UNCHECKED: Final = "consistency"
@@ -93,6 +95,9 @@ def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Re
         notes.append(f"Later operations may be missing, because {history.cut_off or UNFINISHED}.")
     if report.verdict.status == "violated":
         notes += _what_jepsen_accepts(history, workload, request, run)
+        if request.initial is None and not any("--initial" in each for each in (report.verdict.reason, *notes)):
+            check = partial(_check_from, history, workload, request)
+            notes += late_start_notes(workload.name, report.lines, report.verdict, check)
     elif report.verdict and run.is_valid is False and history.is_finished:
         notes.append("results.edn calls the run invalid: one of the test's checkers asks for something else.")
     elif report.verdict and run.is_valid is False:
@@ -121,18 +126,31 @@ def _report(history: JepsenHistory, workload: Workload, request: Request) -> Rep
         lines = _operations_of(history, workload)
         if not workload.check:
             return report_linearizability([*lines], lines, workload.name, request.initial, request.budget)
-        setting = Setting(
-            property=workload.property,
-            initial=request.initial,
-            budget=request.budget,
-            final=history.final,
-            is_finished=history.is_finished,
-        )
+        setting = _setting(history, workload, request)
         return Report(verdict=workload.check_each_key(lines, setting), model=workload.name, lines=lines)
     except InputError:
         raise
     except MISFITS as error:
         raise InputError(f"the history does not fit the workload {workload.name}: {error}") from None
+
+
+def _setting(history: JepsenHistory, workload: Workload, request: Request) -> Setting:
+    return Setting(
+        property=workload.property,
+        initial=request.initial,
+        budget=request.budget,
+        final=history.final,
+        is_finished=history.is_finished,
+    )
+
+
+def _check_from(
+    history: JepsenHistory, workload: Workload, request: Request, operations: Sequence[Operation], initial: Any
+) -> Verdict:
+    """Check the operations of one key from another initial state."""
+    if workload.check:
+        return workload.check(operations, _setting(history, workload, attrs.evolve(request, initial=initial)))
+    return check_linearizable(operations, model_named(workload.name, initial), budget=request.budget)
 
 
 def _operations_of(history: JepsenHistory, workload: Workload) -> Mapping[Operation, int]:
