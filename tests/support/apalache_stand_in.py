@@ -44,7 +44,7 @@ Named == [Shrinks |-> "Shrinks'"].Shrinks # ""
 StaysBelowTwo == x' < 2
 shrinks[d \in {1}] == x' = x - d
 ShrinksByFunction == shrinks[1]
-  a \prec b == a' < b
+a \prec b == a' < b
 ShrinksBySymbol == x \prec x
 ====
 """
