@@ -31,10 +31,11 @@ class CbcastSearch(MulticastSearch):
         self.begin(CbcastMachine, founders)
 
     def calm_down(self) -> None:
-        """All call flush, and the slow packets arrive last, so that no later acknowledgement hides the loss of one."""
+        """Each sender calls flush, and the slow packets arrive last: no later acknowledgement hides the loss of one."""
         self.run.on_send = lambda p, send: None
         for p in self.run.stayers():
-            self.run.call_flush(p)
+            if self.run.guarantees.processes[p].begun:
+                self.run.call_flush(p)
         for _ in range(self.rounds_max):
             if not (moves := self.moves(with_timers=True)):
                 break
