@@ -288,6 +288,7 @@ def test_a_process_that_stops_is_forgotten_and_other_newcomers_are_not() -> None
     assert groups.newcomers.dismiss((G, B)) == (frozenset(), None)
     lost, request = groups.newcomers.dismiss((G, other))
     assert lost == {MessageId(C, 1)}
+    assert request is not None
     assert request.process == other
 
 
