@@ -125,7 +125,9 @@ def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: Co
         'by = "Deadlock"\ndeadlock = true\nnote = "the valve is stuck"\n'
     )
     assert vsync("models", "Tanks", "--spec-directory", tmp_path, "--variables") == 0
-    assert words(vsync).startswith("Tanks reaches a deadlock, as expected Checked by the bundled TLC")
+    assert words(vsync).startswith(
+        "Tanks reaches a deadlock, as expected Bounds: Tank = {a} Checked by the bundled TLC"
+    )
     assert "\nThe planted bug: the valve is stuck.\n" in vsync.out
     assert "2 a is filled with 2 litres. Fill(a): level[a] = 2" in words(vsync)
     assert "- No action is possible after the last step." in words(vsync)
