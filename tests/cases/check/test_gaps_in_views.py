@@ -161,6 +161,14 @@ def test_a_gap_excuses_a_safe_after_a_leave(monkeypatch, logs: str, header: dict
     assert check_file(extended(trace(logs, **header), SAFE), allow="gaps").verdict.startswith(verdict)
 
 
+def test_a_gap_may_hide_the_group_in_which_a_process_delivers_a_message_to_a_list() -> None:
+    """After it has left g, it may be in h, of which no view is left."""
+    lines = [install("a", "g", 5, "a"), {"event": "leave", "process": "a", "group": "g"}]
+    lines.append({"event": "deliver", "process": "a", "message": "m"})
+    assert check_file(extended(trace("c !m>gh", incomplete=["a"]), *lines)).holds
+    assert check_file(extended(trace("c !m>g", incomplete=["a"]), *lines)).verdict == "violated: InitialViewEvent"
+
+
 def test_a_gap_excuses_no_safe_before_it() -> None:
     gap = {"event": "mark", "label": "gap", "process": "a"}
     assert (

@@ -61,7 +61,9 @@ def after_gaps(event: ServiceEvent, gaps: int) -> ServiceEvent:
     """Returns an event with the number of gaps that precede it. Other kinds of events than those above need none."""
     if not gaps or event.kind not in _AFTER_GAP:
         return event
-    return _AFTER_GAP[event.kind](**attrs.asdict(event, recurse=False) | {"gaps": gaps})
+    fields = attrs.asdict(event, recurse=False)
+    fields["gaps"] = gaps
+    return _AFTER_GAP[event.kind](**fields)
 
 
 def without_gaps(events: Iterable[ServiceEvent]) -> list[ServiceEvent]:

@@ -266,8 +266,10 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
     for note, files in sentences.items():
         more = f" and {len(files) - 1} more" if files[1:] else ""
         yield Text(f"{files[0]}{more}: {note}", style="yellow")
-    if more := [*about_gaps][GAP_NOTES_MAX:]:
-        yield Text(f"Gaps affect {counted(len(more), 'more trace')}, such as {more[0]}: check each alone.", "yellow")
+    if others := [*about_gaps][GAP_NOTES_MAX:]:
+        yield Text(
+            f"Gaps affect {counted(len(others), 'more trace')}, such as {others[0]}: check each alone.", "yellow"
+        )
     errors = (each.error for each in results if each.error and each.check_result is not None)
     yield from (Text(error, style="yellow") for error in dict.fromkeys(errors))
 
