@@ -236,7 +236,8 @@ def test_a_violation_that_a_late_start_would_explain_says_how_to_declare_that(vs
 @pytest.mark.parametrize(
     ("logs", "header"),
     [
-        ("a 1:ab 2:ab | b 1:ab leave 2:ab", {}),
+        ("a 1:ab 2:ab 3:ab | b 1:ab 2:ab leave 3:ab", {}),
+        ("a 1:ab 2:ab | b 2:ab", {}),
         ("a 1:a !m m 2:ab n | b 2:ab n", {}),  # b has joined, so its log lacks nothing
         ("a 1:a !m m n | c !o>a", {}),
         ("a 5:abc 6:ab | c 5:abc 6:c", {}),
@@ -248,6 +249,11 @@ def test_no_other_violation_is_blamed_on_a_late_start(logs: str, header: dict) -
     result = check_file(trace(logs, **header))
     assert result.violations
     assert "late" not in " ".join(result.notes)
+
+
+def test_only_the_log_that_lacks_its_first_views_is_suspected() -> None:
+    (note,) = check_file(trace("a 1:ab 2:ab 3:ab | b 3:ab")).notes
+    assert "the log of b may begin late" in note
 
 
 @pytest.mark.java
