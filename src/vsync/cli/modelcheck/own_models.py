@@ -211,12 +211,7 @@ def _check(
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
             cache=model.tlc_cache,
         )
-    if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
-        failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
-        terminal.show(*model_report.messages(failed))
-        if tlc.counterexample:  # the run that leads to the error
-            counterexamples.report(failed, arguments, terminal)
-        raise InputError(_failure_message(model, tlc) + advice_on(tlc.output, modules))
+    refuse_failure(model, tlc, arguments, terminal)
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)

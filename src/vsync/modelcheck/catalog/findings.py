@@ -72,7 +72,7 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
         if not write_trace(result, trace):
             return (description,)
         page = description.with_suffix(".html")
-        text = page_of(_counterexample(result), story, trace, result.model.name, introduction(result))
+        text = page_of(_counterexample(result), story, trace, result.model.name, introduction(result), _bounds(result))
         page.write_text(text, encoding="utf-8")
         return description, trace, page
     except OSError as error:
@@ -98,12 +98,17 @@ def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
     )
 
 
+def _bounds(result: ModelResult) -> str:
+    bounds = bounds_of(result.model)
+    return f"Bounds: {'; '.join(bounds)}" if bounds else ""
+
+
 def _lines(result: ModelResult, story: Story) -> Iterator[str]:
     assert result.tlc is not None, "only a finished run has a counterexample"
     verdict = "violates Deadlock" if result.tlc.verdict is TlcVerdict.DEADLOCK else verdict_of(result)
     yield f"{result.model.name} {verdict}. {introduction(result)}".rstrip()
-    if bounds := bounds_of(result.model):
-        yield f"Bounds: {'; '.join(bounds)}"
+    if bounds := _bounds(result):
+        yield bounds
     for step in story.steps:
         yield f"\n{step.state}  {step.told}\n     {step.variables}"
     if story.in_flight:

@@ -35,7 +35,9 @@ FIRST_LINE: Final = 2
 _LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle": "Settled"}
 
 
-def page_of(run: Counterexample, story: Story, trace: Path, title: str, introduction: str = "") -> str:
+def page_of(
+    run: Counterexample, story: Story, trace: Path, title: str, introduction: str = "", bounds: str = ""
+) -> str:
     """Returns a page with the steps of the story. `trace` has its events, and the `introduction` names its bug."""
     try:
         mechanism = _with_held_back(mechanism_of(run.states, run.events), run)
@@ -56,7 +58,7 @@ def page_of(run: Counterexample, story: Story, trace: Path, title: str, introduc
     found = [attrs.evolve(e, because=tuple(map(cited, e.because)), however=cited(e.however)) for e in found]
     note = "" if found else " ".join((conclusion.stated, *conclusion.argument))
     sheet = Sheet(name=title, model=model, note=note, opens_at_end=True)
-    return as_page([sheet], title, f"{introduction} {conclusion.finding} {story.cause}".strip(), found)
+    return as_page([sheet], title, f"{introduction} {conclusion.finding} {story.cause} {bounds}".strip(), found)
 
 
 def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:

@@ -38,8 +38,11 @@ _PLURAL: Final = re.compile(r"\bthe (\w+)s (`[^`]+`|[A-Z]\b)")
 """A set with a noun before it, such as "the nodes Q"."""
 
 
-def sentences_on(definition: Definition, module: Module) -> list[str]:
-    """Returns the sentences of the comment directly above a definition, or behind its only line, without citations."""
+def sentences_on(definition: Definition, module: Module, *, with_banner: bool = False) -> list[str]:
+    """Returns the sentences of the comment directly above a definition, or behind its only line, without citations.
+
+    What looks like the banner of a section is left out, unless `with_banner` is set.
+    """
     before = module.text.rfind("\n", 0, definition.line_start)
     comment: list[str] = []
     lines = zip(module.text[:before].split("\n"), module.plain[:before].split("\n"), strict=True)
@@ -49,7 +52,7 @@ def sentences_on(definition: Definition, module: Module) -> list[str]:
             break
         if not _ANNOTATION.match(line):
             comment.insert(0, line)
-    comment = [_MARKS.sub(" ", line) for line in _without_banner(comment, definition)]
+    comment = [_MARKS.sub(" ", line) for line in (comment if with_banner else _without_banner(comment, definition))]
     line = module.text[before + 1 :].partition("\n")[0]
     if not comment and "\n" not in definition.body.strip():
         comment = [line.partition("\\*")[2]]
@@ -83,7 +86,7 @@ def sentence_for_step(action: Definition, module: Module) -> str:
     A sentence that names no parameter does not say who acts, and is mostly a remark. And a comment above several
     definitions may be about any of them, unless the next one only uses this action, as `Next` does.
     """
-    sentence = "".join(sentences_on(action, module)[:1])
+    sentence = "".join(sentences_on(action, module, with_banner=True)[:1])  # "The timer expires" looks like a banner
     if not has_own_comment(action, module):
         later = (each for each in module.definitions.values() if each.start > action.start)
         following = min(later, key=lambda each: each.start, default=None)

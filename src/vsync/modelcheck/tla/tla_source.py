@@ -25,12 +25,16 @@ _UNIT: Final = re.compile(
     re.MULTILINE,
 )
 _OTHER_HEAD: Final = re.compile(
-    r"^[ \t]*+(?:LOCAL[ \t]+)?(?:(?P<function>\w++)[ \t]*\[(?:[^\[\]]|\[(?:[^\[\]]|\[[^\[\]]*\])*\])*\]\s*"
-    r"|\w++[ \t]*(?P<symbol>\\[a-z]++|\((?:[-+./]|\\X)\)|[^\w\s()]+?)[ \t]*\w*[ \t]*"
-    r"|(?P<prefix>-)\.[ \t]*\w+[ \t]*)==(?!=)",
+    r"^[ \t]*+(?:LOCAL[ \t]+)?(?:(?P<function>\w++)[ \t]*\[(?:[^\[\]]|\[(?:[^\[\]]|\[[^\[\]]*\])*\])*\]"
+    r"|(?P<operator>\w++)[ \t]*(?:\((?:[^()]|\([^()]*\))*\))?[ \t]*\n"
+    r"|\w++[ \t]*(?P<symbol>\\[a-z]++|\((?:[-+./]|\\X)\)|[^\w\s()]+?)[ \t]*\w*"
+    r"|(?P<prefix>-)\.[ \t]*\w+)\s*+==(?!=)",
     re.MULTILINE,
 )
-"""The head of a definition that is no `Definition`: that of a function, or of a symbol such as `a ++ b` or `a^+`."""
+"""The head of a definition that is no `Definition`.
+
+That is one of a function, of a symbol such as `a ++ b` or `a^+`, or of an operator whose `==` is on a later line.
+"""
 _SPELLINGS: Final = (
     ("\\o", "\\circ"),
     ("\\leq", "<=", "=<"),
@@ -101,10 +105,10 @@ class Module:
             return self.plain[head.end() : next((start for start in starts if start >= head.end()), len(text))]
 
         for head in heads:
-            name = head["function"] or head["symbol"] or head["prefix"]
+            name = head["function"] or head["operator"] or head["symbol"] or head["prefix"]
             spellings = next((each for each in _SPELLINGS if name in each), (name,))
             bodies |= dict.fromkeys(spellings, body_after(head))
-        for instance in re.finditer(r"^(?:LOCAL\s+)?INSTANCE\b", text, re.MULTILINE):
+        for instance in re.finditer(r"^[ \t]*(?:LOCAL\s+)?INSTANCE\b", text, re.MULTILINE):
             substitutions = body_after(instance)
             for name in re.findall(r"(\w+)\s*<-", substitutions):
                 bodies[name] = bodies.get(name, "") + substitutions

@@ -132,8 +132,9 @@ def test_what_does_not_change_exactly_one_model_is_refused(vsync, spec, monkeypa
 
 
 @pytest.mark.java
-def test_a_counterexample_shows_its_bounds_also_in_its_file(vsync, spec, tmp_path):
-    assert vsync("models", "CounterLarge", "--spec-directory", spec, "--counterexamples", tmp_path / "found") == 0
-    assert "Bounds: Limit = 5" in unwrapped(vsync.out)
+def test_a_counterexample_shows_its_bounds_also_in_its_files(vsync, tmp_path):
+    assert vsync("models", "MCFlush_ForwardsNothing", "--counterexamples", tmp_path) == 0
     assert "Checked:" not in vsync.out
-    assert "Bounds: Limit = 5" in (tmp_path / "found/CounterLarge.txt").read_text()
+    assert "Bounds: Process = {p1, p2, p3}" in unwrapped(vsync.out)
+    for suffix in (".txt", ".html"):
+        assert "Bounds: Process = {p1, p2, p3}" in (tmp_path / f"MCFlush_ForwardsNothing{suffix}").read_text()

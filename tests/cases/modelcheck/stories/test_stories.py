@@ -363,6 +363,13 @@ def test_the_banner_of_a_section_says_nothing_about_a_definition(tmp_path: Path,
     assert statement_of(module.definitions["Other"], module) == statement
 
 
+def test_a_short_comment_in_a_frame_tells_the_step_of_an_action(tmp_path: Path) -> None:
+    comment = BANNER.replace("Small decisions", "The timer expires")
+    (tmp_path / "Lamp.tla").write_text(f"---- MODULE Lamp ----\n\n{comment}\nExpire == x' = 1\n====\n")
+    module = read_module(tmp_path / "Lamp.tla")
+    assert sentence_for_step(module.definitions["Expire"], module) == "The timer expires."
+
+
 def test_comments_are_read_without_marks_annotations_and_citations(tmp_path: Path) -> None:
     """A comment on a variable is not taken for one on the definition below it."""
     (tmp_path / "Tanks.tla").write_text(TANKS.replace("Fill(t) ==", "\\* @type: TANK => Bool;\nFill(t) =="))

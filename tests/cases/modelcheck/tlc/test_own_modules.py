@@ -146,6 +146,9 @@ def test_only_a_model_with_a_constraint_is_warned_of_one(tmp_path: Path, constra
         ("a^# == x'", "1^#"),
         ("-. a == x'", "-1"),
         ("INSTANCE Other WITH c <- x'", "c"),
+        ("  INSTANCE Other WITH c <- x'", "c"),
+        ("a \\prec b\n  == x'", "1 \\prec 2"),
+        ("Later(a)\n  == x'", "Later(1)"),
     ],
 )
 def test_a_formula_is_followed_through_every_kind_of_definition(tmp_path: Path, definition, use) -> None:
