@@ -5,7 +5,8 @@ another that stays silent for too long. Any other packet counts as a heartbeat t
 next packet withdraws it. What follows from a suspicion is up to ``vsync.protocols.site_views``.
 
 For example, B is paused for 2 seconds, and A's timeout for it is 1 second. A suspects B, hears it again, and trusts it
-again. A also raises the timeout above 2.5 seconds, so that the same pause does not fool it twice.
+again. A also raises the timeout above 2.5 seconds, so that the same pause does not fool it twice. That holds for a
+site that is late alone: if several are late together, the network may be at fault, and their timeouts need not grow.
 
 The modules, each of which builds on those above it:
 
