@@ -39,6 +39,12 @@ RandomNext ==
 
 RandomSpec == Init /\ [][RandomNext]_mcVars
 
+(* Runs in which s3 installs no view, and crashes when it has missed two.   *)
+FallsBehind ==
+    /\ Len(known'[s3]) <= 1
+    /\ crashed' # crashed => crashed' = {s3} /\ Cardinality(decided) > 2
+BehindSpec == Init /\ [][RandomNext /\ FallsBehind]_mcVars
+
 (* These guarantees speak of the decided views only, which few steps change.*)
 DecidedProp == [][(AgreementInv /\ MajorityInv /\ AgeInv /\ GroupInv)']_decided
 
@@ -93,4 +99,9 @@ MemoryFreedInv ==
 
 (* A coordinator that takes over finds the proposal of another that did.    *)
 SometimesThirdBallotInv == \A s \in Site : found[s].ballot <= FirstBallot
+
+(* A witness is sent a packet in which a view that it lacks is forgotten.   *)
+SometimesWitnessLacksInv ==
+    \A w \in Witnesses, s \in Site : \A a \in Range(net[s][w]) :
+        News(w, a) /\ w \in Sites(Last(a.views)) => ~ IsForgotten(a.views[Len(known[w]) + 1])
 =============================================================================
