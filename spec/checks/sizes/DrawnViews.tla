@@ -10,10 +10,6 @@
 (****************************************************************************)
 EXTENDS FlushEnvironment, SlowPackets
 
-(* The bounds of FlushEnvironment. All members but one may be excluded.     *)
-HalfOfN        == N \div 2
-AllButOne      == N - 1
-SomeViews      == N \div 2 + 2
 SomeMulticasts == N + 2
 
 (* How many views this run has. Most have few, since the later ones are     *)

@@ -18,13 +18,22 @@ VARIABLES
     dice,          \* a pseudo-random number. TLC could not show a run that depends on RandomElement.
     style          \* one that stays the same throughout a run
 
-(* The members of the first view are "p1" to "pN", and one more may join.   *)
+(* The members of the first view are "p1" to "pN", and one more may join. A *)
+(* configuration may replace the letter, and the number of joiners.         *)
 Letter     == "p"
-Names      == [i \in 1..(N + 1) |-> Letter \o ToString(i)]
+Spare      == 1
+Names      == [i \in 1..(N + Spare) |-> Letter \o ToString(i)]
 FirstNames == SubSeq(Names, 1, N)
-Everybody  == {Names[i] : i \in 1..(N + 1)}
-Newcomers  == {Names[N + 1]}
-Index      == [p \in Everybody |-> CHOOSE i \in 1..(N + 1) : Names[i] = p]
+Everybody  == {Names[i] : i \in DOMAIN Names}
+Founding   == {Names[i] : i \in 1..N}
+Joinable   == Everybody \ Founding
+Index      == [p \in Everybody |-> CHOOSE i \in DOMAIN Names : Names[i] = p]
+
+(* Bounds that follow from N.                                               *)
+HalfOfN   == N \div 2
+AllButOne == N - 1
+TwiceN    == 2 * N
+SomeViews == N \div 2 + 2
 
 (* The greatest prime whose square TLC can compute.                         *)
 Prime == 46337
@@ -50,4 +59,14 @@ ThisRun(k, s) == s[1 + (Mixed(style, k) % Len(s))]
 (* One of a nonempty set of names, and about half of a set of names.        *)
 OneOf(k, P)  == CHOOSE p \in {Pick(k, s) : s \in {SelectSeq(Names, LAMBDA q : q \in P)}} : TRUE
 HalfOf(k, P) == {p \in P : OneIn(100 * k + Index[p], 2)}
+
+(* n of a set of names, or all if it has fewer.                             *)
+ManyOf(k, n, P) ==
+    {p \in P : Cardinality({q \in P : Roll(100 * k + Index[q], Prime) < Roll(100 * k + Index[p], Prime)}) < n}
+
+(* Some of a nonempty set of names: one, about half, or the first few.      *)
+SomeOf(k, P) ==
+    CASE Roll(k, 3) = 0 -> {OneOf(k + 200, P)}
+      [] Roll(k, 3) = 1 -> {OneOf(k + 200, P)} \cup HalfOf(k, P)
+      [] OTHER          -> UNION {{p \in P : Index[p] <= Index[last]} : last \in {OneOf(k + 200, P)}}
 =============================================================================

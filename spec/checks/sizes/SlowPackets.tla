@@ -33,7 +33,8 @@ IsSkewed == ThisRun(40, <<TRUE, FALSE, FALSE>>)
 
 (* One in how many packets to the sites Q makes p slow.                     *)
 Odds(p, Q) ==
-    IF Cardinality(Q) = 1 THEN 16
+    IF p \in Slow THEN Prime
+    ELSE IF Cardinality(Q) = 1 THEN 16
     ELSE IF IsSkewed THEN 2
     ELSE IF waiting = {} THEN ThisRun(41, <<2, 4>>)
     ELSE IF p \in Informed THEN 2 ELSE 12
@@ -48,12 +49,15 @@ Reached(k, Q) ==
 
 Stalled(k, p, Q) == UNION {{<<p, q>> : q \in Everybody \ (R \cup {p})} : R \in {Reached(k, Q)}}
 
-(* If p sends something, it may turn slow, at times together with one of    *)
-(* the receivers.                                                           *)
+(* One in how many first slow sites has one of the receivers turn slow with *)
+(* it.                                                                      *)
+InPairs == 3
+
+(* If p sends something, it may turn slow.                                  *)
 MayStall(p, before, after) ==
     \E Q \in {{q \in Everybody \ {p} : Len(after[p][q]) > Len(before[p][q])}} :
-        waiting' = IF Q = {} \/ p \in Slow \/ ~ OneIn(1, Odds(p, Q)) THEN waiting
-                   ELSE IF waiting # {} \/ ~ OneIn(2, 3) THEN waiting \cup Stalled(3, p, Q)
+        waiting' = IF Q = {} \/ ~ OneIn(1, Odds(p, Q)) THEN waiting
+                   ELSE IF waiting # {} \/ ~ OneIn(2, InPairs) THEN waiting \cup Stalled(3, p, Q)
                    ELSE Stalled(3, p, Q) \cup Stalled(5, OneOf(4, Q), Q)
 
 (* What each step of p has to satisfy.                                      *)
