@@ -62,7 +62,6 @@ class Lacks:
         by_process: The processes whose logs may lack something, each with the reasons.
         of_strangers: The same for every process of which the trace has no event. A cut log may have had any of them.
         complete: Whether the logs are said to be complete, and nothing contradicts that.
-        has_undeclared_start: Whether a log begins late, and neither the header nor a mark says that it lacks anything.
     """
 
     def __init__(
@@ -79,7 +78,6 @@ class Lacks:
         self._compact, self._records = compact, header.records or ()
         self.by_process: dict[str, Lack] = {}
         self.of_strangers = Lack.NOTHING
-        self.has_undeclared_start = False
         is_minimised = MINIMISED in header.configuration
         if header.incomplete is True:
             self._add(Lack.DECLARED, {*compact.logs, *compact.with_gaps})
@@ -106,11 +104,7 @@ class Lacks:
             self._add(Lack.LOG, _behind_their_views(compact, spans))
         lacks_more = partial(self._has_unexplained_delivery, groups, unpromised)
         for spans in groups:
-            late = _note_late_starts(compact, header, spans, ends, lacks_more, numbered=numbered)
-            self._add(Lack.GAP, late)
-            for name in late:
-                has_mark = any(compact.logs[name].gaps)  # a late start is a gap at line 0
-                self.has_undeclared_start |= not has_mark and Lack.DECLARED not in self.of(name)
+            self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, lacks_more, numbered=numbered))
 
     def inherit(self, whole: Lacks) -> None:
         """Adds what is known of the whole trace, of which this is a part. The part may lack the views that show it."""

@@ -1,6 +1,7 @@
 """About views, a gap hides only how its process came to its next install. The report says what it has hidden."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -101,11 +102,62 @@ def test_a_gap_in_one_log_excuses_nobody_else() -> None:
     assert result.first_events.keys() == {("h", SUCCESSORS)}
 
 
-def test_where_a_late_start_is_only_inferred_any_log_may_have_one() -> None:
-    """The log of a shows that it begins late. That of c was cut just before an install, which leaves no sign."""
-    logs = "a m 5:ac 6:ac | c 6:ac"
-    assert check_file(trace(logs), allow="gaps").holds
-    assert check_file(trace(logs, incomplete=["a"])).verdict == f"violated: {SUCCESSORS}"
+@pytest.mark.parametrize(
+    ("logs", "header"),
+    [
+        ("a m 5:abc 6:abc | b 6:abc | c 6:abc", {}),
+        ("a 4:abc 5:abc 6:abc | b 6:abc | c 6:abc", {"incomplete": ["a", "b"]}),
+        ("a gap 4:abc 5:abc 6:abc | b gap 6:abc | c 6:abc", {}),
+        ("a gap 4:abc 5:abc 6:abc 7:abc | b gap 6:abc 7:abc | c 6:abc gap 7:abc", {}),
+    ],
+)
+def test_where_a_gap_hides_a_view_another_log_may_begin_late_too(logs: str, header: dict) -> None:
+    """That of c was cut just before an install, and nothing declares that. The report names it."""
+    result = check_file(trace(logs, **header), allow="gaps")
+    assert result.holds
+    assert any(note.startswith("Not checked: changes") and note.endswith(" and c.") for note in result.notes)
+
+
+def test_a_log_that_a_whole_one_contradicts_is_accused_and_not_called_unchecked() -> None:
+    """The log of a has the move to view 6, and no gap. So c is not excused, but the report says how it could be."""
+    result = check_file(trace("a 4:abc 5:abc 6:abc | b m 6:abc | c 6:abc"))
+    assert result.verdict == f"violated: {SUCCESSORS}"
+    assert "Not checked: changes of view that may be missing from the log of b." in result.notes
+    assert result.notes[-1].startswith(f"A late start may explain {SUCCESSORS}")
+
+
+@pytest.mark.parametrize("has_late_log", [False, True])
+@pytest.mark.parametrize(
+    "logs",
+    [
+        "a 1:ab gap 2:ab 3:ab | b 1:ab gap 2:ab 3:ab | c 5:cd | d 5:cd",
+        "a 1:ab 2:ab | b 1:ab 2:ab | c 4:cd 5:cd 6:cd | d 4:cd 5:cd gap 6:cd",
+    ],
+)
+def test_a_gap_between_successive_views_explains_no_second_primary(logs: str, has_late_log: bool) -> None:
+    """Nor does a gap that hides a view of another group."""
+    others = [install("y", "h", 1, "yz"), install("y", "h", 2, "yz"), install("z", "h", 2, "yz")]
+    path = extended(trace(logs, incomplete=["z"]), *others) if has_late_log else trace(logs)
+    assert check_file(path, allow="gaps").verdict == f"undecided: {PRIMARY}"
+
+
+@pytest.mark.parametrize(
+    ("logs", "header", "note"),
+    [
+        ("a 1:ab | b gap 3:b", {}, f"log of b: {PRIMARY}."),
+        ("a 4:ab 5:ab | b 5:ab | c 7:c", LATE, f"logs of a, b and c: {PRIMARY}, for the processes that stay behind"),
+        ("a 4:ab 5:ab x | b 4:ab 5:ab x | c 6:ac", LATE, f"logs of a and b: {PRIMARY}, where it depends on a crash"),
+    ],
+)
+def test_a_guarantee_that_was_checked_only_in_part_is_named(vsync, logs: str, header: dict, note: str) -> None:
+    trace(logs, **header)
+    for command in ("check", "explain"):
+        assert vsync(command, "t.jsonl", "--allow", "gaps") == 0
+        assert f"Not checked because of a gap in the {note}" in said(vsync)
+
+
+def test_a_member_that_was_excluded_leaves_nothing_unchecked() -> None:
+    assert PRIMARY not in " ".join(check_file(trace(ROTATED, **LATE)).notes)
 
 
 def failures(process: str, order: str, *, since: int = 0) -> list[dict]:
@@ -129,6 +181,17 @@ def test_failures_that_are_seen_after_a_gap_have_one_order() -> None:
     lines = [*failures("p", "hgk"), *failures("q", "gkh"), *CRASHES]
     assert check_file(extended(trace("z 1:z", incomplete=["p"]), *lines)).verdict == "violated: FailureOrder"
     assert check_file(extended(trace("z 1:z | r gap"), *lines)).verdict == "violated: FailureOrder"
+
+
+@pytest.mark.parametrize("is_long", [False, True])
+def test_the_order_of_crashes_in_logs_that_may_end_early_is_said_to_be_unchecked(monkeypatch, is_long: bool) -> None:
+    if is_long:
+        monkeypatch.setattr("vsync.check.file_check.UNFILTERED_MAX", 0)
+        monkeypatch.setattr("vsync.check.file_check.WHOLE_MAX", 0)
+    lines = [*failures("p", "hgk"), *failures("q", "gkh"), *CRASHES]
+    result = check_file(extended(trace("z 1:z", **LATE), *lines))
+    assert result.holds
+    assert re.search(r"a gap in the logs of r and s: [^.]*FailureOrder", " ".join(result.notes))
 
 
 def test_a_failure_that_may_have_been_seen_in_a_gap_has_no_order() -> None:
@@ -237,7 +300,6 @@ def test_a_violation_that_a_late_start_would_explain_says_how_to_declare_that(vs
     ("logs", "header"),
     [
         ("a 1:ab 2:ab 3:ab | b 1:ab 2:ab leave 3:ab", {}),
-        ("a 1:ab 2:ab | b 2:ab", {}),
         ("a 1:a !m m 2:ab n | b 2:ab n", {}),  # b has joined, so its log lacks nothing
         ("a 1:a !m m n | c !o>a", {}),
         ("a 5:abc 6:ab | c 5:abc 6:c", {}),
@@ -251,8 +313,9 @@ def test_no_other_violation_is_blamed_on_a_late_start(logs: str, header: dict) -
     assert "late" not in " ".join(result.notes)
 
 
-def test_only_the_log_that_lacks_its_first_views_is_suspected() -> None:
-    (note,) = check_file(trace("a 1:ab 2:ab 3:ab | b 3:ab")).notes
+@pytest.mark.parametrize("of_b", ["2:ab 3:ab", "3:ab"])
+def test_only_the_log_that_lacks_its_first_views_is_suspected(of_b: str) -> None:
+    (note,) = check_file(trace(f"a 1:ab 2:ab 3:ab | b {of_b}")).notes
     assert "the log of b may begin late" in note
 
 
