@@ -13,7 +13,8 @@ from support.paths import ROOT
 
 PAGE = (ROOT / "docs" / "contributing" / "index.md").read_text(encoding="utf-8")
 DIFFS = re.findall(r"^```diff\n--- (\S+)\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
-MODEL = "vsync models MCAbcastServiceExcluded"
+MODEL = "vsync models MCAbcastAnySize"
+SMALL_MODEL = "vsync models MCAbcastServiceExcluded"
 TRACES = "pytest -n0 tests/models/test_system.py::test_the_system_follows_the_specification"
 MACHINE = "pytest -n0 tests/models/protocols/test_abcast.py"
 RECORDINGS = "tests/cases/package/test_released_behavior.py::test_its_recordings_and_its_simulated_run_replay"
@@ -41,15 +42,16 @@ def test_the_diffs_apply() -> None:
 @pytest.mark.parametrize(
     ("steps", "command", "exit_code", "phrases"),
     [
-        ([0], "vsync verify", 1, [MODEL, "the edit is refuted"]),
+        ([0], SMALL_MODEL, 1, ["the edit is refuted"]),
         ([0], MODEL, 1, ["the edit is refuted"]),
-        ([0, 1], MODEL, 1, ["No model has refuted the edit"]),
+        ([0, 1], SMALL_MODEL, 1, ["No model has refuted the edit"]),
+        ([0, 1], MODEL, 0, ["No model has refuted the edit"]),
         ([0, 1], TRACES, 1, FAILURE),
         ([2], TRACES, 1, [FAILURE[0], FAILURE[-1]]),
         ([0, 1, 2], TRACES, 0, ["passed"]),
         ([0, 1, 2], MACHINE, 0, ["passed"]),
     ],
-    ids=["found", "refuted", "repaired", "without_python", "without_specification", "implemented", "step_rules"],
+    ids=["short", "refuted", "pinned", "repaired", "without_python", "without_specification", "implemented", "machine"],
 )
 def test_each_step_has_its_result(steps, command, exit_code, phrases, tmp_path: Path) -> None:
     assert f"`{command}`" in PAGE
