@@ -86,7 +86,8 @@ def sentence_for_step(action: Definition, module: Module) -> str:
     A sentence that names no parameter does not say who acts, and is mostly a remark. And a comment above several
     definitions may be about any of them, unless the next one only uses this action, as `Next` does.
     """
-    sentence = "".join(sentences_on(action, module, with_banner=True)[:1])  # "The timer expires" looks like a banner
+    # A short comment such as "The timer expires" looks like a banner, so that counts if there is nothing else.
+    sentence = "".join((sentences_on(action, module) or sentences_on(action, module, with_banner=True))[:1])
     if not has_own_comment(action, module):
         later = (each for each in module.definitions.values() if each.start > action.start)
         following = min(later, key=lambda each: each.start, default=None)

@@ -5,6 +5,7 @@ import shlex
 import pytest
 
 from support.command_line import unwrapped
+from support.paths import ROOT
 
 
 def contents(folder):
@@ -138,3 +139,11 @@ def test_a_counterexample_shows_its_bounds_also_in_its_files(vsync, tmp_path):
     assert "Bounds: Process = {p1, p2, p3}" in unwrapped(vsync.out)
     for suffix in (".txt", ".html"):
         assert "Bounds: Process = {p1, p2, p3}" in (tmp_path / f"MCFlush_ForwardsNothing{suffix}").read_text()
+
+
+@pytest.mark.java
+@pytest.mark.long
+def test_seven_sites_give_the_verdict_that_the_tutorial_shows(vsync):
+    assert vsync("models", "MCFlushAnySize", "--constant", "N=7") == 0
+    verdict = vsync.out.splitlines()[0]
+    assert f"--constant N=7\n{verdict}\n" in (ROOT / "docs/start/model-checking.md").read_text()

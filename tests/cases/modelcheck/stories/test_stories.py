@@ -363,8 +363,12 @@ def test_the_banner_of_a_section_says_nothing_about_a_definition(tmp_path: Path,
     assert statement_of(module.definitions["Other"], module) == statement
 
 
-def test_a_short_comment_in_a_frame_tells_the_step_of_an_action(tmp_path: Path) -> None:
-    comment = BANNER.replace("Small decisions", "The timer expires")
+@pytest.mark.parametrize(
+    "comment",
+    [BANNER.replace("Small decisions", "The timer expires"), f"{BANNER}\n(* The timer expires. *)"],
+    ids=["alone", "below a banner"],
+)
+def test_a_short_comment_tells_the_step_of_an_action(tmp_path: Path, comment) -> None:
     (tmp_path / "Lamp.tla").write_text(f"---- MODULE Lamp ----\n\n{comment}\nExpire == x' = 1\n====\n")
     module = read_module(tmp_path / "Lamp.tla")
     assert sentence_for_step(module.definitions["Expire"], module) == "The timer expires."
