@@ -22,7 +22,7 @@ WIDTH: Final = 120
 FACTS_SHOWN: Final = 6
 FRAMES_SHOWN: Final = 3
 BYTES_IN_A_LITERAL: Final = 24
-CHECKS: Final = frozenset({"demand", "require", "require_equal", "require_refusal"})
+CHECKS: Final = frozenset({"demand", "owes", "require", "require_equal", "require_refusal"})
 """These functions raise the error for the rule that calls them."""
 
 

@@ -202,8 +202,9 @@ class Guarantees:
         choice = "{} lets {} leave the view {} (oldest first; voters {}), in which {} do not hear each other. "
         if any(leaving.isdisjoint(pair) for pair in pairs):
             self.owes("PartitionEnds", choice + "That does not end the partition", *facts)
-        # The module says which of two has to go, so that all sites make the same choice.
-        if len(named) == 2 and leaving != {seen.dispensable(pairs[0])}:
+        # The module says which of two has to go, so that all sites make the same choice. Only a majority comes first.
+        agreed = {*map(seen.dispensable, pairs)}
+        if (len(agreed) == 1 or seen.leaves_majority(agreed)) and leaving - {who} != agreed - {who}:
             self.owes("PartitionEnds", choice + "The other sites choose differently", *facts)
         enough = [site for site in named if all(site in pair for pair in pairs) and seen.leaves_majority({site})]
         if enough and not seen.leaves_majority(named.difference(enough)) and len(named) > 2:
