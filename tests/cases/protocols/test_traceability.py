@@ -102,7 +102,7 @@ PARTS = {
     "FailureDetector": {
         "OverloadProp": "a guarantee, of steps",
         "TogetherProp": "a guarantee, of steps",
-        "Undisturbed": "the condition of a guarantee, of steps",
+        "UndisturbedStep": "the condition of a guarantee, of steps",
         "ExcusedProp": "a guarantee, of steps",
         "OwnHeartbeatProp": "a guarantee, of steps",
         "Keep": "a part of Watch and Crash",
