@@ -3,7 +3,7 @@
 (* Gbcast with N members and a joiner, in random runs. Each multicast draws *)
 (* its destinations and its kind.                                           *)
 (****************************************************************************)
-EXTENDS MCGbcastLarge, DrawnLists
+EXTENDS MCGbcastRandom, DrawnLists
 
 Mixtures ==
     <<<<"gbcast">>, <<"gbcast", "cbcast">>, <<"gbcast", "cbcast", "cbcast">>, <<"gbcast", "abcast", "uniform">>,

@@ -19,6 +19,16 @@ HalfOrNone(a) == ThisRun(60, <<0, HalfOfAll(a)>>)
 (* The sites that the requests of a reach in view k.                        *)
 Near(a, k) == {s \in Site : s = a \/ ThisRun(1000 + 100 * Index[s] + 10 * k + Index[a], <<1, 2, 3, 4>>) <= ThisRun(61, <<1, 2, 2, 3>>)}
 
+(* In most runs the clocks of the requesters are as slow as they may be,    *)
+(* and the others as fast.                                                  *)
+DrawnRates ==
+    [s \in Site |-> IF ThisRun(73, <<TRUE, FALSE, FALSE>>) THEN 1 + Roll(80 + Index[s], 1 + Drift)
+                    ELSE IF s \in Asker THEN 1 ELSE 1 + Drift]
+
+(* Some sites renew no promise before it has ended, so that their grants    *)
+(* are older than those of the others.                                      *)
+Answers(s, m) == s \in Near(m.asker, m.view) /\ (ThisRun(110 + Index[s], <<TRUE, FALSE, FALSE>>) => promises[s][m.asker] = 0)
+
 (* A view without a requester, with only the sites that it reaches, or with *)
 (* any sites.                                                               *)
 DrawnView ==
@@ -35,7 +45,7 @@ DrawnView ==
 (* The steps of s, except those that would change nothing.                  *)
 Work(s) ==
     \/ \E m \in net :
-        \/ s \in Near(m.asker, m.view) /\ [m EXCEPT !.type = "grant", !.by = s] \notin net /\ Grant(s, m)
+        \/ Answers(s, m) /\ [m EXCEPT !.type = "grant", !.by = s] \notin net /\ Grant(s, m)
         \/ m.asker = s /\ grants[s][m.by] < m.left /\ ReceiveGrant(s, m)
     \/ \E next \in Proposals \ accepted[s] : Accept(s, next) \/ Testify(s, next)
     \/ Requests(s) /\ net' # net
@@ -51,9 +61,17 @@ Disturbance ==
 AnySizeNext ==
     \/ \E s \in Site : Work(s) /\ Thrown(s)
     \/ (\E next \in Proposals : Commit(next)) /\ Thrown(Names[1])
-    \/ Disturbance /\ Thrown(Names[2])
-    \/ /\ IF net = {} \/ OneIn(72, 2) THEN Tick([s \in Site |-> 1 + Roll(80 + Index[s], 1 + Drift)]) ELSE UNCHANGED vars
+    \/ OneIn(75, ThisRun(76, <<1, 1, 6>>)) /\ Disturbance /\ Thrown(Names[2])
+    \/ /\ IF net = {} \/ OneIn(72, ThisRun(74, <<2, 4, 8>>)) THEN Tick(DrawnRates) ELSE UNCHANGED vars
        /\ Thrown(Names[3])
 
 AnySizeSpec == Init /\ DiceInit /\ [][AnySizeNext]_<<vars, dice, style>>
+
+(* While a site holds a lease, no majority could exclude it at once. A run  *)
+(* seldom takes all those steps before the lease has ended.                 *)
+NoMajorityFreeInv ==
+    \A a \in {b \in Asker : Holds(b) /\ Latest # {b}} : \A next \in {Latest \ {a}} :
+        (\E s \in Current : Works(s) /\ MayPropose(s, next)) =>
+            ~ Majority({s \in Latest : (status[s] = "witness" \/ (Works(s) /\ s \in Current)) /\ MayAccept(s, next)},
+                       Voters(Len(views)))
 =============================================================================
