@@ -103,6 +103,7 @@ PARTS = {
         "OverloadProp": "a guarantee, of steps",
         "TogetherProp": "a guarantee, of steps",
         "UndisturbedStep": "the condition of a guarantee, of steps",
+        "StrongCompletenessProp": "a guarantee, with a condition on steps",
         "ExcusedProp": "a guarantee, of steps",
         "OwnHeartbeatProp": "a guarantee, of steps",
         "Keep": "a part of Watch and Crash",
