@@ -20,6 +20,7 @@ NOT_RUN = {
     "docs/contributing/index.md": 4,
     "docs/guides/jepsen.md": 1,
     "docs/operations/deploy.md": 3,
+    "docs/start/model-checking.md": 1,
 }
 """How many blocks of each page cannot run in a test. Each of them gives its reason."""
 TUTORIALS = [page for page in manual() if page.path.parent.name == "start"]
