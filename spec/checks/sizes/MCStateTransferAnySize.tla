@@ -42,7 +42,7 @@ Disturbance ==
 Pause == UNCHANGED all
 
 AnySizeNext ==
-    \/ \E p \in Process : Plain(Work(p)) /\ Paced(p, net, net')
+    \/ \E p \in Process : Plain(Work(p)) /\ HearsInOrderStep /\ Paced(p, net, net')
     \/ /\ \/ OneIn(67, ThisRun(68, <<1, 3>>)) /\ Disturbance
           \/ \E p \in crashed : Plain(Notice(p) \/ Lose(p, OneOf(69, Process)))
        /\ Thrown(Names[1]) /\ UNCHANGED waiting

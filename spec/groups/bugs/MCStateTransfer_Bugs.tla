@@ -100,4 +100,8 @@ SnapshotAfterAll(s, waited, n) == s \o Updates(waited)
 
 (* MCStateTransfer_AsksTheYoungest: a joiner asks whoever has joined last.  *)
 Youngest(p) == CurrentView(p).members[Len(CurrentView(p).members)]
+
+(* MCStateTransfer_HearsOutOfOrder drops an assumption: two sites each hear *)
+(* that the other has been excluded.                                        *)
+HearsInAnyOrder == TRUE
 =============================================================================

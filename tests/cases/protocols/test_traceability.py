@@ -94,6 +94,7 @@ PARTS = {
         "SendTo": "a part of several actions",
         "Arrives": "the guard of the receiving actions",
         "Begin": "what Complete and Found have in common",
+        "HearsInOrderStep": "the hypothesis of a theorem, of steps",
         "Order": "what Groups does, seen from StateTransfer",
         "Notice": "what SiteViews does, seen from StateTransfer",
         "Crash": "a site has crashed; a trace has it as a service event",
