@@ -17,8 +17,7 @@ from vsync.errors import EngineError
 from vsync.modelcheck.catalog.bases import GeneratedConfig
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.reached import FIRST_REGISTER, Premise, reached_in
-from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, run_class, scratch_for
-from vsync.modelcheck.tlc.tlc_output import result_of
+from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, scratch_for, search
 from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
 
 _STEPS_MAX = 400
@@ -45,11 +44,11 @@ def without_witness(model: Model, library: Sequence[Path], states_max: int) -> l
         premises=model.claimed,
     )
     missing = list(model.claimed)
-    with scratch_for(run) as scratch:
-        if is_walked:
+    if is_walked:
+        with scratch_for(run) as scratch:
             in_tlc_thread(lambda: _walk(model, run, scratch, missing, states_max))
-        else:
-            _replay(model, run, scratch, missing)
+    else:
+        _replay(model, run, missing)
     return missing
 
 
@@ -57,7 +56,7 @@ class _AllReached(Exception):
     """Ends a run of TLC."""
 
 
-def _replay(model: Model, run: TlcRun, scratch: Path, missing: list[Premise]) -> None:
+def _replay(model: Model, run: TlcRun, missing: list[Premise]) -> None:
     """Removes from `missing` what TLC's own run reaches."""
 
     def read(text: str) -> None:
@@ -67,8 +66,7 @@ def _replay(model: Model, run: TlcRun, scratch: Path, missing: list[Premise]) ->
             raise _AllReached
 
     with contextlib.suppress(_AllReached):
-        done = run_class(run, scratch, ("tlc2.TLC", "-tool", *run.options, "-config", "model.cfg", run.root), read)
-        if (result := result_of(done, model.configuration.listed, 1, 0)).verdict is not TlcVerdict.HOLDS:
+        if (result := search(run, 1, read)).verdict is not TlcVerdict.HOLDS:
             raise EngineError(f"TLC cannot evaluate the premises of {model.name}: {result.message}")
 
 
