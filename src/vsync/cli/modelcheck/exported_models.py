@@ -15,7 +15,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.export import files_of, tlc_command, write_files
-from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 
 
 def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -23,6 +23,8 @@ def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Te
     library = module_folders()
     files: dict[str, str] = {}
     for model in models:
+        if model.changed_constants:
+            refuse_unknown_constants(model, model.sources.search_path(library))
         for name, text in files_of(model, library).items():
             if files.setdefault(name, text) != text:
                 raise InputError(f"{model.name} needs its own version of {name}. Export it by itself.")

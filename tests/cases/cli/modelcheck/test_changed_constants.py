@@ -95,6 +95,22 @@ def test_the_changed_model_is_exported(vsync, spec, tmp_path):
     assert unwrapped((folder / "CounterSmall.cfg").read_text()).startswith("CONSTANTS Limit = 7 SPECIFICATION Spec")
 
 
+@pytest.mark.parametrize("name", ["CounterSmall", "Counter.tla CounterSmall.cfg"])
+def test_a_misspelt_constant_is_not_exported(vsync, spec, monkeypatch, name):
+    """Plain TLC would ignore it, and check the stored bounds."""
+    monkeypatch.chdir(spec)
+    assert vsync("models", *name.split(), "--spec-directory", spec, "--constant", "limit=7", "--export", "plain") == 2
+    assert "did you mean Limit?" in unwrapped(vsync.err)
+    assert not (spec / "plain").exists()
+
+
+def test_a_former_name_is_refused_if_it_stands_for_a_module(vsync, tmp_path):
+    options = ("--constant", "MaxMulticasts=1", "--export", tmp_path)
+    assert vsync("models", "VirtualSynchrony", *options) == 2
+    assert "VirtualSynchrony is a module" in unwrapped(vsync.err)
+    assert vsync("models", "MCGbcastServiceThree", *options) == 0
+
+
 def test_the_module_of_an_exported_model_is_named(vsync, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert vsync("models", "MCFlushService", "--export", "plain") == 0
