@@ -9,15 +9,22 @@ EXTENDS MCLeaseRandom, Draws
 FirstTwo     == {Names[1], Names[2]}
 OnlyFounding == {Founding}
 
-(* The two youngest founders have no vote in the second view.               *)
-LearnersInSecond == {<<Names[i], 2>> : i \in {N - 1, N}}
+(* The younger half of the founders has no vote in the second view.         *)
+LearnersInSecond == {<<Names[i], 2>> : i \in (N - HalfOfN + 1)..N}
+
+(* In some runs only a requester and those sites grant its lease, and the   *)
+(* second view keeps all sites. With five founders or more, a majority of   *)
+(* that view's voters has then granted nothing.                             *)
+HandsOver(k) == k = 1 /\ ThisRun(64, <<TRUE, FALSE, FALSE, FALSE, FALSE>>)
 
 (* In place of VotersMin. With 0, RestartInv says nothing; with half of the *)
 (* sites, that number can hide a wrong majority.                            *)
 HalfOrNone(a) == ThisRun(60, <<0, HalfOfAll(a)>>)
 
 (* The sites that the requests of a reach in view k.                        *)
-Near(a, k) == {s \in Site : s = a \/ ThisRun(1000 + 100 * Index[s] + 10 * k + Index[a], <<1, 2, 3, 4>>) <= ThisRun(61, <<1, 2, 2, 3>>)}
+Near(a, k) ==
+    {a} \cup {s \in Site : IF HandsOver(k) THEN <<s, k + 1>> \in NonVoters
+                           ELSE ThisRun(1000 + 100 * Index[s] + 10 * k + Index[a], <<1, 2, 3, 4>>) <= ThisRun(61, <<1, 2, 2, 3>>)}
 
 (* In most runs the clocks of the requesters are as slow as they may be,    *)
 (* and the others as fast.                                                  *)
@@ -34,7 +41,8 @@ Answers(s, m) == s \in Near(m.asker, m.view) /\ (ThisRun(110 + Index[s], <<TRUE,
 DrawnView ==
     LET a == OneOf(62, Asker)
         joiners == IF OneIn(63, 3) THEN Joinable \ UNION {views[k] : k \in DOMAIN views} ELSE {}
-        form == ThisRun(90 + Len(views), <<"without", "without", "far", "far", "near", "near", "all", "any">>)
+        form == IF HandsOver(Len(views)) THEN "all"
+                ELSE ThisRun(90 + Len(views), <<"without", "without", "far", "far", "near", "near", "all", "any">>)
     IN  joiners \cup
         CASE form = "without" -> Latest \ IF OneIn(65, 2) THEN Asker ELSE {a}
           [] form = "far"     -> Latest \ Near(a, Len(views))
