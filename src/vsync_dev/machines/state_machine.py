@@ -110,11 +110,11 @@ class Channels(Generic[P]):
         full = (ends for ends, packets in self.packets.items() if packets)
         return sorted((ends for ends in full if source in (None, ends[0])), key=str)
 
-    def drop_to(self, destination: Address) -> None:
-        """Lose all packets in flight to a process."""
-        for ends in self.packets:
+    def drop_to(self, destination: Address, *, keep: Callable[[P], bool] = lambda _: False) -> None:
+        """Lose the packets in flight to a process: all, or all but those to ``keep``."""
+        for ends, packets in self.packets.items():
             if ends[1] == destination:
-                self.packets[ends].clear()
+                self.packets[ends] = deque(filter(keep, packets))
 
     def shorten(self, source: Address, destination: Address, packets: int) -> None:
         """Lose the last packets of a channel."""

@@ -362,6 +362,8 @@ class Epochs(SteppingSearch):
             self.guarantees.join_undone(p, g, since, lost)
             for delivery in since:
                 delivery.through.discard(g)
+                if not delivery.through:
+                    process.held.remove(delivery)
             process.held[at:] = [e for e in process.held[at:] if not (type(e) is effects.InstallView and e.group == g)]
             process.told.pop(g, None)
             self.release(p, g)

@@ -162,7 +162,8 @@ class SiteViewsSearch(Cluster):
             self.proceed(until=lambda: self.processes[-1:] == [*self.guarantees.last.members[-1:]])
         is_excluded = site not in self.guarantees.last.sites and was_added(site, self.guarantees.decided.values())
         if is_excluded and not self.one_in(3):
-            self.channels.drop_to(site)  # the others have closed their links to it
+            # It misses the views, and has to be dismissed. That is sent only once in each view, over a reliable link.
+            self.channels.drop_to(site, keep=lambda packet: isinstance(packet, Dismissal))
             self.set_partition(())
 
     @move(settles=st.booleans())
