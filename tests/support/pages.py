@@ -55,9 +55,10 @@ class Page:
     """A Markdown file."""
 
     path: Path
+    root: Path = ROOT
 
     def __str__(self) -> str:
-        return Path(os.path.relpath(self.path, ROOT)).as_posix()
+        return Path(os.path.relpath(self.path, self.root)).as_posix()
 
     @cached_property
     def text(self) -> str:
@@ -104,6 +105,6 @@ def page(name: str) -> Page:
     return Page(DOCS / name)
 
 
-def manual() -> list[Page]:
-    """Return the README and all pages in `docs`."""
-    return [Page(ROOT / "README.md"), *map(Page, sorted(DOCS.rglob("*.md")))]
+def manual(root: Path = ROOT) -> list[Page]:
+    """Return the README and all pages in `docs`, of this checkout or of another."""
+    return [Page(path, root) for path in (root / "README.md", *sorted((root / "docs").rglob("*.md")))]
