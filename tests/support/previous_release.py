@@ -29,11 +29,6 @@ def _git(*arguments: str) -> bytes:
     return result.stdout
 
 
-def text_of_previous_release(release: str, *patterns: str) -> str:
-    """Return the lines of a release's files whose paths match. Skip without history."""
-    return _git("grep", "-h", "", _commit(release), "--", *patterns).decode()
-
-
 def spec_of_previous_release(folder: Path, release: str) -> Path:
     """Unpack the specification of a release into a folder, and return its directory. Skip without history."""
     return spec_of_commit(folder, _commit(release))

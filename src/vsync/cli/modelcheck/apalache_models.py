@@ -47,7 +47,6 @@ from vsync.modelcheck.apalache.symbolic_models import (
     symbolic_table,
     write_counterexample,
 )
-from vsync.modelcheck.catalog.former_names import refuse_removed
 from vsync.modelcheck.catalog.results import find_results
 from vsync.modelcheck.tla.sources import Sources
 
@@ -72,8 +71,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         find_apalache()
     except EngineMissing as missing:
         terminal.say(f"{missing}.", "yellow")
-        for name in arguments.name:
-            refuse_removed(name)
         models = selected(_to_list(path, sources)) if arguments.json else []
         results = [SymbolicResult(model=model, not_run=str(missing)) for model in models]
         return Outcome(exit=Exit.NOT_CHECKED, fields=_fields(results, [], arguments), error=str(missing))
@@ -143,7 +140,6 @@ def _select(models: Sequence[SymbolicModel], names: Sequence[str]) -> tuple[Symb
     known = dict.fromkeys(name for model in models for name in _names(model))
     for name in names:
         if name not in known:
-            refuse_removed(name)
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5) or list(known)
             raise InputError(f"unknown model or module {name!r} for Apalache. Did you mean {', '.join(near)}?")
     return tuple(model for model in models if not names or set(_names(model)) & set(names))

@@ -20,7 +20,6 @@ from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.former_names import RENAMED
 from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.running import ModelEvent, ModelProgressed, ModelResult, run_models
 from vsync.modelcheck.catalog.twins import fixed, including_twins
@@ -50,7 +49,7 @@ def _named(name: str, directory: Path | None) -> Model:
     """Return the model of this name. Raises InputError if there is none, or if it is the name of a module."""
     known = including_twins(load_models(directory or spec_directory()))
     selected = select(known, [name])
-    if model := next((model for model in selected if model.name in (name, RENAMED.get(name))), None):
+    if model := next((model for model in selected if model.name == name), None):
         return model
     listing = command(
         "vsync", "models", name, "--list", "--full", *(("--spec-directory", directory) if directory else ())

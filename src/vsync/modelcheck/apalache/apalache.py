@@ -37,7 +37,8 @@ import attrs
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
-from vsync.modelcheck.apalache.itf import ItfTrace, NoFirstState, read_itf
+from vsync.modelcheck.apalache.itf import NoFirstState, read_itf
+from vsync.modelcheck.tla.behaviours import Behaviour
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.tlc import find_java
 
@@ -92,7 +93,7 @@ class ApalacheResult:
 
     question: Question
     verdict: ApalacheVerdict
-    counterexample: ItfTrace | None
+    counterexample: Behaviour | None
     itf: bytes | None
     version: str | None
     seconds: float
@@ -272,7 +273,7 @@ def _outcome(stdout: str) -> str | None:
     return _first(r"The outcome is: *(\w+)", stdout)
 
 
-def _counterexample(subject: str, verdict: ApalacheVerdict, output: Path) -> tuple[bytes | None, ItfTrace | None]:
+def _counterexample(subject: str, verdict: ApalacheVerdict, output: Path) -> tuple[bytes | None, Behaviour | None]:
     """Returns the counterexample in Apalache's run directory, as text and as a run; None twice if the answer has none.
 
     Raises NoFirstState if Apalache calls that a deadlock. It then writes no file, or one with only the constants.

@@ -18,14 +18,8 @@ import re
 from typing import Any, Final, NoReturn
 
 from vsync.errors import InputError
-from vsync.modelcheck.tla.behaviours import Behaviour, service_events, trace_header
+from vsync.modelcheck.tla.behaviours import Behaviour
 from vsync.modelcheck.tla.values import Function
-
-__all__ = ["ItfMap", "ItfTrace", "NoFirstState", "read_itf", "service_events", "trace_header"]
-
-ItfMap = Function
-ItfTrace = Behaviour
-"""Both under their names in version 0.1.0."""
 
 _DIGITS_MAX: Final = 1000
 """A longer integer is kept as text, since Python limits the digits that it converts."""

@@ -61,7 +61,6 @@ from vsync.errors import InputError
 from vsync.folders import files_below, is_environment
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
-from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, WITH_CACHE, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
@@ -252,10 +251,9 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     module that has only longer models.
     """
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
-    wanted = tuple(name if name in known else RENAMED.get(name, name) for name in names)
+    wanted = tuple(names)
     for name in wanted:
         if name not in known:
-            refuse_removed(name)
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5)
             hint = f"did you mean {' or '.join(near)}?" if near else f"there are {', '.join(known)}"
             raise InputError(f"unknown model or module {name!r}: {hint}")

@@ -104,11 +104,11 @@ def test_a_misspelt_constant_is_not_exported(vsync, spec, monkeypatch, name):
     assert not (spec / "plain").exists()
 
 
-def test_a_former_name_is_refused_if_it_stands_for_a_module(vsync, tmp_path):
+def test_the_name_of_a_module_is_refused(vsync, tmp_path):
     options = ("--constant", "MaxMulticasts=1", "--export", tmp_path)
-    assert vsync("models", "VirtualSynchrony", *options) == 2
-    assert "VirtualSynchrony is a module" in unwrapped(vsync.err)
-    assert vsync("models", "MCGbcastServiceThree", *options) == 0
+    assert vsync("models", "Service", *options) == 2
+    assert "Service is a module" in unwrapped(vsync.err)
+    assert vsync("models", "MCGbcastService", *options) == 0
 
 
 def test_the_module_of_an_exported_model_is_named(vsync, tmp_path, monkeypatch):

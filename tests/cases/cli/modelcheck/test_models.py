@@ -1,6 +1,5 @@
 """`vsync models`: checks, lists and pins the models of a specification."""
 
-import re
 import signal
 import subprocess
 from pathlib import Path
@@ -8,12 +7,9 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, needs_proc, stop_in_the_middle, written
-from support.previous_release import text_of_previous_release
-from vsync.cli.modelcheck.apalache_models import all_models
 from vsync.cli.modelcheck.model_report import models_as_expected
-from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.models import load_models, select
+from vsync.modelcheck.catalog.models import load_models
 
 
 @pytest.mark.java
@@ -124,30 +120,6 @@ def test_a_command_that_is_stopped_leaves_nothing(
     """Ctrl-C in the middle ends all processes, removes all files, and says so."""
     words = (*words, "--spec-directory", str(spec))
     stop_in_the_middle(words, tmp_path, lambda _, runs: runs(child), number)
-
-
-@pytest.mark.parametrize("words", [["APFlush", "--engine", "apalache"], ["MCAPSiteViews"]])
-def test_a_removed_model_names_its_replacement(vsync: CommandLine, words: list[str]) -> None:
-    """The names of the bounded models for Apalache were released."""
-    assert vsync("models", *words) == 2
-    assert "was removed" in vsync.err
-    assert vsync("models", "--list", vsync.err.split()[-1]) == 0
-
-
-def test_each_released_model_still_runs_or_names_a_successor_that_does() -> None:
-    """Whoever removes a model has to add it to `former_names`."""
-    models, symbolic = load_models(spec_directory()), all_models(spec_directory() / "checks/apalache/apalache.toml")
-    present = {model.name for model in (*models, *symbolic)}
-    for release in ("0.1.0-1", "0.1.0-2", "0.2.0", "0.3.0", "0.4.0"):
-        tables = text_of_previous_release(release, "spec/*models.toml", "spec/*apalache.toml")
-        names = set(re.findall(r"^\[(\w+)\]", tables, re.MULTILINE))
-        assert len(names) > 100
-        for name in sorted(names - present):
-            try:
-                (successor,) = (model.name for model in select(models, [name]))
-            except InputError as error:
-                successor = str(error).split()[-1] if "was removed" in str(error) else None
-            assert successor in present, name
 
 
 @pytest.mark.java

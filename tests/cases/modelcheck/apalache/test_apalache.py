@@ -20,7 +20,7 @@ from vsync.errors import EngineError, InputError
 from vsync.locate import spec_directory, spec_file
 from vsync.modelcheck.apalache import listing
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
-from vsync.modelcheck.apalache.itf import ItfMap, read_itf, service_events
+from vsync.modelcheck.apalache.itf import read_itf
 from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicResult,
     load_symbolic_models,
@@ -30,7 +30,9 @@ from vsync.modelcheck.apalache.symbolic_models import (
 )
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.results import APALACHE, update_results
+from vsync.modelcheck.tla.behaviours import service_events
 from vsync.modelcheck.tla.pruned import definitions_in
+from vsync.modelcheck.tla.values import Function
 from vsync.modelcheck.tlc.tlc import find_java
 
 ITF = Path(__file__).parent / "apalache" / "installs_after_flush.itf.json"
@@ -355,7 +357,7 @@ def test_each_value_of_the_format_is_read() -> None:
         "b": -12345678901234567890,
         "c": (True, "x"),
         "d": ("p", 1),
-        "e": frozenset({frozenset(), ItfMap(field=1)}),
+        "e": frozenset({frozenset(), Function(field=1)}),
         "f": {(1, 2): "y"},
         "g": "SUBSET {1, 2}",
         "h": "9" * 5000,
