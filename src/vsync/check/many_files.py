@@ -36,7 +36,7 @@ from vsync.traces.files import (
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
-from vsync.traces.writer import whole_file
+from vsync.whole_files import whole_file
 
 UNREAD_MAX: Final = 2
 """How many of the files that were not read a report names."""
@@ -222,9 +222,9 @@ def check_merged(
             raise InputError("the merged trace cannot go to standard output, which has the report. Name a file.")
         if any(Path(output).exists() and log.exists() and log.samefile(output) for _, log in files):
             raise InputError(f"{output}: the merged trace would overwrite a log. Choose another file.")
-        with whole_file(Path(output)) as temporary:
-            is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
-            temporary.touch(0o600 if is_private else 0o666)  # a log with steps has the bodies of messages
+        # A log with steps has the bodies of messages.
+        is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
+        with whole_file(Path(output), private=is_private) as temporary:
             merged = join(files, temporary, origins=True, marks_end=True)
             shutil.copy(temporary, path)
     logs = "1 log" if len(files) == 1 else f"{len(files)} logs"

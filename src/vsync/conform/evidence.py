@@ -26,7 +26,7 @@ from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
 from vsync.traces.format import CONFORM, Header, open_trace
-from vsync.traces.writer import whole_file
+from vsync.whole_files import whole_file
 
 TRACE: Final = "run.jsonl"
 PICTURE: Final = "run.html"

@@ -48,7 +48,8 @@ from vsync.sim.seeded.faults import faults_of
 from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace
-from vsync.traces.writer import TraceWriter, write_whole
+from vsync.traces.writer import TraceWriter
+from vsync.whole_files import write_whole
 
 SOURCE = "vsync simulate"
 KIND = "run with "

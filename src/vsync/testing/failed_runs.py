@@ -45,7 +45,8 @@ from vsync.testing.states import ReplicasDiffer
 from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
 from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Divergence, Header, TraceReader
-from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
+from vsync.traces.writer import encoded, header_fields
+from vsync.whole_files import whole_file, write_whole
 
 S = TypeVar("S")
 

@@ -5,9 +5,8 @@ The format is specified in docs/reference/trace-format.md.
 
 import contextlib
 import json
-import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from types import TracebackType
 from typing import Any, BinaryIO, Self
@@ -17,6 +16,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.traces.ends import end_mark
 from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Installed, Moved, Stepped
+from vsync.whole_files import is_replaceable, open_stream, replacing
 
 
 class TraceWriter:
@@ -33,24 +33,25 @@ class TraceWriter:
         self._line = 0
 
     def __enter__(self) -> Self:
-        self._partial: Path | None = None
-        if self._path is None:
-            self._stream: BinaryIO = sys.stdout.buffer
-        else:
-            target = self._target = Path(os.path.realpath(self._path))
-            is_new = not (self._path.exists() or target.is_symlink())  # only a loop is still a link
-            if is_new or (target.is_file() and not _descriptor_of_log(self._path)):
-                self._partial = target.with_name(f".{target.name}.{os.getpid()}.part")
+        with contextlib.ExitStack() as closing:
             try:
-                self._stream = _open_to_write(self._partial or self._path)
+                self._stream = self._open(closing)
             except OSError as problem:
                 raise InputError(f"{self._path}: cannot write the trace: {problem.strerror}") from problem
-        try:
             self._write(header_fields(self._header))
-        except BaseException:
-            self._close(keep=False)
-            raise
+            closing.push(self._mark_end)
+            self._closing = closing.pop_all()
         return self
+
+    def _open(self, closing: contextlib.ExitStack) -> BinaryIO:
+        """Returns the stream to write to, and leaves it to `closing` to finish the file."""
+        if self._path is None:
+            closing.callback(sys.stdout.buffer.flush)
+            return sys.stdout.buffer
+        if not is_replaceable(self._path):
+            return closing.enter_context(open_stream(self._path))
+        partial = closing.enter_context(replacing(self._path))
+        return closing.enter_context(partial.open("wb"))
 
     def write(self, event: Event | Mapping[str, Any]) -> int:
         """Writes one event, and returns its line number.
@@ -64,85 +65,14 @@ class TraceWriter:
         self._stream.write(encoded(fields))
         self._line += 1
 
+    def _mark_end(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None and self._header.marks_end:
+            self._write(end_mark())
+
     def __exit__(
         self, kind: type[BaseException] | None, problem: BaseException | None, where: TracebackType | None
     ) -> None:
-        is_whole = False
-        try:
-            if kind is None and self._header.marks_end:
-                self._write(end_mark())
-            is_whole = kind is None
-        finally:
-            self._close(keep=is_whole)
-
-    def _close(self, keep: bool) -> None:
-        """Closes the stream, and gives the file its name or deletes it; deletes it also if something fails."""
-        if self._path is None:
-            self._stream.flush()
-            return
-        try:
-            self._stream.close()
-            if keep and self._partial is not None:
-                os.replace(self._partial, self._target)
-        finally:
-            if self._partial is not None:
-                self._partial.unlink(missing_ok=True)
-
-
-def write_whole(path: Path, text: str) -> None:
-    """Writes a text file that appears under its name only when it is complete.
-
-    Raises ``InputError`` if it cannot be written.
-    """
-    with whole_file(path) as partial:
-        partial.write_text(text, encoding="utf-8", newline="\n")
-
-
-@contextlib.contextmanager
-def whole_file(path: Path) -> Iterator[Path]:
-    """Yields a temporary path whose content replaces that of `path` when the block ends without an exception.
-
-    Links are followed, and devices and pipes are written to. Raises InputError if `path` cannot be written.
-    """
-    import shutil  # only here: with what they import, these two take more than a megabyte
-    import tempfile
-
-    special = (path.exists() and not path.is_file()) or bool(_descriptor_of_log(path))
-    target = path if special else path.resolve()
-    if not path.name or target.is_dir():
-        raise InputError(f"{path}: this is a directory: name a file in it")
-    partial = target.with_name(f".{target.name}.{os.getpid()}.part")
-    if special:
-        partial = Path(tempfile.gettempdir()) / partial.name
-    try:
-        yield partial
-        if special:
-            with partial.open("rb") as whole, _open_to_write(target) as place:
-                shutil.copyfileobj(whole, place)
-        else:
-            os.replace(partial, target)
-    except OSError as problem:
-        raise InputError(f"{path}: cannot write the file ({problem.strerror}): name another") from problem
-    finally:
-        partial.unlink(missing_ok=True)
-
-
-def _descriptor_of_log(path: Path) -> int | None:
-    """Returns 1 or 2 if a path leads to a file that standard output or error goes to, and that has content.
-
-    With `>> ci.log`, /dev/stdout is a link to that log. Replacing or truncating it would destroy its earlier lines.
-    """
-    for descriptor in (1, 2):
-        with contextlib.suppress(OSError):
-            found = path.stat()
-            if found.st_size and os.path.samestat(found, os.fstat(descriptor)):
-                return descriptor
-    return None
-
-
-def _open_to_write(path: Path) -> BinaryIO:
-    descriptor = _descriptor_of_log(path)
-    return open(os.dup(descriptor) if descriptor else path, "wb")
+        self._closing.__exit__(kind, problem, where)
 
 
 def encoded(fields: Mapping[str, Any]) -> bytes:

@@ -48,7 +48,7 @@ from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.sim.mutants.planting import Mutant
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 from vsync_dev.commands import mutants_by_rule
 from vsync_dev.mutants import only_killers
 from vsync_dev.mutants.catalogue import CODE, chosen

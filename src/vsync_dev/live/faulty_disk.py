@@ -18,6 +18,7 @@ from typing import Final
 from vsync.node.storage import database, disk_space
 from vsync.node.storage.disk_space import DiskSpace, SimulatedDisk
 from vsync.testing.virtual_disk import disk_full_error
+from vsync.whole_files import write_whole
 
 FULL, HEALTHY = "full", "0"
 HUNG: Final = str(math.inf)
@@ -27,8 +28,7 @@ POLL_SECONDS: Final = 0.02
 
 def set_disk(directory: Path, state: str) -> None:
     """Set the state of the disk with this data directory, for all processes that have called ``install``."""
-    (new := Path(f"{directory}.disk.new")).write_text(state)
-    new.replace(f"{directory}.disk")
+    write_whole(Path(f"{directory}.disk"), state)
 
 
 def install(directory: Path) -> None:

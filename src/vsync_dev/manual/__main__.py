@@ -6,7 +6,7 @@ from pathlib import Path
 
 from vsync.errors import InputError
 from vsync.locate import docs_directory
-from vsync.traces.writer import whole_file
+from vsync.whole_files import whole_file
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
 

@@ -131,7 +131,8 @@ def test_a_file_for_standard_output_keeps_what_its_log_has(stream: str) -> None:
     program = f"""
 import pathlib, sys
 from vsync.traces.format import Header
-from vsync.traces.writer import TraceWriter, write_whole
+from vsync.traces.writer import TraceWriter
+from vsync.whole_files import write_whole
 write_whole(pathlib.Path("/dev/{stream}"), "report ")
 with TraceWriter("/dev/{stream}", Header()):
     pass

@@ -14,7 +14,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.handouts import LANGUAGES, files_for
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Write the folder of a programming assignment: its handout, the pages of the manual that it needs, and a starter. "

@@ -40,7 +40,7 @@ from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report
 from vsync.conform.starters import LOG_STARTERS, STARTERS, write_log_starter, write_starter
 from vsync.errors import InputError, VsyncError
 from vsync.traces.format import PRIMITIVES
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Test an implementation of group communication, or a replicated log such as Raft or Paxos (--level log), in any "

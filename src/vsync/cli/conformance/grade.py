@@ -52,7 +52,7 @@ from vsync.learn.course.spreadsheet import as_csv, has_other_content
 from vsync.learn.course.stages import Assignment, Budget
 from vsync.learn.course.submissions import Program, Submission
 from vsync.locate import how_to_install
-from vsync.traces.writer import whole_file, write_whole
+from vsync.whole_files import whole_file, write_whole
 
 DESCRIPTION = (
     "Run the staged tests of an assignment, and give points for each stage that passes. The first failure is shown; "

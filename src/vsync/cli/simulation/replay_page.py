@@ -19,7 +19,7 @@ from vsync.sim.replaying.replay import NoMoves
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.traces.format import STANDARD_STREAM, Failure, Moved, Stepped, open_trace
 from vsync.traces.record import Record
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 
 def check_name_of_page(page: str | None) -> None:

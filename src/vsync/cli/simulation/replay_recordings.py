@@ -29,8 +29,9 @@ from vsync.sim.replaying.replay import describe_error
 from vsync.traces.calls import MULTICAST, REPLY
 from vsync.traces.ends import end_mark, listing
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
-from vsync.traces.writer import encoded, header_fields, whole_file
+from vsync.traces.writer import encoded, header_fields
 from vsync.version import __version__
+from vsync.whole_files import whole_file
 
 WriteLines = Callable[[list[dict[str, Any]]], None]
 
@@ -249,8 +250,7 @@ def _trace(file: str | None, replay: ClusterReplay, is_whole: bool) -> Iterator[
         raise InputError(f"{file} is a recording: choose another name for the trace")
     if file == STANDARD_STREAM:
         raise InputError("the trace cannot go to standard output, which has the report: name a file")
-    with whole_file(Path(file)) as partial, tempfile.TemporaryFile() as body:
-        partial.touch(0o600)
+    with whole_file(Path(file), private=True) as partial, tempfile.TemporaryFile() as body:
         yield lambda lines: body.writelines(map(encoded, lines))
         header = Header(
             source="vsync node",

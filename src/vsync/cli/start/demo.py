@@ -30,7 +30,7 @@ from vsync.node.net.keys import write_key
 from vsync.testing.local import LocalCluster
 from vsync.traces.format import STANDARD_STREAM
 from vsync.traces.joined import join
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Start a three-node cluster on this host that replicates a list of sold cars. The demo kills one node with "

@@ -21,7 +21,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import docs_directory, examples_directory
 from vsync.sim.generated_traces import update_generated_traces
-from vsync.traces.writer import whole_file
+from vsync.whole_files import whole_file
 
 DESCRIPTION = (
     "Write small applications with their tests, sample traces, scenarios and the manual into a directory. Its "

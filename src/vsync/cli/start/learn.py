@@ -29,7 +29,7 @@ from vsync.learn.rules import RECORDED
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.locate import docs_directory
 from vsync.traces.adapters.lines import lines_of
-from vsync.traces.writer import whole_file
+from vsync.whole_files import whole_file
 
 DESCRIPTION = (
     "Open interactive lessons in the browser, in which you break the real protocols.\n\n"

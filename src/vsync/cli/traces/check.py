@@ -87,7 +87,7 @@ from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of
 from vsync.traces.files import has_node_steps, without_copies
 from vsync.traces.jepsen_store import is_of_jepsen
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "

@@ -65,7 +65,7 @@ from vsync.errors import InputError
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.record import Record
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "

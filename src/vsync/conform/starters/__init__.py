@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from vsync.errors import InputError
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 
 class Starter(NamedTuple):

@@ -1,7 +1,5 @@
 """Reads and changes TOML files. Each is replaced in one step, so neither a reader nor a crash finds half of one."""
 
-import os
-import tempfile
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,6 +8,7 @@ from typing import Any
 import tomlkit
 
 from vsync.errors import EngineError, InputError
+from vsync.whole_files import replacing
 
 
 def tables_in(path: Path) -> dict[str, dict[str, Any]]:
@@ -50,19 +49,7 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
 def replace_file(path: Path, text: str) -> None:
     """Replaces the content of a file in one step. Raises EngineError if it cannot be written."""
     try:
-        with tempfile.NamedTemporaryFile(
-            "w", encoding="utf-8", newline="", dir=path.parent, prefix=f".{path.name}.", delete=False
-        ) as partial:
-            try:
-                partial.write(text)
-                partial.flush()
-                os.fsync(partial.fileno())
-                os.chmod(partial.name, path.stat().st_mode & 0o7777)
-                partial.close()  # on Windows, an open file cannot replace another one
-                os.replace(partial.name, path)
-            except BaseException:
-                partial.close()
-                os.unlink(partial.name)
-                raise
+        with replacing(path) as partial:
+            partial.write_text(text, encoding="utf-8", newline="")
     except OSError as error:
         raise EngineError(f"cannot write {path} ({error}): make its directory writable") from error

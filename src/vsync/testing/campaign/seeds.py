@@ -16,7 +16,7 @@ from vsync.testing.campaign.configuration import NodeConfiguration, node_configu
 from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.run import Recorded, run_nodes
 from vsync.traces.format import TraceReader
-from vsync.traces.writer import write_whole
+from vsync.whole_files import write_whole
 
 
 def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
