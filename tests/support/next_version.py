@@ -2,24 +2,27 @@
 
 COMMIT is the one that was released. While the version lacks `.dev0`, that is the last commit that has landed, so
 `HEAD` will do until you have made one of your own. Run it before a change of behavior lands, since replays are strict
-with files of the same version. It does four things:
+with files of the same version. It does five things:
 
 - It adds the commit to `release_commits.txt`, for the tests that run the release beside the present code.
 - It records the digests by which vsync recognizes a copy of the release's specification.
-- It empties `.ci/left-out.txt`, whose entries are about the tests of the release before.
+- It stores the examples of the release's manual, in the place of those of the release before.
+- It empties `broken_examples.toml`, which is about those.
 - It raises the version to the next `.dev0`, and begins the changelog with `## Unreleased`.
 """
 
 import argparse
 import re
 import subprocess
+import tempfile
+from pathlib import Path
 
-from support import released_modules
+from support import released_examples, released_modules
 from support.paths import ROOT
-from support.previous_release import release_commits
+from support.previous_release import release_commits, unpack
 
 COMMITS = "tests/support/release_commits.txt"
-LEFT_OUT = ".ci/left-out.txt"
+BROKEN = "tests/support/broken_examples.toml"
 VERSION = "src/vsync/version.py"
 CHANGELOG = "docs/changelog.md"
 
@@ -37,7 +40,7 @@ def edited_texts(texts: dict[str, str], commit: str, version_file_of_commit: str
     major, minor, _patch = version.split(".")
     return {
         COMMITS: f"{texts[COMMITS]}{version} {commit}\n",
-        LEFT_OUT: "".join(line for line in texts[LEFT_OUT].splitlines(keepends=True) if line.startswith("#")),
+        BROKEN: "".join(line for line in texts[BROKEN].splitlines(keepends=True) if line.startswith("#")),
         VERSION: texts[VERSION].replace(f'"{version}"', f'"{major}.{int(minor) + 1}.0.dev0"'),
         CHANGELOG: texts[CHANGELOG].replace(heading, f"\n## Unreleased\n{heading}"),
     }
@@ -58,10 +61,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m support.next_version", description="Begin the next version.")
     parser.add_argument("commit", help="the commit that has been released: the last one before yours")
     commit = _git("rev-parse", "--verify", f"{parser.parse_args().commit}^{{commit}}").strip()
-    texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in (COMMITS, LEFT_OUT, VERSION, CHANGELOG)}
+    texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in (COMMITS, BROKEN, VERSION, CHANGELOG)}
     released = _git("show", f"{commit}:{VERSION}")
     texts = edited_texts(texts, commit, released)
     released_modules.record(release_commits() | {_version_in(released): commit})
+    with tempfile.TemporaryDirectory() as folder:
+        released_examples.record(_version_in(released), unpack(Path(folder), commit, "README.md", "docs"))
     for name, text in texts.items():
         (ROOT / name).write_text(text, encoding="utf-8")
     print(f"Version {_version_in(texts[VERSION])} has begun. Review the changes with `git diff`, and commit them.")

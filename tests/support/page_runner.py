@@ -44,6 +44,7 @@ import warnings
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from support.pages import Block, Example
@@ -68,6 +69,22 @@ REMARKS = (
     r"bash: line \d+: +\d+ (Killed|Terminated) .*",  # the reader has killed a job
 )
 """The lines of standard error that a newcomer will not take for trouble."""
+
+
+def markers_of(example: Example) -> list[pytest.MarkDecorator]:
+    """Return the markers of a test that runs an example: its tier, and what it needs beyond Python."""
+    code = "".join(
+        block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
+    )
+    # The developers' commands are searches and benchmarks, and the gate has tests of its own for each.
+    markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
+    if re.search(r"vsync models|--spec\b", code):
+        markers.append(pytest.mark.java)
+    if "go build" in code:
+        markers.append(pytest.mark.go)
+    if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):
+        markers.append(pytest.mark.sockets)
+    return markers
 
 
 class Shell:

@@ -29,14 +29,19 @@ def _git(*arguments: str) -> bytes:
     return result.stdout
 
 
+def unpack(folder: Path, commit: str, *paths: str) -> Path:
+    """Put these files and folders of a commit into a folder, and return it. Skip without history."""
+    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", commit, *paths), check=True)
+    return folder
+
+
 def spec_of_previous_release(folder: Path, release: str) -> Path:
     """Unpack the specification of a release into a folder, and return its directory. Skip without history."""
     return spec_of_commit(folder, _commit(release))
 
 
 def spec_of_commit(folder: Path, commit: str) -> Path:
-    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", commit, "spec"), check=True)
-    return folder / "spec"
+    return unpack(folder, commit, "spec") / "spec"
 
 
 def command_of_previous_release(folder: Path, script: str, release: str = "0.1.0-2") -> list[str]:

@@ -11,6 +11,7 @@ from support.pages import FENCE, Block, Example, manual
 from support.paths import DATA
 
 SNAPSHOT = DATA / "manual.examples"
+BROKEN = Path(__file__).with_name("broken_examples.toml")
 
 _PRINTS_OUR_WORDS = re.compile(r"\bvsync |pytest |2>&1")
 

@@ -4,8 +4,7 @@
   need only Python, each Hypothesis property and each example that is quick or has not been measured yet.
 - *rest*, for `pytest --rest`: all others of the gate, `.ci/run`. Among them are the tests with the marker `record`,
   which fail after any edit of a protocol until `.ci/renew` has run.
-- *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case, and
-  for the examples of releases before the last.
+- *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case.
 
 A tier that exceeds its budget gives a warning. An error would push out the searches, for which the project exists.
 

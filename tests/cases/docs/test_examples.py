@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.lessons import ALL
-from support.page_runner import matches
+from support.page_runner import markers_of, matches
 from support.pages import Block, Example, Page, manual
 from support.paths import ROOT
 from vsync.learn.rules import Rule
@@ -27,18 +27,7 @@ TUTORIALS = [page for page in manual() if page.path.parent.name == "start"]
 
 
 def with_markers(example: Example) -> object:
-    code = "".join(
-        block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
-    )
-    # The developers' commands are searches and benchmarks, and the gate has tests of its own for each.
-    markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
-    if re.search(r"vsync models|--spec\b", code):
-        markers.append(pytest.mark.java)
-    if "go build" in code:
-        markers.append(pytest.mark.go)
-    if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):
-        markers.append(pytest.mark.sockets)
-    return pytest.param(example, id=example.name, marks=markers)
+    return pytest.param(example, id=example.name, marks=markers_of(example))
 
 
 @pytest.mark.parametrize("example", [with_markers(each) for page in manual() for each in page.examples])

@@ -1,67 +1,62 @@
-"""The Python examples of each release's manual still run, so a change of a default or of a result shows here."""
+"""The examples of the last release's manual still run, so a change of a name, a default or a result shows here."""
 
-import dataclasses
-from typing import NamedTuple
+import tomllib
 
 import pytest
 
-from support.pages import manual, page
-from support.releases import python_code, released_examples
+from support.page_runner import markers_of
+from support.pages import Block, Example, manual, page
+from support.released_examples import BROKEN, is_part_of, promised, released_examples
 
-
-class Break(NamedTuple):
-    """A sentence of the changelog, and the edit of an example that follows its advice."""
-
-    announced: str
-    old: str
-    new: str
-
-
-HALF_MUST_RUN = Break(
-    "Set `prefer_availability` at all nodes", "directories=True", "directories=True, prefer_availability=True"
-)
-SESSION_EXPIRES = "so give a simulation that much more time"
-BREAKS = {
-    "0.1.0-2/src/vsync/tools/README.md": [
-        HALF_MUST_RUN,
-        Break(
-            "The tokens of locks still grow, but no longer count from 1",
-            "assert results(main) == [1, 2, 3]\n",
-            "assert len(set(results(main))) == 3\n",
-        ),
-    ],
-    "0.2.0/docs/guides/maps.md": [Break(SESSION_EXPIRES, "seconds=10", "seconds=20")],
-    "0.2.0/docs/guides/queues.md": [Break(SESSION_EXPIRES, "seconds=12", "seconds=22")],
-    "0.2.0/docs/guides/transactions.md": [HALF_MUST_RUN],
-    "0.4.0/docs/guides/coordination.md": [
-        Break("Pass `keep_lifetime=True`", '"draining")', '"draining", keep_lifetime=True)')
-    ],
-}
-"""The only exceptions. An example with a break still runs, after its edits."""
-UNUSED = {("0.2.0/docs/start/fault-testing.md", "book.py")}
-"""Files that a page inherits from the one before it, and that only that page runs."""
+RELEASED = {example.name: example for example in released_examples()}
+UPGRADE_STEPS = tomllib.loads(BROKEN.read_text(encoding="utf-8"))
 
 
 def cases():
-    """The gate runs those programs of the last release that today's manual lacks. The long tier runs all."""
-    seen = {python_code(example) for each in manual() for example in each.examples}
-    last = released_examples()[-1].name.partition("/")[0]
-    for example in reversed(released_examples()):
-        code = python_code(example)
-        markers = [pytest.mark.long] if code in seen or not example.name.startswith(last) else []
-        seen.add(code)
-        text = "".join(block.text for block in example.blocks)
-        if "127.0.0.1" in text:
-            markers.append(pytest.mark.sockets)
-        yield pytest.param(example, id=example.name, marks=markers)
+    """Yield the examples that `test_examples.py` does not run already, as part of today's manual."""
+    today = [example for each in manual() for example in each.examples]
+    for name, example in RELEASED.items():
+        markers = markers_of(example)
+        is_run = any(is_part_of(example, each) for each in today if markers_of(each) == markers)
+        # One example always runs, so that this test has a case while the manual is unchanged.
+        if not is_run or name in UPGRADE_STEPS or name == "docs/guides/maps.md":
+            yield pytest.param(name, id=name, marks=markers)
 
 
-@pytest.mark.parametrize("example", list(cases()))
-def test_an_example_of_a_release_runs(example, run):
-    """If it fails, bring the old behavior back, and make the new one an option."""
-    blocks = [block for block in example.blocks if (example.name, block.title) not in UNUSED]
-    for each in BREAKS.get(example.name, ()):
-        assert each.announced in " ".join(page("changelog.md").text.split())
-        assert any(each.old in block.text for block in blocks)
-        blocks = [dataclasses.replace(block, text=block.text.replace(each.old, each.new)) for block in blocks]
-    run(dataclasses.replace(example, blocks=blocks))
+@pytest.mark.parametrize("name", list(cases()))
+def test_an_example_of_the_last_release_runs_unless_it_is_listed_as_broken(name, run):
+    """If users gain by your change, put its upgrade step into the changelog, and list it in `broken_examples.toml`."""
+    example = Example(f"released/{name}", promised(RELEASED[name]))
+    if name in UPGRADE_STEPS:
+        with pytest.raises((Exception, SystemExit)):
+            run(example)
+    else:
+        run(example)
+
+
+@pytest.mark.main
+def test_the_changelog_has_the_upgrade_step_of_each_broken_example():
+    newest_section = page("changelog.md").text.split("\n## ")[1]
+    for name, step in UPGRADE_STEPS.items():
+        assert name in RELEASED, f"the last release's manual has no example {name}"
+        assert step.strip(), f"{name} needs its upgrade step"
+        assert step in newest_section, f"the changelog lacks the upgrade step of {name}"
+
+
+def example_of(python, console):
+    return Example("page", [Block("", "python", "", python), Block("", "console", "", console)])
+
+
+@pytest.mark.parametrize(
+    ("python", "console", "is_the_same"),
+    [
+        ("f( 1 )  # why\n", "$ vsync check t\nIt holds.\n$ python app.py\n7\n", True),
+        ("f(1)\n", "$ vsync check t\nOther words.\n$ python app.py\n7\n", True),
+        ("f(2)\n", "$ vsync check t\nIt holds.\n$ python app.py\n7\n", False),
+        ("f(1)\n", "$ vsync check t --all\nIt holds.\n$ python app.py\n7\n", False),
+        ("f(1)\n", "$ vsync check t\nIt holds.\n$ python app.py\n8\n", False),
+    ],
+)
+def test_a_page_stands_for_an_old_example_only_if_it_differs_in_comments_or_our_wording(python, console, is_the_same):
+    old = example_of("f(1)\n", "$ vsync check t\nIt holds.\n$ python app.py\n7\n")
+    assert is_part_of(old, example_of(python, console)) == is_the_same

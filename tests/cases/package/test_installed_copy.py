@@ -90,7 +90,6 @@ def test_an_edit_is_tested_after_the_remedy(checkout: Path) -> None:
 
 
 def test_a_variable_turns_the_check_off(checkout: Path) -> None:
-    """`.ci/long released` runs the tests of the last release against the present code."""
     (checkout / "src/vsync/flush.py").write_text("# edited\n")
     assert "1 passed" in run_pytest(checkout, **{OVERRIDE: "1"}).stdout
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from support.next_version import CHANGELOG, COMMITS, LEFT_OUT, VERSION, edited_texts
+from support.next_version import BROKEN, CHANGELOG, COMMITS, VERSION, edited_texts
 
 RELEASED = {
     COMMITS: "# Each release\n0.8.0 abc\n",
-    LEFT_OUT: "# The tests\n\ntests/test_old.py  internal\n",
+    BROKEN: '# The examples\n\n"README.md" = "Pass a name."\n',
     VERSION: '__version__ = "0.9.0"\n',
     CHANGELOG: "# Changelog\n\n## 0.9.0\n\nNew.\n\n## 0.8.0\n",
 }
@@ -15,7 +15,7 @@ RELEASED = {
 def test_the_release_is_listed_and_the_next_version_begins():
     assert edited_texts(RELEASED, "def", RELEASED[VERSION]) == {
         COMMITS: "# Each release\n0.8.0 abc\n0.9.0 def\n",
-        LEFT_OUT: "# The tests\n",
+        BROKEN: "# The examples\n",
         VERSION: '__version__ = "0.10.0.dev0"\n',
         CHANGELOG: "# Changelog\n\n## Unreleased\n\n## 0.9.0\n\nNew.\n\n## 0.8.0\n",
     }

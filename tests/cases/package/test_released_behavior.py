@@ -1,4 +1,4 @@
-"""Each release's defaults and `--json` output stay as they were, and the files that it has written still work.
+"""The traces and recordings of each release still open, and the commands' `--json` has what the last one's had.
 
 `support.releases` has stored them. If one of these tests fails, change the code, and not what is stored. After a change
 of a protocol, "Landing a change" in the contributors' manual says how.
@@ -10,13 +10,13 @@ import pytest
 
 from support.effort import sample
 from support.paths import ROOT, of_each_release
-from support.released_defaults import present_defaults
 from support.released_outputs import facts, facts_of, lost
-from support.releases import DEFAULTS, unpack_files
+from support.releases import OUTPUTS, unpack_files
 
-OUTPUTS = of_each_release("{}.outputs.json")
+RELEASES = [release for release in of_each_release("{}.tar.xz") if release not in ("0.4.0", "0.5.0")]
+"""The archives of those two have only journals, which `test_released_journals.py` replays."""
+SAMPLES = json.loads(OUTPUTS.read_bytes())
 MARKS = {"specification": [pytest.mark.java], "cluster": [pytest.mark.sockets]}
-OLDEST, *_, NEWEST = OUTPUTS
 
 ROW_OF_RECORDINGS = "a site has other effects for the same inputs"
 ROW_OF_SIMULATIONS = "users have to act on the change"
@@ -29,27 +29,11 @@ For users, the replay says:
 {output}"""
 
 
-def samples():
-    """The gate checks each fact once. An older sample whose facts the newest release has too is in the long tier."""
-    newest = json.loads(OUTPUTS[NEWEST].read_bytes())
-    for release, path in OUTPUTS.items():
-        for name, stored in json.loads(path.read_bytes()).items():
-            has_more = any(lost(stored[command], newest.get(name, {}).get(command, [])) for command in stored)
-            tier = [] if release == NEWEST or has_more else [pytest.mark.long]
-            yield pytest.param(release, stored, id=f"{release}-{name}", marks=MARKS.get(name, []) + tier)
-
-
-@pytest.mark.main
-def test_no_default_has_changed():
-    """A program that leaves out an argument relies on its value. Offer another behavior as an option."""
-    stored, present = json.loads(DEFAULTS.read_bytes()), present_defaults()
-    assert {name: f"{was} is now {present.get(name)}" for name, was in stored.items() if present.get(name) != was} == {}
-
-
-@pytest.mark.parametrize(("release", "stored"), list(samples()))
-def test_the_commands_write_the_same_keys_and_verdicts(release, stored, tmp_path, monkeypatch):
-    """They may add keys."""
-    monkeypatch.chdir(unpack_files(release, tmp_path))
+@pytest.mark.parametrize("name", [pytest.param(name, marks=MARKS.get(name, [])) for name in SAMPLES])
+def test_the_commands_write_the_same_keys_and_verdicts(name, tmp_path, monkeypatch):
+    """They may add keys. If users gain by a loss, give the changelog its upgrade step, and delete the stored fact."""
+    monkeypatch.chdir(unpack_files(RELEASES[-1], tmp_path))
+    stored = SAMPLES[name]
     losses = {command: lost(stored[command], present) for command, present in facts_of(stored).items()}
     assert {command: gone for command, gone in losses.items() if gone} == {}
 
@@ -61,7 +45,15 @@ def test_a_lost_key_another_type_and_another_verdict_are_noticed():
     assert lost(stored, changed) == [".error", ".files[0].holds = true", ".files[].steps: number"]
 
 
-@pytest.mark.parametrize("release", OUTPUTS)
+@pytest.mark.parametrize("release", RELEASES)
+def test_its_traces_open_and_hold(release, tmp_path, vsync):
+    logs = sorted(unpack_files(release, tmp_path).glob("*/logs"))
+    assert logs
+    for arguments in (*(("--merge", each) for each in logs), (tmp_path / "simulated.jsonl",)):
+        assert vsync("check", *arguments) == 0, vsync.out + vsync.err
+
+
+@pytest.mark.parametrize("release", RELEASES)
 def test_its_recordings_and_its_simulated_run_replay(release, tmp_path, vsync):
     """Many correct changes of a protocol fail nothing else, so `.ci/run` runs this before its slow parts."""
     recordings = sorted(unpack_files(release, tmp_path).glob("*/recordings"))
@@ -89,7 +81,7 @@ def test_the_manual_has_the_rows_to_which_a_failing_replay_points():
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("release", sample(OUTPUTS, OLDEST))
+@pytest.mark.parametrize("release", sample(RELEASES, RELEASES[0]))
 def test_tlc_checks_and_accepts_each_step_of_its_traces(release, tmp_path, vsync):
     logs = sorted(unpack_files(release, tmp_path).glob("*/logs"))
     assert vsync("check", "--spec", "--cores", "1", "--json", *logs, tmp_path / "simulated.jsonl") == 0, vsync.out

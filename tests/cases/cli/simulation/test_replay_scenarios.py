@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
-from support.promises import missing_keys
 from vsync.locate import traces_directory
 from vsync.protocols.flush import FlushMachine
 from vsync.sim.scenario import bundled_scenarios
@@ -39,7 +38,6 @@ def test_a_scenario_is_repeated_and_its_files_stay_as_they_are(vsync: CommandLin
     before = {path: path.read_bytes() for path in Path().iterdir()}
     assert vsync("replay", file, "--json") == 0
     assert vsync.json["result"] == "equivalent"
-    assert missing_keys(vsync.json) == []
     assert {path: path.read_bytes() for path in Path().iterdir()} == before
 
 

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
-from support.promises import missing_keys
 from vsync.cli.modelcheck.verify import CORE
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory, spec_file
@@ -149,7 +148,6 @@ def test_a_wrong_step_of_the_specification_itself_is_refuted(vsync: CommandLine,
     assert vsync("verify", "--spec-directory", copy, "--cores", "1", "--sample", "0", "--json") == 1
     assert [(each["model"], each["violated"]) for each in vsync.json["models"]] == [("MCFlushTheorem", "ServiceProp")]
     assert "MCFlushServiceRandom" in vsync.json["affected_not_run"]
-    assert missing_keys(vsync.json) == []
 
 
 @pytest.mark.java

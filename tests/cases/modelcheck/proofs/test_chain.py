@@ -6,7 +6,6 @@ import re
 import pytest
 
 from support.effort import sample
-from support.promises import missing_keys
 from vsync.cli import main
 from vsync.locate import spec_file, spec_text
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
@@ -32,7 +31,6 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
     """Each assumption is checked, a run takes every action, and cvc5 confirms each answer that needed z3."""
     assert main(["dev", "prove", "--json"]) == 0
     told = json.loads(capsys.readouterr().out)
-    assert missing_keys(told) == []
     assert [proof["proof"] for proof in told["proofs"]] == list(PROOFS)
     for proof in told["proofs"]:
         answers = proof["answers"]

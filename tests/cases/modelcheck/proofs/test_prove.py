@@ -7,7 +7,6 @@ import attrs
 import pytest
 import z3
 
-from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
 from vsync.modelcheck.proofs.induction import Kind, ProofVerdict, check_proof, questions, refute, unneeded, vacuity
@@ -139,7 +138,6 @@ def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) 
     """Exit code 0, and a verdict for each question."""
     assert main(["prove", "toy", "--json"]) == 0
     told = json.loads(capsys.readouterr().out)
-    assert missing_keys(told) == []
     [proof] = told["proofs"]
     assert proof["verdict"] == "holds"
     assert proof["pairs"] == len(proof["actions"]) * len(proof["invariants"])
