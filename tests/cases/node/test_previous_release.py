@@ -12,7 +12,7 @@ from support.old_programs import plant, shop, tickets
 from support.paths import DATA
 from support.previous_release import command_of_previous_release, release_commits
 from vsync.node.net.peers import Peers
-from vsync.testing import replay, simulate
+from vsync.testing import simulate
 from vsync.testing.local import PYTHON, LocalCluster
 
 FILES = DATA / "0.1.0-2"
@@ -24,11 +24,6 @@ def test_its_data_directory_and_its_log_open(tmp_path):
         (tmp_path / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
     for expected in ((200, 8), (300, 7)):
         assert simulate(shop.sell, nodes=1, directory=tmp_path).results[1] == expected
-
-
-def test_its_journal_replays():
-    """The application has joined with the state, and has taken a lock."""
-    assert replay(lambda node: shop.sell(node, logged=False), FILES / "shop.journal.gz") == (200, 8)
 
 
 @pytest.mark.sockets

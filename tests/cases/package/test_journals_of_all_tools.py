@@ -15,15 +15,16 @@ from vsync import tools
 from vsync.testing import simulate
 from vsync.testing.journals import JournalReplay
 from vsync.tools.members.read_gate import ReadGate
-from vsync.tools.members.upgrades import Upgrade, upgraded_view
 from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.envelopes import OWN
 
 
-@pytest.fixture(scope="module", params=of_each_release("journals/{}.tar.xz").values(), ids=lambda path: path.name)
-def stored(request, tmp_path_factory):
-    """A folder for each Python, which `support.released_tools` has written."""
+@pytest.fixture(scope="module")
+def stored(tmp_path_factory):
+    """A folder for each Python, which `support.released_tools` has written most recently."""
+    *_, newest = of_each_release("journals/{}.tar.xz").values()
     folder = tmp_path_factory.mktemp("journals")
-    with tarfile.open(request.param) as archive:
+    with tarfile.open(newest) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(folder)
     return folder
@@ -77,7 +78,8 @@ def test_a_changed_application_is_noticed_among_other_steps(stored, old, new, mo
     assert old in text
     (tmp_path / "changed.py").write_text(text.replace(old, new))
     for name in ("n.journal", "n.3.journal"):
-        assert vsync("replay", stored / "3.11/data-power" / name, "--main", f"{tmp_path}/changed.py:data") == 1
+        assert vsync("replay", stored / "3.11/data-power" / name, "--main", f"{tmp_path}/changed.py:data") == 2
+        assert "the replay departs from" in vsync.out
         assert "a fault that has since been corrected" in " ".join(vsync.out.split())
 
 
@@ -128,15 +130,18 @@ def test_a_read_that_has_become_linearizable_is_noticed(changed):
     assert changed(main, linearizable=True).reader.difference.actual.is_barrier
 
 
-@pytest.mark.parametrize("upgrade", Upgrade)
-def test_a_request_that_the_journal_never_names_is_answered_as_by_older_members(changed, upgrade):
+def test_a_request_that_the_journal_never_names_is_refused(changed):
+    """The members of its release would have done that."""
+
     async def main(node, asks=False):
         tools.Map(service := tools.Service(node, "shop"), "stock", int)
         async with service:
-            return await upgraded_view(service._member.caller, service._member.watch, upgrade=upgrade) if asks else None
+            member = service._member
+            if asks:
+                return await member.caller.ask(member.watch, OWN + "something new", None, "abcast", tools.ALL)
 
-    replay = changed(main, asks=True)
-    assert (replay.result, replay.reader.difference) == (0, None)
+    with pytest.raises(tools.EntryFailed, match="something new"):
+        changed(main, asks=True)
 
 
 @pytest.mark.parametrize(

@@ -24,12 +24,13 @@ from vsync.cli.terminal import Terminal
 from vsync.node.client.journal_format import Entry
 from vsync.node.running import Main
 from vsync.node.values.events import OWN
-from vsync.testing.failures import with_own_frames
+from vsync.testing.failures import summary_of, with_own_frames
 from vsync.testing.journal_steps import Detail, JournalTeller, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
 from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
 from vsync.testing.players.reader import Observer, Reader
 from vsync.testing.processes.exceptions import task_errors
+from vsync.traces.format import Failure
 
 
 def step_as_json(step: ToldStep) -> dict[str, Any]:
@@ -51,7 +52,12 @@ def steps_in(contents: Contents, arguments: argparse.Namespace) -> Iterator[Told
 
 
 class JournalRun(Observer):
-    """The replay of one journal. It `has_quit` if the user has left the debugger."""
+    """The replay of one journal.
+
+    Attributes:
+        has_quit: Whether the user has left the debugger.
+        doubt: After `report`, why there is no verdict, if the journal's release may be the cause of what went wrong.
+    """
 
     def __init__(
         self,
@@ -64,6 +70,7 @@ class JournalRun(Observer):
         terminal: Terminal,
     ) -> None:
         self.has_quit = False
+        self.doubt: str | None = None
         self._line = until if isinstance(until, LineWatch) else None
         self._target = until if isinstance(until, JournalTarget) else None
         self._reads = ReadWatch(self._stop_at_event, main.__module__)
@@ -81,8 +88,11 @@ class JournalRun(Observer):
         self._output_error: OSError | None = None
         replay.reader.observer = self
 
-    def report(self) -> dict[str, Any]:
-        """Run the application, show the result, and return its fields for `--json`."""
+    def report(self, saved: Failure | None) -> dict[str, Any]:
+        """Run the application, show the result, and return its fields for `--json`.
+
+        `saved` is the failure that a search has saved beside the journal, if it has.
+        """
         failure: BaseException | None = None
         try:
             with self._clean_up:
@@ -104,6 +114,10 @@ class JournalRun(Observer):
         if failure and is_quit(failure):
             failure, self.has_quit = None, True
         result = self._conclude(failure)
+        if result in ("differs", "failed"):
+            self.doubt = self._doubt_about(failure, saved)
+        if self.doubt:
+            self._terminal.show(Text(f"No verdict: {self.doubt}.", "yellow"))
         fields: dict[str, Any] = {"result": result, "difference": None, "failure": failure and repr(failure)}
         if result in ("differs", "failed") and (difference := self._replay.reader.difference):
             expected, came = difference.texts()
@@ -243,25 +257,38 @@ class JournalRun(Observer):
         if isinstance(failure, Diverged):
             show(Text(f"The replay cannot continue: {failure}.", "bold red"))
         elif failure:
-            is_as_recorded = not difference and contents.opened and replay.player.departure is None
+            is_as_recorded = not difference and replay.player.departure is None
             how = ", after the same calls as in the recorded run" if is_as_recorded else ""
             show(Text(f"The application raises an exception{how}:", "bold red"), Text(_traceback_of(failure)))
-        if difference or replay.player.departure is not None or not contents.opened:
-            show(*self._causes(has_differed=bool(difference or failure)))
+        # Changed code may take other steps with the same calls. So may another release, and give another result.
+        has_differed = bool(difference or failure) or bool(replay.other_release and replay.has_departed)
+        if difference or replay.player.departure is not None:
+            show(*self._causes(has_differed=has_differed))
         if failure and not isinstance(failure, Diverged):
             return "failed"
-        if difference or failure:
+        if has_differed:
             return "differs"
-        if advice := replay.advice_on_no_result():
-            show(Text(f"main has not returned. {advice}", "yellow"))
         returned = " main has returned." if replay.has_returned else ""
         if replay.has_returned and self._arguments.bodies:
             returned = f" main has returned {_short(replay.result)}."
-        if not contents.opened or replay.player.departure is not None:
+        if replay.player.departure is not None:
             show(Text(f"No call differs from the journal.{returned}", "green"))
             return "equivalent"
         show(Text(f"Replayed exactly: the application made every call as recorded.{returned}", "green"))
         return "exact"
+
+    def _doubt_about(self, failure: BaseException | None, saved: Failure | None) -> str | None:
+        """Say what went wrong, if only the release that wrote the journal can tell whether the code is to blame."""
+        replay = self._replay
+        if not replay.other_release:
+            return None
+        if failure and not replay.has_departed:
+            if replay.is_recorded(failure) or (saved and saved.error == summary_of(failure)):
+                return None
+            what = f"raises an error that is not in {replay.path}"
+        else:
+            what = f"departs from {replay.path}"
+        return f"the replay {what}, which vsync {replay.other_release} has written: replay it with that release"
 
     def _departure(self) -> tuple[float, str, Place | None] | None:
         """Return when, how and where the replay has departed from the run, if that was before any call differed."""
@@ -276,10 +303,7 @@ class JournalRun(Observer):
 
     def _causes(self, *, has_differed: bool) -> Iterator[Text]:
         """Say why the replay is not exact."""
-        opened, player = self._replay.reader.opened, self._replay.player
-        if opened is None:
-            yield Text("This older journal lacks the bodies of calls, the order of tasks and the logs of services.")
-            return
+        opened, player = self._replay.opened, self._replay.player
         if player.disturbance is not None:
             time = self._contents.time_of(player.disturbance)
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")

@@ -3,6 +3,9 @@
 The application runs in this process and thread, with its standard input, so `breakpoint()` works. Time is virtual, and
 no site is running, so nothing expires while the debugger waits.
 
+The tools of another release may have taken other steps. So if the replay of its journal goes wrong, nobody can tell
+whether the application is to blame, and the exit code is 2.
+
 JSON for journals: `file`, `result` (the worst of all) and `journals`, each with `file`, `node`, `address`, `processes`,
 `groups`, `began`, `simulated`, `seconds`, `calls` and `end`. With `--main` it also has `result` ("exact", "equivalent",
 "stopped", "differs" or "failed"), `difference` (null, or `seconds`, `expected`, `came` and `place`), `failure` (null,
@@ -75,7 +78,8 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
         terminal.show(Text())
     worst = max(outcomes, key=lambda outcome: RESULTS.index(outcome.fields["result"]))
     reports = [report for outcome in outcomes for report in outcome.fields["journals"]]
-    return Outcome(exit=worst.exit, fields={**worst.fields, "journals": reports})
+    decisive = max(outcomes, key=lambda outcome: outcome.exit)
+    return Outcome(exit=decisive.exit, fields={**worst.fields, "journals": reports}, error=decisive.error)
 
 
 def _replay_run(
@@ -87,6 +91,7 @@ def _replay_run(
     if runs and not (steps.failure or arguments.until):
         terminal.say(f"The replicas are not compared. For that, name the folder of one run, as in {command(runs[0])}.")
     reports: list[dict[str, Any]] = []
+    doubts: list[str] = []
     # The steps of one journal are shown as they happen. Those of several are merged, so that a race can be seen.
     are_merged, kept = bool(journals[1:] or steps.failure) and not arguments.until, list[list[ToldStep]]()
     line = LineWatch.named_by(arguments.until or "")
@@ -105,7 +110,9 @@ def _replay_run(
             if reports:
                 terminal.show(Text())
             terminal.show(*contents.heading())
-            reports.append(contents.as_json() | run.report())
+            reports.append(contents.as_json() | run.report(_failure_beside(contents)))
+        if run.doubt:
+            doubts.append(run.doubt)
         if run.has_quit:
             break
     result = max((report["result"] for report in reports), key=RESULTS.index, default="exact")
@@ -137,16 +144,24 @@ def _replay_run(
             f"{typed} --until {until}": "stops in your code at that call or event",
         }
         terminal.show(Text(), suggested(next_steps, terminal.columns))
+    if doubts:
+        return Outcome(exit=Exit.NOT_CHECKED, fields=fields | {"result": result}, error=doubts[0])
     code = Exit.VIOLATED if result in ("differs", "failed") else Exit.HOLDS
     return Outcome(exit=code, fields=fields | {"result": result})
 
 
 def _failure_of(journals: list[Contents]) -> Failure | None:
     """Return the failure of a search, if these are all the journals that it has saved."""
-    trace = journals[0].path.with_name(FAILURE_TRACE)
+    failure, folder = _failure_beside(journals[0]), str(journals[0].path.parent)
+    if failure and {each.resolve() for each in _journals_in([folder])} == {each.path.resolve() for each in journals}:
+        return failure
+    return None
+
+
+def _failure_beside(journal: Contents) -> Failure | None:
+    """Return the failure that a search has saved in the folder of a journal, if it has."""
+    trace = journal.path.with_name(FAILURE_TRACE)
     if not trace.is_file():
-        return None
-    if {each.resolve() for each in _journals_in([str(trace.parent)])} != {each.path.resolve() for each in journals}:
         return None
     with open_trace(trace) as reader:
         return failure_of(reader.header)

@@ -40,7 +40,6 @@ Recording a run, for ``vsync.testing.replay``:
 - ``inputs``: what an application depends on besides notices: the order of its callbacks, timers, clocks and disks.
 - ``journal``: writes these inputs, the notices and the calls to a file.
 - ``journal_format``: the entries of that file, and how they are read.
-- ``old_steps``: what earlier releases did, and a replay of their journals does again.
 
 The application lags behind its site by the events that it has not read. Suppose that the oldest member has ten updates
 unread when a view adds a joiner. If it saved its state as soon as the site asked, the state would lack these ten, and

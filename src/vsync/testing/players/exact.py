@@ -27,7 +27,18 @@ from weakref import WeakKeyDictionary, ref
 from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
-from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, TASK, Entry, Resumed, Sample, entries_of, redacted
+from vsync.node.client.journal_format import (
+    ABOUT,
+    CLOCK,
+    ERRORS,
+    TASK,
+    Entry,
+    Opened,
+    Resumed,
+    Sample,
+    entries_of,
+    redacted,
+)
 from vsync.node.client.process import Process
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of, encoded
@@ -91,6 +102,7 @@ class ExactPlayer:
 
     Attributes:
         is_exact: Whether this player still decides what runs.
+        has_given_up: Whether it has left the rest of the journal to the tolerant player.
         is_over: Whether the replay has ended, so that whatever the application still does means nothing.
         was_cancelled: Whether the application was cancelled from outside, as by SIGTERM.
         departure: When the replay departed from the recorded run, in seconds; None if it has not.
@@ -101,21 +113,21 @@ class ExactPlayer:
 
     is_replay = True
 
-    def __init__(self, reader: Reader, path: Path) -> None:
+    def __init__(self, reader: Reader, opened: Opened, path: Path) -> None:
         loop = asyncio.get_running_loop()
         assert isinstance(loop, VirtualLoop)
         self.reader, self._path = reader, path
         self._pairs: dict[int, CallPairs] = {}  # for the node's process, and for each spawned one
         self.tolerant = TolerantPlayer(reader, self._pairs, self._apply_sample)
-        self.is_exact = reader.opened is not None
-        self.is_over = self.was_cancelled = False
+        self.is_exact = True
+        self.has_given_up = self.is_over = self.was_cancelled = False
         self.departure: float | None = None
         self.other_timer: OtherTimer | None = None
         self.disturbance: float | None = None
         self.listeners: dict[int, calls.NoticeListener] = {}
         self.loop: asyncio.AbstractEventLoop = loop
         self._hooks, self._set_time = LoopHooks.acquire(), loop.set_time
-        self._began = reader.opened.clock if reader.opened else 0.0
+        self._began = opened.clock
         self._samples: dict[str, Any] = {CLOCK: self._began, ABOUT: reader.about}
         self._ready: deque[asyncio.Handle] = deque()
         self._timers: dict[int, Timer] = {}  # by number
@@ -188,6 +200,7 @@ class ExactPlayer:
     def depart(self) -> None:
         """Give up repeating the recorded run."""
         if self.is_exact:
+            self.has_given_up = True
             self.departure = self.seconds if self.departure is None else self.departure
             self.let_go()
 
@@ -367,10 +380,6 @@ class ExactPlayer:
         """Tell the observer of a read that needs no call."""
         if not self.is_over:
             self.reader.note_read(entry, query, reply, self.seconds, self.place())
-
-    def describe_node(self, about: calls.About) -> None:
-        """Replace the description of the node."""
-        self._samples[ABOUT] = about
 
     def _sample(self, name: str) -> Any:
         self._readings[name] += 1

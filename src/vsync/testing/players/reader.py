@@ -57,8 +57,7 @@ class Reader:
     """A journal whose next entry is ``head``; None at its end. Raises ``InputError`` if the file is no journal.
 
     Attributes:
-        opened: The first entry of a journal of version 3; None for an older one.
-        release: The release that has written it; None up to 0.3.0.
+        opened: The first entry of a journal of version 3; None for versions 1 and 2, which can only be listed.
         about: The description of the node when it was opened.
         closed: The last entry, once it has been read. The journal of a killed process has none.
         is_foreign: Whether another release or another Python has written it.
@@ -82,10 +81,8 @@ class Reader:
                 self.opened, self.about = None, about
             case _:
                 raise InputError("the journal is truncated: it does not begin with a description of its node")
-        self._compares = compares and self.opened is not None  # older journals lack the bodies
-        self.release = self.opened.release if self.opened else None
-        python = self.opened.python if self.opened else None
-        self.is_foreign = (self.release, python) != (__version__, platform.python_version())
+        writer = self.opened and (self.opened.release, self.opened.python)
+        self.is_foreign = writer != (__version__, platform.python_version())
         self._other_names: set[str] = set()  # empty unless the journal is foreign, and has used the tools
         if compares and isinstance(journal, Path) and self.is_foreign:
             self._other_names = names_used(entries_of(journal))
@@ -130,8 +127,8 @@ class Reader:
                 self.closed = what
             case calls.Ready(process):
                 self.pairs[entry.spawn] = RequestPairs(process)
-                if self._other_names or (self._compares and self.is_foreign):
-                    self.renumberings[entry.spawn] = Renumbering(process, self.release, self._other_names)
+                if self.is_foreign and not self._is_alone:
+                    self.renumberings[entry.spawn] = Renumbering(process, self._other_names)
             case calls.Joined(group=name, address=address):
                 self.names[address] = name
             case calls.Lookup(name) | calls.Monitor(str() as name):
@@ -228,7 +225,7 @@ class Reader:
 
     def _compare(self, call: calls.Call, spawn: int, seconds: float, sources: list[Source] | None) -> None:
         """Pass a call on to the comparison. One without ``sources`` is the journal's."""
-        if not self._compares or isinstance(call, UNANSWERED):
+        if isinstance(call, UNANSWERED):
             return
         is_recorded, renumbering = sources is None, self.renumberings.get(spawn)
         for made in self.made_calls(call, spawn, seconds, sources or []):

@@ -14,7 +14,7 @@ from typing import Final
 
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
-from vsync.testing.players.made_calls import MadeCall
+from vsync.testing.players.made_calls import MadeCall, is_barrier
 from vsync.tools.request_text import answers_in, describe_request, envelope_in
 from vsync.tools.rpc.envelopes import Ask
 from vsync.types import Address
@@ -62,6 +62,8 @@ class RequestPairs:
 
 def kind_of(ask: Ask) -> str:
     """Return a name that two requests share if each can read the other's reply."""
+    if is_barrier(ask):
+        return "a barrier"
     call = describe_request(ask)
     if call.name == ask.entry and not call.is_internal:
         return "an entry of the application"

@@ -118,9 +118,8 @@ class TolerantPlayer:
 
     def _kinds_in(self, call: calls.Multicast) -> list[str]:
         """Return the kind of each body. If a late reply passed for a request, that could get its answer too early."""
-        has_bodies = self._reader.opened is not None  # older journals do not
         envelopes = map(envelope_in, bodies_in(call.bodies))
-        return ["reply" if has_bodies and isinstance(each, Answer | Answers) else "other" for each in envelopes]
+        return ["reply" if isinstance(each, Answer | Answers) else "other" for each in envelopes]
 
     async def _advance_to(self, when: float) -> None:
         """In a burst, the application must not run. The time still passes, or its later timers would fire early."""
@@ -148,10 +147,8 @@ class TolerantPlayer:
 
     async def _await(self, call: calls.Call, seconds: float) -> None:
         """Wait for a call of the journal. A leave or a flush may have been caused by the bug that was fixed."""
-        pairs, renumbering = self._pairs[0], self._reader.renumberings.get(0)
+        pairs = self._pairs[0]
         is_needed = not (pairs.only_reads(call) or isinstance(call, calls.Leave | calls.Flush))
-        if renumbering and isinstance(call, calls.Join):
-            is_needed = not renumbering.may_differ(call.group)
         seconds_max = REQUIRED_CALL_SECONDS if is_needed else OPTIONAL_CALL_SECONDS
         if not await self._wait_until(partial(pairs.has_made, call), seconds_max) and is_needed:
             instead = ", ".join(map(str, pairs.unpaired)) or "no call"
@@ -179,7 +176,7 @@ class TolerantPlayer:
         If it ran there now, its tasks could number their requests in another order, and get each other's replies.
         """
         reader, head = self._reader, self._reader.head
-        if reader.opened is None or head is None:  # older journals do not say
+        if head is None:
             return False
         return head.step == reader.step and head.seconds - reader.seconds < BURST_SECONDS
 

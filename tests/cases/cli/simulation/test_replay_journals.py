@@ -9,8 +9,6 @@ from pathlib import Path
 import pytest
 
 from support.command_line import as_process, unwrapped
-from support.old_programs import till
-from support.paths import DATA
 from vsync.testing import simulate
 
 PROGRAM = """\
@@ -152,14 +150,6 @@ def test_a_mistake_is_explained(vsync, words, message):
     Path("opens.py").write_text("import asyncio, vsync\nasyncio.run(vsync.Node(socket='s').__aenter__())\n")
     assert vsync("replay", *words) == 2
     assert message in vsync.err
-
-
-def test_an_old_journal_never_opens_a_log(vsync, tmp_path):
-    """The program names a real directory."""
-    Path("old.py").write_text(f"from {till.__name__} import sell\nmain = lambda node: sell(node, 'real')\n")
-    vsync("replay", DATA / "0.3.0" / "till.journal.gz", "--main", "old.py")
-    assert "This older journal lacks" in vsync.out
-    assert not Path("real").exists()
 
 
 def test_a_breakpoint_reads_standard_input(program):

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import gzip
 import re
 import shutil
 from functools import partial
@@ -11,8 +10,6 @@ from pathlib import Path
 import pytest
 
 import vsync
-from support.old_programs import registry, till
-from support.paths import DATA
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.running import served
@@ -93,12 +90,6 @@ def test_a_replay_that_goes_wrong_names_the_release_that_wrote_the_journal(resta
         with pytest.raises(Diverged) as raised:
             replay(echo, path)
         assert any("written by vsync" in note for note in raised.value.__notes__) == (path == journal)
-
-
-def test_a_journal_without_a_release_is_named_as_an_old_one() -> None:
-    with pytest.raises(Diverged) as raised:
-        replay(echo, DATA / "0.3.0" / "till.journal.gz")
-    assert "written by vsync 0.3.0 or earlier" in raised.value.__notes__[-1]
 
 
 def test_code_with_other_steps_still_gets_the_recorded_log_and_events(restarted) -> None:
@@ -189,28 +180,6 @@ def test_a_journal_does_not_change_a_simulated_run(tmp_path) -> None:
     simulate(main, nodes=2, directories=True, seconds=1.5, journal=tmp_path / "journal")
     assert len(seen) == 12
     assert seen[:6] == seen[6:]
-
-
-def test_a_journal_of_version_2_replays_with_a_copy_of_its_log(tmp_path) -> None:
-    """It does not have the log itself."""
-    files = DATA / "0.3.0"
-    (tmp_path / "shop.log.sqlite").write_bytes(gzip.decompress((files / "shop.log.sqlite.gz").read_bytes()))
-    assert replay(partial(till.sell, directory=tmp_path), files / "till.journal.gz") == 2
-
-
-def test_a_journal_of_0_3_0_with_a_session_gives_its_result(caplog) -> None:
-    """Today's tools first ask to open the session, which that release did not."""
-    assert replay(registry.main, DATA / "0.3.0" / "registry.journal.gz") == "10.0.0.1"
-    assert not caplog.records
-
-
-def test_a_journal_of_0_3_0_says_why_it_gives_no_result(caplog) -> None:
-    async def main(node):
-        await registry.main(node)
-        await tools.Client(node, "another").call("anything")
-
-    assert replay(main, DATA / "0.3.0" / "registry.journal.gz") is None
-    assert "that the journal lacks. The journal was written by vsync 0.3.0 or earlier" in caplog.text
 
 
 @pytest.mark.sockets
