@@ -2,6 +2,8 @@
 
 A container with two cores may run on a host with 64. A command that started a TLC for each core of the host would be no
 faster for it, and would run out of memory.
+
+`joblib.cpu_count` reads only the quota of the topmost cgroup, so it misses that of a systemd unit or of a batch job.
 """
 
 from __future__ import annotations

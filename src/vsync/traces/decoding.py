@@ -1,6 +1,9 @@
 """Turns compressed and UTF-16 streams into UTF-8 while they are read, in constant memory.
 
 A few kilobytes of compressed input can stand for gigabytes, so the expansion is limited.
+
+The decompressors are called directly. The library `xopen` would choose one, but it drops the last block before the cut
+of a gzip file, and does not recognize the files of pzstd. A browser does not have it either.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ from importlib import import_module
 from typing import Any, BinaryIO, Final
 
 from vsync.errors import InputError
+from vsync.text_files import UTF_8, encoding_of
 
 MIB: Final = 1 << 20
 EXPANSION_FREE_BYTES: Final = 32 * MIB
@@ -43,12 +47,6 @@ _UNSUPPORTED: Final = {
     **dict.fromkeys(_MODULES, "the file is compressed twice: decompress it"),
 }
 _TAR_MAGIC: Final = slice(257, 263)
-_ENCODINGS: Final = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
 
 
 def as_utf8(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
@@ -67,8 +65,10 @@ def as_utf8(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryI
         raise InputError(f"{name}: {unsupported}")
     if start[_TAR_MAGIC] in (b"ustar\0", b"ustar "):
         raise InputError(f"{name}: this is a tar archive: unpack it")
-    encoding = _by_start(_ENCODINGS, start)
-    return io.BufferedReader(_Transcoded(reader, encoding, name, may_be_cut), _BLOCK_BYTES) if encoding else reader
+    encoding = encoding_of(start)
+    if encoding == UTF_8:
+        return reader  # type: ignore[no-any-return]
+    return io.BufferedReader(_Transcoded(reader, encoding, name, may_be_cut), _BLOCK_BYTES)
 
 
 def decompressed(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
@@ -151,6 +151,8 @@ class _Expanded(io.RawIOBase):
 
 
 class _Transcoded(io.RawIOBase):
+    """Encodes the text of a stream as UTF-8 again, because msgspec parses only that."""
+
     def __init__(self, stream: BinaryIO, encoding: str, name: str, may_be_cut: bool) -> None:
         self._may_be_cut, self.is_cut = may_be_cut, False
         self._stream, self._encoding, self._name = stream, encoding, name

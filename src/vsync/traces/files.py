@@ -12,6 +12,7 @@ from typing import BinaryIO, Final
 
 from vsync.errors import InputError
 from vsync.folders import files_below
+from vsync.text_files import utf8_text
 from vsync.traces.decoding import as_utf8, unreadable
 
 MARK: Final = codecs.BOM_UTF8
@@ -48,7 +49,7 @@ def whole_text(path: Path | str, bytes_max: int, what: str) -> str:
             raise InputError(
                 f"{path}: the {what} is larger than the limit of {bytes_max:,} bytes: is it the right file?"
             )
-        return data.decode("utf-8-sig")
+        return utf8_text(data, strict=True)
     except FileNotFoundError:
         raise
     except unreadable() as problem:

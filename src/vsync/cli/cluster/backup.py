@@ -17,6 +17,7 @@ from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.text_files import read_text
 from vsync.tools.durability.backups import Contents, backup_through
 from vsync.tools.logs.streams import STDOUT
 
@@ -46,7 +47,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if _is_standard_output(path):
         terminal.results_to_messages()
     try:
-        credentials = arguments.credentials.read_text("utf-8-sig").rstrip("\r\n") if arguments.credentials else ""
+        credentials = read_text(arguments.credentials, strict=True).rstrip("\r\n") if arguments.credentials else ""
     except (OSError, UnicodeError) as error:
         raise InputError(f"cannot read the credentials in {arguments.credentials} ({error}): check the file") from None
     with status.network_of(arguments) as network:

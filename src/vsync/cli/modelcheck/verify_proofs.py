@@ -14,6 +14,7 @@ from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.tla.older_copies import how_to_renew, is_released
+from vsync.text_files import read_text
 
 _EXITS = {ProofVerdict.HOLDS: Exit.HOLDS, ProofVerdict.REFUTED: Exit.VIOLATED, ProofVerdict.UNKNOWN: Exit.NOT_CHECKED}
 
@@ -38,7 +39,7 @@ def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
     problems, exits = [], [Exit.HOLDS]
     for name, system in systems.items():
         for path in files[name]:
-            if path.read_text(encoding="utf-8", errors="replace") != write(system):
+            if read_text(path) != write(system):
                 why = "it is generated from the proof, so restore it"
                 if is_released(path):
                     why = f"the copy is of an older release. {how_to_renew()}"

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 import vsync
 from vsync.sim.mutants.planting import Planting
+from vsync.text_files import read_text
 
 PROTOCOLS: Final = ("vsync.protocols", "vsync.site", "vsync.conform.reference")
 """The modules that would solve the assignments on multicasts."""
@@ -36,7 +37,7 @@ def protocols_used(command: Sequence[str], folder: Path) -> Iterator[str]:
 def _modules_in(file: Path) -> Iterator[tuple[int, str]]:
     """Yield the Python modules that a file imports, or that a script runs, each with its line."""
     if file.suffix == ".sh":
-        for number, line in enumerate(file.read_text(encoding="utf-8", errors="replace").splitlines(), start=1):
+        for number, line in enumerate(read_text(file).splitlines(), start=1):
             for module, script in re.findall(r"-m +(\w[\w.]*)|(\w[\w/]*)\.py\b", line.partition("#")[0]):
                 yield number, module or script
     elif file.suffix == ".py":

@@ -23,6 +23,7 @@ from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.text_files import read_text
 
 FILE: Final = "checked.toml"
 """The record of earlier releases."""
@@ -88,7 +89,7 @@ class CheckedModels:
         if not path.exists():
             raise InputError(f"there is no {results.FILE} in {self._directory}: to begin a record, create it empty")
         try:
-            return dict(tomllib.loads(path.read_text(encoding="utf-8")).get(_TABLE, {}))
+            return dict(tomllib.loads(read_text(path, strict=True)).get(_TABLE, {}))
         except (OSError, ValueError) as error:
             raise InputError(f"cannot read {path} ({error}): correct it") from error
 

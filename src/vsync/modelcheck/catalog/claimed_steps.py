@@ -25,6 +25,7 @@ import msgspec
 
 from vsync.errors import InputError
 from vsync.modelcheck.tlc.reached import Premise
+from vsync.text_files import read_text
 
 FILE: Final = "steps.toml"
 
@@ -61,7 +62,7 @@ def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
     claimed: dict[str, list[Premise]] = defaultdict(list)
     for path in [folder / FILE for folder in folders if (folder / FILE).is_file()]:
         try:
-            claims = msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), _File).steps
+            claims = msgspec.convert(tomllib.loads(read_text(path, strict=True)), _File).steps
         except (OSError, ValueError, msgspec.ValidationError) as error:
             raise InputError(f"cannot read {path} ({error}): correct it") from error
         for claim in claims:

@@ -10,6 +10,7 @@ from vsync.errors import InputError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.newer_features import for_tlc
 from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java
+from vsync.text_files import read_text
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
@@ -36,7 +37,7 @@ def write_files(files: Mapping[str, str], directory: Path) -> None:
     try:
         for name, text in files.items():
             path = directory / name
-            if path.exists() and path.read_text(encoding="utf-8-sig", errors="replace") != text:
+            if path.exists() and read_text(path) != text:
                 raise InputError(f"{path} already exists with other content. Remove it, or name another directory.")
         directory.mkdir(parents=True, exist_ok=True)
         for name, text in files.items():

@@ -24,6 +24,7 @@ from vsync.errors import InputError
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.tla.configurations import Listed
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, Premise
+from vsync.text_files import read_text
 
 FILE: Final = "premises.toml"
 _DEFAULT: Final = "default"
@@ -43,7 +44,7 @@ class Premises:
         self._steps = claimed_steps(folders)
         for path in (folder / FILE for folder in reversed(folders) if (folder / FILE).is_file()):
             try:
-                tables = msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), dict[str, _Table])
+                tables = msgspec.convert(tomllib.loads(read_text(path, strict=True)), dict[str, _Table])
             except (OSError, ValueError, msgspec.ValidationError) as error:
                 raise InputError(f"cannot read {path} ({error}): correct it") from error
             for module, table in tables.items():  # several folders may have models of one module

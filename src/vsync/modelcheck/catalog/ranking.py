@@ -34,6 +34,7 @@ from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import replace_file
 from vsync.modelcheck.catalog.twins import SUFFIX
 from vsync.modelcheck.tlc.tlc import TlcVerdict
+from vsync.text_files import read_text
 
 FILE: Final = "ranking.toml"
 FORMAT: Final = "vsync-model-ranking"
@@ -79,7 +80,7 @@ def find_record(directory: Path) -> Path | None:
 def read_record(path: Path) -> Record:
     """Returns the content of the file. Raises InputError if it is damaged or too new."""
     try:
-        content = tomllib.loads(path.read_text(encoding="utf-8"))
+        content = tomllib.loads(read_text(path, strict=True))
         if not content or (content.get("format"), content.get("version")) == (FORMAT, VERSION):
             return msgspec.convert(content, Record)
     except (OSError, ValueError, msgspec.ValidationError) as error:

@@ -34,6 +34,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.toml_files import replace_file
+from vsync.text_files import read_text
 
 FILE: Final = "results.toml"
 FORMAT: Final = "vsync-model-results"
@@ -65,7 +66,7 @@ def find_results(directory: Path) -> Path | None:
     """Returns the `results.toml` that serves a directory, if any. Another program's file of that name is ignored."""
     for folder in (directory, *directory.resolve().parents):
         try:
-            text = (folder / FILE).read_text(encoding="utf-8", errors="replace")
+            text = read_text(folder / FILE)
         except OSError:
             continue
         if FORMAT in text or not text.strip():
@@ -82,7 +83,7 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
     """Returns the entries of each section. Raises InputError if the file is damaged or too new."""
     remedy = "restore it, or empty it and run `vsync models --changed --pin`"
     try:
-        content = _parsed(path.read_text(encoding="utf-8"))
+        content = _parsed(read_text(path, strict=True))
     except (OSError, ValueError) as error:
         raise InputError(f"cannot read {path} ({error}): {remedy}") from error
     if content and content.get("version") != VERSION:

@@ -8,13 +8,14 @@ from typing import Any
 import tomlkit
 
 from vsync.errors import EngineError, InputError
+from vsync.text_files import read_text
 from vsync.whole_files import replacing
 
 
 def tables_in(path: Path) -> dict[str, dict[str, Any]]:
     """Returns the tables of a list of models. Raises InputError if the file is unreadable or has anything else."""
     try:
-        tables = tomllib.loads(path.read_text(encoding="utf-8"))
+        tables = tomllib.loads(read_text(path, strict=True))
     except OSError as error:
         raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
@@ -30,7 +31,7 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
 
     Comments, order and layout stay as they are. Tables that the file lacks are added.
     """
-    document = tomlkit.parse(path.read_bytes().decode("utf-8"))
+    document = tomlkit.parse(read_text(path, strict=True, newline=""))
     changed = []
     for name, keys in tables.items():
         if differing := {key: value for key, value in keys.items() if document.get(name, {}).get(key) != value}:

@@ -26,6 +26,7 @@ from vsync.modelcheck.tla.tla_source import read_module, reading_once
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import watched_modules
 from vsync.modelcheck.tlc.tlc import sany
+from vsync.text_files import read_text
 
 
 def edited_checkout(start: Path) -> Path | None:
@@ -81,7 +82,7 @@ def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
     used = {name for path in modules for name in read_module(path).uses}
     used.update(model.module.stem for model in models)
     for path in _files_below(directory, "apalache.toml"):
-        used.update(re.findall(r"\w+", path.read_text(encoding="utf-8", errors="replace")))
+        used.update(re.findall(r"\w+", read_text(path)))
     new = edited(path for path in modules if path.stem not in used and path.stem not in bundled_modules())
     with_cases = smallest_readers(new, models)  # a model finds the module of its `reaches` without naming it
     return [path for path in new if path not in with_cases]

@@ -14,7 +14,6 @@ The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 import difflib
 import re
 import textwrap
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, Self
@@ -23,6 +22,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.tla_source import without_comments
+from vsync.text_files import read_text
 
 CONSTANTS: Final = "CONSTANTS"
 _PLURALS: Final = (CONSTANTS, "CONSTRAINTS", "ACTION_CONSTRAINTS", "INVARIANTS")
@@ -191,8 +191,7 @@ def refuse_ignored_in(text: str, config: Path | str) -> None:
 def text_of(config: Path) -> str:
     """Returns the text of a configuration. Raises InputError if the file is missing."""
     try:
-        is_utf_16 = config.read_bytes().startswith((BOM_UTF16_LE, BOM_UTF16_BE))  # as Windows PowerShell writes it
-        return config.read_text(encoding="utf-16" if is_utf_16 else "utf-8-sig", errors="replace")
+        return read_text(config)
     except OSError as error:
         raise InputError(f"cannot read the TLC configuration {config} ({error.strerror}): correct the name") from error
 

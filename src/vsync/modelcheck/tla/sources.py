@@ -21,6 +21,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.tla.tla_source import Module, files_named, modules_used, read_module
+from vsync.text_files import read_text
 
 _DEPTH_MAX: Final = 3
 """How far below the top of the specification a folder can be."""
@@ -114,7 +115,7 @@ def bundled_modules() -> Mapping[str, Path]:
 def _is_checked_in_its_folder(module: Path) -> bool:
     """Whether a list of models beside a module names it. Unrelated folders may each have a module `MC`."""
     listed = module.with_name("models.toml")
-    return listed.is_file() and module.stem in re.findall(r"\w+", listed.read_text(encoding="utf-8", errors="replace"))
+    return listed.is_file() and module.stem in re.findall(r"\w+", read_text(listed))
 
 
 @cache

@@ -14,6 +14,8 @@ from typing import Final
 
 import attrs
 
+from vsync.text_files import read_text
+
 UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
 """A theorem that nothing can refer to, and that no model checker evaluates."""
 _COMMENT_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\(\*|\*\)|\\\*[^\n]*')
@@ -203,7 +205,7 @@ def read_module(path: Path) -> Module:
     """Returns the outline of the module in a file. Raises OSError if it cannot be read."""
     modules = _seen.get(_Seen()).modules
     if path not in modules:
-        modules[path] = outline(path, path.read_text(encoding="utf-8-sig", errors="replace"))
+        modules[path] = outline(path, read_text(path))
     return modules[path]
 
 

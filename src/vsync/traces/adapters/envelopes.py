@@ -18,8 +18,9 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
+from vsync.text_files import utf8_text
 from vsync.traces.adapters import journald
-from vsync.traces.adapters.lines import decoded, raw_lines_of
+from vsync.traces.adapters.lines import raw_lines_of
 from vsync.traces.adapters.rotation import LogFile
 from vsync.traces.files import LINE_BYTES_MAX
 
@@ -160,15 +161,15 @@ class _Reader:
     def plain(self, path: str) -> Iterator[LogLine]:
         for origin, raw in raw_lines_of(path):
             if raw.endswith((b"\n", b"\r")):
-                yield from _printed(origin, decoded(raw), "", "")
-            elif _without_colours(decoded(raw)).strip():
+                yield from _printed(origin, utf8_text(raw), "", "")
+            elif _without_colours(utf8_text(raw)).strip():
                 yield LogLine(origin, None, None)
 
     def unwrapped(self, path: str) -> Iterator[LogLine]:
         lines = _Lookahead(raw_lines_of(path))
         self._heading = ""
         for origin, raw in lines:
-            text = decoded(raw).lstrip("\0")
+            text = utf8_text(raw).lstrip("\0")
             if records := journald.records(chain([(origin, raw)], lines), text, lines.following):
                 for where, record in records:
                     yield from self._of_journal(where, record) if record else [LogLine(where, None, None)]

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.traces.adapters.lines import decoded
+from vsync.text_files import utf8_text
 from vsync.traces.files import LINE_BYTES_MAX
 
 Lines = Iterator[tuple[str, bytes]]
@@ -55,7 +55,7 @@ def message_of(origin: str, record: dict[str, Any]) -> str:
     message = record.get("MESSAGE", "")
     if isinstance(message, list):  # the bytes of a message with control characters, such as colours
         with contextlib.suppress(TypeError, ValueError):
-            return decoded(bytes(message))
+            return utf8_text(bytes(message))
     if not isinstance(message, str) or _BLOB.fullmatch(message):
         raise InputError(f"{origin}: journalctl has left out the text of this message: export the log with --all")
     return message
@@ -83,9 +83,9 @@ def _exported(lines: Lines) -> Records:
         elif not re.fullmatch(rb"\w+\n?", key):
             raise InputError(f"{origin}: this is not a field of journald's export format: export the log again")
         elif equals:
-            record[decoded(key)] = decoded(value).rstrip("\r\n")
+            record[utf8_text(key)] = utf8_text(value).rstrip("\r\n")
         else:
-            record[decoded(key).strip()] = binary = _binary(origin, lines)
+            record[utf8_text(key).strip()] = binary = _binary(origin, lines)
             size += len(binary)
     if record:
         yield begin, record if "MESSAGE" in record else None
@@ -98,7 +98,7 @@ def _binary(origin: str, lines: Lines) -> str:
         if len(data) >= _SIZE_BYTES:
             _within_limit(origin, size := int.from_bytes(data[:_SIZE_BYTES], "little"))
             if len(data) == _SIZE_BYTES + size + 1:
-                return decoded(bytes(data[_SIZE_BYTES:-1]))
+                return utf8_text(bytes(data[_SIZE_BYTES:-1]))
             if len(data) > _SIZE_BYTES + size:
                 break
     raise InputError(f"{origin}: this binary field is damaged or cut off: export the log again")
@@ -114,7 +114,7 @@ def _pretty(lines: Lines) -> Records:
         if is_last:
             break
     try:
-        yield begin, json.loads(decoded(bytes(data)))
+        yield begin, json.loads(utf8_text(bytes(data)))
     except (ValueError, RecursionError):
         raise InputError(f"{begin}: this record of the journal is damaged or cut off: export the log again") from None
 
@@ -123,7 +123,7 @@ def _verbose(lines: Lines) -> Records:
     record: dict[str, Any] = {}
     begin, key, size = "", "", 0
     for origin, raw in lines:
-        text, size = decoded(raw).rstrip("\r\n"), size + len(raw)
+        text, size = utf8_text(raw).rstrip("\r\n"), size + len(raw)
         if not raw.endswith(b"\n"):
             yield origin, None
             return

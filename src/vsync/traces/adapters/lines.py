@@ -8,6 +8,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import InputError
+from vsync.text_files import utf8_text
 from vsync.traces.decoding import as_utf8, unreadable
 from vsync.traces.files import limited_lines
 from vsync.traces.format import STANDARD_STREAM
@@ -44,9 +45,4 @@ def raw_lines_of(log: str) -> Iterator[tuple[str, bytes]]:
 
 def lines_of(log: str) -> Iterator[tuple[str, str]]:
     """Yields the same as text."""
-    return ((origin, decoded(raw)) for origin, raw in raw_lines_of(log))
-
-
-def decoded(raw: bytes) -> str:
-    """Returns a line as text. Bytes that are not UTF-8 stay distinct, as escapes."""
-    return raw.decode("utf-8-sig", errors="backslashreplace")
+    return ((origin, utf8_text(raw)) for origin, raw in raw_lines_of(log))

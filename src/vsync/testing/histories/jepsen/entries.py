@@ -5,7 +5,6 @@ The content tells the format, not the name. EDN and JSON may have their entries 
 
 from __future__ import annotations
 
-import codecs
 import contextlib
 import io
 import json
@@ -15,11 +14,12 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TextIO
+from typing import Any, Final, NamedTuple, TextIO, cast
 
 from vsync.errors import InputError
 from vsync.testing.histories.jepsen.edn import CutOff, Parser, keyword
 from vsync.testing.histories.values import shorten
+from vsync.text_files import text_stream
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import LINE_BYTES_MAX, opened
 
@@ -100,24 +100,10 @@ def count_entries(path: Path) -> int:
     return count
 
 
-def _as_latin_1(error: UnicodeError) -> tuple[str, int]:
-    assert isinstance(error, UnicodeDecodeError)
-    return error.object[error.start : error.end].decode("latin-1"), error.end
-
-
-codecs.register_error("vsync-latin-1", _as_latin_1)
-
-
 @contextlib.contextmanager
 def _text_of(path: Path) -> Iterator[TextIO]:
-    """Open a file as UTF-8, and read its invalid bytes as Latin-1, which keeps different bytes different.
-
-    Java writes the system's error messages in the local code page.
-    """
-    with (
-        opened(path, may_be_cut=True) as file,
-        io.TextIOWrapper(file, encoding="utf-8-sig", errors="vsync-latin-1") as text,
-    ):
+    """Open a file as text. It need not be valid UTF-8: Java writes the system's errors in the local code page."""
+    with opened(path, may_be_cut=True) as file, text_stream(cast(io.BufferedReader, file)) as text:
         yield text
 
 
