@@ -2,7 +2,7 @@
 
 `check_file` checks a trace file, `check_events` a list of events, and `LiveChecker` the lines of a running system. All
 three give a `CheckResult`, which says for each guarantee whether it held, was violated, or was not checked, and why.
-docs/guides/checking-traces.md is the manual. Only the names that `vsync.public` lists are public.
+docs/guides/checking-traces.md is the manual. Only the names in the API reference are public.
 
 Begin reading with `checker`. Its `TraceChecker` passes each event to one small checker for each guarantee; these are in
 `guarantees/`. When the events end, `survivors/` asks whether the processes that look alive could all still continue.

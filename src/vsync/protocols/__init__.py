@@ -35,5 +35,5 @@ One such round is not enough. A hears from B and C, delivers m and installs the 
 and it is excluded by mistake. B and C now ignore it, and pass through the same view without m. So there is a second
 round, in which each says that it has everything, and nobody installs the view before that.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 """

@@ -17,7 +17,7 @@ from attrs import define, field
 from vsync.actions import ACTIONS
 from vsync.messages import Configure, GroupChanges, Packet, Payload, messages_in, multicasts_in
 from vsync.sim import scenario_steps as steps
-from vsync.sim.scenario import PACKET_WORDS
+from vsync.sim.scenario import OLD_ACTIONS, PACKET_WORDS
 from vsync.sim.scenario_steps import EVERYTHING, Fact
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line, World
 from vsync.symbol_table import TEXT
@@ -143,7 +143,7 @@ class Observations:
 
     def misspelling(self, fact: Fact) -> str:
         """Describe the unknown action that a fact names, with a suggestion. Return "" if it names none."""
-        if not isinstance(fact, steps.Takes) or _is_action(fact.action):
+        if not isinstance(fact, steps.Takes) or fact.action in OLD_ACTIONS or _is_action(fact.action):
             return ""
         (near,) = difflib.get_close_matches(fact.action, [*ACTIONS, *ENVIRONMENT_ACTIONS], n=1, cutoff=0)
         return f"unknown action {fact.action!r}. Did you mean {near}?"

@@ -352,6 +352,16 @@ def _value(field: str, text: str) -> Any:
             return text
 
 
+OLD_ACTIONS: Final = (
+    "Abcast!Crash",
+    "CbcastLists!Complete",
+    "CbcastLists!Crash",
+    "Flush!Advance",
+    "Flush!Agree",
+    "Flush!Disseminate",
+)
+"""Actions that stored scenarios may name, although nobody takes them any more."""
+
 _OLD_PHRASES: Final = {"the story begins": "the scenario begins", " is under way from ": " is in flight from "}
 
 

@@ -1,4 +1,4 @@
-"""Reduces a failing run, and names its files. `report` is for `callbacks`; whole nodes have `failed_runs`.
+"""Reduces a failing run, and names its files. `failed_runs` reports it.
 
 Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
@@ -10,7 +10,6 @@ import hashlib
 import inspect
 import logging
 import os
-import shutil
 import sys
 import time
 import traceback
@@ -25,7 +24,6 @@ import attrs
 from vsync.check.checker import GuaranteeViolated
 from vsync.check.explanations.minimise import reduced
 from vsync.errors import InputError
-from vsync.shell import command
 from vsync.testing.histories.verdict import Verdict
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.states import ReplicasDiffer
@@ -173,17 +171,3 @@ def file_names(test: Any, error: BaseException) -> tuple[str, str]:
     identity = getattr(test, "__module__", ""), os.environ.get("PYTEST_CURRENT_TEST"), cause_of(error)
     digest = hashlib.sha256(repr(identity).encode()).hexdigest()[:6]
     return f"{name}-{digest}", name
-
-
-def report(error: BaseException, steps: Sequence[str], test: Any, write: Callable[[Path], object]) -> None:
-    """Add the steps to an error, and the name of its trace. The last trace of a test is also kept under its name."""
-    name, test_name = file_names(test, error)
-    error.add_note(numbered(steps))
-    try:
-        TRACES.mkdir(parents=True, exist_ok=True)
-        write(path := TRACES / f"{name}.jsonl")
-        shutil.copy(path, TRACES / f"{test_name}.jsonl")
-    except OSError as problem:
-        error.add_note(f"The trace cannot be written to {TRACES}: {problem.strerror}.")
-    else:
-        error.add_note(f"The trace is in {path}: see vsync show {command(path)} -o page.html")

@@ -37,5 +37,5 @@ holds back the delivery, and all later events of q, until the multicast has been
 because the clocks of two hosts may disagree.
 
 docs/reference/trace-format.md specifies the format. A node writes its own trace in `vsync.node.site.recorder`. Only the
-names that `vsync.public` lists are public.
+names in the API reference are public.
 """

@@ -24,8 +24,6 @@ UNIT: Final = 1 if sys.platform == "darwin" else 1024
 """The unit of `getrusage` in bytes, for other Unix systems. Windows has neither."""
 DECODE: Final = "decode"
 CHECK: Final = "check"
-IN_ANY_VERSION: Final = "import sys; from vsync.bench.alone import main; main(*sys.argv[1:])"
-"""Runs this module by its first name, which every version has. Where that is an alias, `python -m` runs nothing."""
 
 
 @attrs.frozen(kw_only=True)
@@ -45,9 +43,8 @@ class ProcessCost:
 
 def measure_in_subprocess(what: str, path: Path, python: Path | None = None) -> ProcessCost:
     """Decodes or checks a trace in a separate process. Raises EngineError if that fails."""
-    command = [sys.executable, "-m", "vsync_dev.bench.alone", what, str(path)]
-    if python:
-        command = [str(python), "-I", "-c", IN_ANY_VERSION, what, str(path)]
+    start = [str(python), "-I"] if python else [sys.executable]
+    command = [*start, "-m", "vsync_dev.bench.alone", what, str(path)]
     try:
         done = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
     except OSError as error:

@@ -1,7 +1,7 @@
 """The throughput of three sites in one process, without a network between them.
 
-It is a program of its own, `python carried.py KIND SENDERS BYTES IN_FLIGHT SECONDS`, and prints a JSON object. Every
-release of vsync can run it: it makes one plain call of `Site.multicast` for each message.
+It is a program of its own, `python carried.py KIND SENDERS BYTES IN_FLIGHT SECONDS`, and prints a JSON object. The
+last release can run it too: it makes one plain call of `Site.multicast` for each message.
 
 One process at each site is in a group, and `SENDERS` of them multicast. `IN_FLIGHT` multicasts are in flight, in equal
 shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to the other
@@ -51,7 +51,7 @@ class Sites:
         self.latest = {member: [0] * SITES for member in self.members}  # how many of its multicasts each has delivered
         self.advanced = set(self.members)  # the senders of which something was delivered
         for number, site in enumerate(self.sites):
-            self.carry_out(number, getattr(site, "found")(0))  # noqa: B009 (the name that all releases have)
+            self.carry_out(number, site.bootstrap(0))
         for number, site in enumerate(self.sites):
             self.carry_out(number, site.start(self.members[number]))
             self.carry_out(number, site.join_group(self.members[number], GROUP, create=True))

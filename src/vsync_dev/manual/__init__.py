@@ -7,7 +7,7 @@ out of date. Begin with `filling`, whose table `PARTS` names the function behind
 The functions are in several modules. Each is imported on demand, since the small installation lacks what some need.
 
 - `reference`: settings, metrics and guarantees. `commands`: the command reference.
-- `api`: the public names, with their `signatures`.
+- `api`: the names that `public` declares, with their `signatures`.
 - `evidence`: what is checked and proved, from the records in `spec/`. No checker is run.
 - `paper` and `contents`: the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.

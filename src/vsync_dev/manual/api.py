@@ -15,12 +15,11 @@ from pkgutil import resolve_name
 import vsync
 from vsync import tools
 from vsync.locate import PACKAGE
-from vsync.public import APPLICATIONS, public_names
 from vsync_dev.manual.markdown import first_paragraph, table
+from vsync_dev.manual.public import PUBLIC, public_names
 from vsync_dev.manual.signatures import attributes, methods, signature
 
 SECTIONS = {
-    "vsync.testing.callbacks": None,
     "vsync.testing": "testing",
     "vsync.conform.moves": None,
     "vsync.conform": "checkers",
@@ -32,7 +31,7 @@ SECTIONS = {
     "vsync": "nodes",
 }
 """The section of `reference/api.md` for each public module; the first matching prefix counts. Few programs need the
-modules without one, so the page refers to `vsync.public` for them."""
+modules without one, so the page refers to `public.py` for them."""
 
 DEFAULT_TOOLS = (
     *("Service", "Client", "Recovery"),
@@ -103,7 +102,7 @@ def _names_in(section: str) -> list[tuple[str, str]]:
     if section == "default-tools":
         return defaults
     names, found = public_names(), []
-    for module in APPLICATIONS:
+    for module in PUBLIC:
         if _section_of(module) == section:
             ordered = sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST))
             found += [(module, name) for name in ordered if (module, name) not in defaults]

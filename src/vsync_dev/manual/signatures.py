@@ -13,7 +13,7 @@ import textwrap
 from collections.abc import Callable
 from typing import Any, Final
 
-from vsync.public import has_public_constructor, internal_members, public_members
+from vsync_dev.manual.public import has_public_constructor, internal_members, public_members
 
 PLAIN: Final = (bool, int, float, str, bytes, tuple, type(None))
 """The types of the defaults that are spelled out."""

@@ -24,9 +24,9 @@ from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.handouts import handout_text
 from vsync.learn.export import exported
 from vsync.learn.lesson import lessons_in
-from vsync.public import has_public_constructor, public_members
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
+from vsync_dev.manual.public import has_public_constructor, public_members
 
 CODE_OR_LINK: Final = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?!\w+:)(?P<path>[^)#\s]+)", re.DOTALL | re.MULTILINE)
 HANDOUTS: Final = "src/vsync/learn/course/texts"

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Final
 
 from vsync.locate import docs_directory, traces_directory
-from vsync.public import public_names
 from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
@@ -16,6 +15,7 @@ from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.__main__ import outdated_pages
 from vsync_dev.manual.figure import figures
 from vsync_dev.manual.filling import forget_parts
+from vsync_dev.manual.public import public_names
 from vsync_dev.recorded.catalogue import recipes
 from vsync_dev.recorded.recipes import state_of, write
 from vsync_dev.renewal.schedule import Work, rewriting

@@ -149,8 +149,15 @@ def test_help_imports_no_command() -> None:
         done = subprocess.run([sys.executable, "-c", code, *words], capture_output=True, text=True, check=True)
         assert "check" in done.stdout or "paths" in done.stdout
         imported = set(done.stderr.split())
-        own = {name for name in imported if name.startswith("vsync") and not name.startswith("vsync.compat")}
-        assert own == {"vsync", "vsync.hooks", "vsync.version", "vsync.cli", "vsync.cli.commands"}
+        own = {name for name in imported if name.startswith("vsync")}
+        assert own == {
+            "vsync",
+            "vsync.hooks",
+            "vsync.stored_pickles",
+            "vsync.version",
+            "vsync.cli",
+            "vsync.cli.commands",
+        }
         assert not imported & {"argparse", "attrs", "json", "rich", "subprocess", "z3"}
 
 

@@ -7,7 +7,7 @@ import re
 
 from support.pages import page
 from vsync import blocking
-from vsync.public import public_members
+from vsync_dev.manual.public import public_members
 
 
 def methods_in(section: str) -> dict[str, str]:

@@ -19,7 +19,7 @@ def cases():
         markers = markers_of(example)
         is_run = any(is_part_of(example, each) for each in today if markers_of(each) == markers)
         # One example always runs, so that this test has a case while the manual is unchanged.
-        if not is_run or name in UPGRADE_STEPS or name == "docs/guides/maps.md":
+        if not is_run or name in UPGRADE_STEPS or name == "docs/guides/transactions.md":
             yield pytest.param(name, id=name, marks=markers)
 
 

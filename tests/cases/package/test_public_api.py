@@ -1,4 +1,4 @@
-"""The names that `vsync.public` declares keep their members and signatures, are documented, and use public types only.
+"""The public names keep their members and signatures, are documented, and use public types only.
 
 Signatures are read from the source, so they are the same under every version of Python, and include overloads.
 After a deliberate change, run this file with Python to update `public_api.txt`.
@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import pytest
 
-from vsync import public
+from vsync_dev.manual import public
 from vsync_dev.renewal import RENEW
 
 STORED = Path(__file__).with_name("public_api.txt")
@@ -114,12 +114,12 @@ def function_entries(name: str, definition: Definition, hidden: set[str]) -> Ite
         yield Entry(name, signature, definition.module, annotations, not (definition.is_documented or is_exempt))
 
 
-def member_entries(name: str, cls: type, *, with_variables: bool) -> Iterator[Entry]:
+def member_entries(name: str, cls: type) -> Iterator[Entry]:
     hidden, members, variables = public.internal_members(cls), {}, set()
     for base in reversed(cls.__mro__):
         if origin := origin_of(base.__module__, base.__name__):
             members |= (own := definitions_in(origin[0], source_of(origin[0])[0][origin[1]].statements[0].body))
-            if "__init__" in own and with_variables:
+            if "__init__" in own:
                 nodes = ast.walk(own["__init__"].statements[0])
                 stored = [each for each in nodes if isinstance(each, ast.Attribute) and isinstance(each.ctx, ast.Store)]
                 variables |= {each.attr for each in stored if ast.unparse(each.value) == "self"}
@@ -161,7 +161,7 @@ def entries_of(names: dict[str, list[str]]) -> list[Entry]:
             bases = [base for base in value.__mro__[1:-1] if issubclass(base, Exception)][:2]
             kind = f"  # class({', '.join(base.__name__ for base in bases)})" if bases else "  # class"
             entries.append(Entry(path, kind, origin[0], [], lacks_docstring))
-            entries += member_entries(path, value, with_variables=module not in public.PROTOCOLS)
+            entries += member_entries(path, value)
         elif public.INTERNAL.get(path) == public.ALL:
             entries.append(Entry(path, "  # opaque", origin[0], [], lacks_docstring))
         else:
@@ -178,7 +178,7 @@ def changes_of(entries: list[Entry]) -> str:
 
 
 def as_text(entries: list[Entry]) -> str:
-    return f"# The public API, as declared in vsync.public. Update it with: {UPDATE}\n" + "".join(
+    return f"# The public API, as declared in vsync_dev.manual.public. Update it with: {UPDATE}\n" + "".join(
         f"{entry.name}{entry.signature}\n" for entry in entries
     )
 

@@ -74,9 +74,8 @@ from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.site import Site
 from vsync.symbol_table import as_message
-from vsync.testing import SimulatedGroup
-from vsync.testing.callbacks.cars import Cars
 from vsync.types import Address, Kind, MessageId, SiteView, View
+from vsync_dev.driven import DrivenSites
 
 OLDEST, VICTIM, YOUNGEST = (Address.of_site(number) for number in (1, 2, 3))
 STRANGER = Address.of_site(9)
@@ -179,7 +178,13 @@ DECISIONS = {AddMember, JoinRefused, DirectoryShown, DirectoryWithDeparted, Welc
 
 def the_site(who: Address) -> Site:
     """One of three sites, each with a member of a group."""
-    return SimulatedGroup(Cars).world.sites[who]
+    sites = DrivenSites(3)
+    for member in (each.process(1) for each in FIRST.sites):
+        sites.ask(
+            member, lambda site, p=member: site.start(p) + site.join_group(p, "cars", create=True, with_state=True)
+        )
+        sites.run()
+    return sites.site(who)
 
 
 def snapshot(site: Site) -> list[dict[str, Any]]:

@@ -6,7 +6,6 @@ import re
 from pathlib import Path
 from textwrap import dedent
 
-import attrs
 import pytest
 
 from support.scenarios import HEAD, run_steps
@@ -161,19 +160,6 @@ def test_a_proposal_has_its_released_word_and_the_name_of_its_class() -> None:
     for word in ("Propounded", "ViewProposal"):
         result = run_steps(f"{begin}hold {word} from 1.1\nrun\nexpect {word} is in flight from 1.1 to 2.1")
         assert (result.failures, result.met) == ((), 1)
-
-
-def test_the_released_names_of_the_runner_work() -> None:
-    """A program for version 0.1.0 can drive a stage, and read and replace the verdicts of a performance."""
-    from vsync.sim.scenario_runner import Performance, Stage, perform
-
-    scenario = parse_scenario(HEAD + "the system begins with 1.1\n", "a scenario")
-    stage = Stage(story=scenario)
-    stage.make(scenario.steps[0])
-    done = perform(scenario)
-    assert stage.judge.judgement() == done.judgement
-    assert Performance(scenario=scenario, lines=(), met=0, unmet=(), judgement=done.judgement).holds
-    assert attrs.evolve(done, met=7).judgement == done.judgement
 
 
 def test_a_refusal_concerns_a_group_also_when_it_has_no_members() -> None:

@@ -15,13 +15,11 @@ REASONS = {
     "operators' procedures are for `ProcedureSearch`": "backup restore force_recovery Recovery.nodes",
     "the application implements it": "Data.update ReadableData.read",
     "it would replace the state of one member alone": "Service.load",
-    "only the tools call it": "Client.way_to Request.finish Request.speak_for Store.lock Transaction.must_run",
-    "it is the old name of a call that is made": "Request.pass_over Transaction.runs",
 }
 
 
 def public_calls():
-    """Yield the name, the owner and the attribute of each, except for the old names that `vsync.compat` adds."""
+    """Yield the name, the owner and the attribute of each."""
     for name in tools.__all__:
         value = getattr(tools, name)
         if inspect.isfunction(value):

@@ -25,5 +25,5 @@ protocols, and the steps then follow its real order. Mechanisms are built where 
 `vsync.sim.replaying.narrator` and `vsync.conform.packets`. A run that `vsync replay` can tell has the steps of
 `vsync.check.narration.steps` instead, with their numbers and sentences. `applications` draws those without a trace.
 
-Only the names that `vsync.public` lists are public.
+Only the names in the API reference are public.
 """

@@ -21,7 +21,7 @@ The modules, each of which builds on those above it:
 The decisions here scan the held messages, as their formulas do. Sites run the same class with an index for those scans:
 ``vsync.site.indexed_multicast``.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 
 Spec: CbcastLists (over Flush).
 Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singhal 1997.

@@ -17,7 +17,7 @@ The modules, each of which builds on those above it:
 
 The crash of a single process needs no timeout, because its site notices it for certain.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 
 Spec: FailureDetector.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2; Jacobson 1988, Congestion Avoidance and Control.

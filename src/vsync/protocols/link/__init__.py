@@ -17,7 +17,7 @@ link joins two *incarnations*, every datagram names both, and one that is meant 
 Nodes run links over TCP too, because a connection that breaks loses what was in flight. The connections are in
 ``vsync.node.net``, and the bytes of a datagram in ``vsync.wire.link_format``.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 
 Spec: Link (over Network with the guarantee "lossy"; it refines Channels with "fifo").
 Paper: Birman and Joseph 1987, sections 2.1 and 4.

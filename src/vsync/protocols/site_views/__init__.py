@@ -28,7 +28,7 @@ This package only decides views. Suspicions come from ``vsync.protocols.failure_
 written to disk by ``vsync.node.storage.persistent_state``, and the views of process groups are in
 ``vsync.protocols.groups``.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 
 Spec: SiteViews.
 Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.

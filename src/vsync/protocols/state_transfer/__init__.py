@@ -31,7 +31,7 @@ The joiners of a group are served one at a time, oldest first. If a joiner has n
 Real nodes normally send only the name of the donor through this protocol. The state itself follows on a connection of
 its own (``vsync.node.site.transfers``), and the application saves and loads it in ``vsync.node.client.state``.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 
 Spec: StateTransfer.
 Paper: Birman and Joseph 1987, section 3.8 (join_and_xfer).

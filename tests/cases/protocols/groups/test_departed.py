@@ -20,6 +20,7 @@ from vsync.protocols.groups import HAS_FAILED, GroupsMachine
 from vsync.protocols.groups.departed import Departed
 from vsync.sim.environment import moves
 from vsync.site import Site
+from vsync.site.old_releases import restore_bugs
 from vsync.testing import simulate
 from vsync.types import NUMBER_MAX, Address, MessageId, View
 from vsync_dev.mutants.catalogue import CODE
@@ -51,7 +52,8 @@ def test_an_early_process_may_fail_after_a_late_one() -> None:
 @pytest.mark.parametrize(("wire_version", "remembers"), [(8, True), (7, False)])
 def test_no_failure_is_forgotten(wire_version, remembers) -> None:
     """Except in the replay of an older release, which kept 10,000."""
-    groups = GroupsMachine(ONE, recording=False, wire_version=wire_version)
+    groups = GroupsMachine(ONE, recording=False)
+    restore_bugs(groups, wire_version)
     groups.apply_changes(tuple(FailProcess(process=TWO.process(n)) for n in range(1, 10_002)))
     assert TWO.process(2) in groups.departed
     assert (TWO.process(1) in groups.departed) == remembers

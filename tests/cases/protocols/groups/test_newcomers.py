@@ -27,6 +27,7 @@ from vsync.protocols.state_transfer import Limits
 from vsync.requests import Changing, Joining, Multicasting
 from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
+from vsync.site.old_releases import restore_bugs
 from vsync.symbol_table import as_message
 from vsync.types import Address, Kind, MessageId, View
 from vsync.version import WIRE_VERSION
@@ -116,7 +117,8 @@ def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> 
 
 def machine(who: Address, *members: Address, wire_version: int = WIRE_VERSION) -> GroupsMachine:
     """The groups of one of three sites: A has created g, and these have joined; nobody has welcomed the last."""
-    groups = GroupsMachine(who, recording=False, wire_version=wire_version)
+    groups = GroupsMachine(who, recording=False)
+    restore_bugs(groups, wire_version)
     groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
     groups.apply_changes((CreateGroup(group=G, name="g", credentials="", process=A),))
