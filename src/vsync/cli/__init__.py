@@ -21,7 +21,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from vsync.cli.commands import ALIASES, COMMANDS, DEV, GROUPS
+from vsync.cli.commands import COMMANDS, DEV, GROUPS
 from vsync.version import __version__
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             return _print(_dev_help())
         if (name := words.pop(0)) not in DEV:
             return _report_unknown(name, words, DEV, "vsync dev")
-    elif name not in COMMANDS and name not in ALIASES:
+    elif name not in COMMANDS:
         return _report_unknown(name, words, COMMANDS | {f"dev {each}": DEV[each] for each in DEV}, "vsync")
 
     from vsync.jobs.interrupts import deferred_signals
@@ -119,7 +119,9 @@ def _report_unknown(name: str, arguments: Sequence[str], known: Mapping[str, str
     import difflib
     import os
 
-    if similar := difflib.get_close_matches(name, known, n=1):
+    if f"dev {name}" in known:
+        hint = f"Did you mean 'dev {name}'?"
+    elif similar := difflib.get_close_matches(name, known, n=1):
         hint = f"Did you mean {similar[0]!r}?"
     elif os.path.exists(name):
         hint = f"Did you mean 'vsync check {name}'?"

@@ -110,7 +110,7 @@ def refuse_beside(arguments: argparse.Namespace, option: str, others: Iterable[s
 def warn_beside(
     arguments: argparse.Namespace, option: str, others: Iterable[str], say: Callable[[str], None], *, why: str
 ) -> None:
-    """Warn of each of `others` that `option` makes useless, where a release has accepted both; `why` is the reason."""
+    """Warn of each of `others` that `option` makes useless; `why` is the reason."""
     for other in others:
         if _given(arguments, option) and _given(arguments, other):
             say(f"vsync: {other} is ignored with {option}: {why}")

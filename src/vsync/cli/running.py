@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from types import FrameType
 
-from vsync.cli.commands import ALIASES
 from vsync.cli.layout import visible
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.parser import asks_for_json, load_command
@@ -61,7 +60,7 @@ def _run(name: str, words: Sequence[str]) -> int:
     terminal = Terminal(json=in_json)
     try:
         with _explaining_missing_packages():
-            command = load_command(ALIASES.get(name, name))
+            command = load_command(name)
             outcome = command.run(command.parser.parse(words), terminal)
     except (VsyncError, KeyboardInterrupt, MemoryError, OSError) as error:
         if isinstance(error, BrokenPipeError) or (isinstance(error, OSError) and not in_json):

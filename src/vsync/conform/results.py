@@ -26,9 +26,9 @@ from vsync.conform.levels import LOG, Settings
 from vsync.conform.log.rules import first_violation
 from vsync.conform.log.run import LogRun, RealTimeLogRun
 from vsync.conform.log.stalls import stall_of_log
-from vsync.conform.moves import Move, Redeliver, Scenario
+from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
-from vsync.conform.protocol import LOG_VERSION, Misbehaviour, shown
+from vsync.conform.protocol import Misbehaviour, shown
 from vsync.conform.run import TOO_BUSY, BadNode, Engine, Made, RealTimeRun, Run, Step
 from vsync.conform.stalls import stall_of_group
 from vsync.traces.format import CONFORM, Header, TraceReader
@@ -42,7 +42,7 @@ PROCESS_RULES: Final = {
     ASSERTION_RULE: "A node must not fail an assertion, panic or throw.",
 }
 SAVED_VERSION: Final = 3
-"""The newest version of saved runs. Up to 2, it was that of the protocol."""
+"""The version in which runs are saved. Up to 2, it was that of the protocol."""
 LAST_INPUTS: Final = 4
 FIRST_EVENT_LINE: Final = 2
 """The header of a trace is its first line."""
@@ -252,8 +252,7 @@ def trace_file(trace: bytes) -> Iterator[Path]:
 def _trace(
     settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, object]
 ) -> bytes:
-    version = _oldest_version(settings, scenario)
-    run = {"version": version, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario)}
+    run = {"version": SAVED_VERSION, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario)}
     header = Header(
         source="vsync conform",
         configuration={CONFORM: run | more},
@@ -262,13 +261,6 @@ def _trace(
         guarantees=settings.guarantees(features),
     )
     return encoded(header_fields(header)) + _ENCODER.encode_lines(events)
-
-
-def _oldest_version(settings: Settings, scenario: Scenario) -> int:
-    """Return the first version of saved runs that can express this one."""
-    if scenario.seed or any(isinstance(move, Redeliver) for move in scenario.moves):
-        return SAVED_VERSION
-    return LOG_VERSION if any(getattr(move, "after_packets", None) for move in scenario.moves) else settings.version
 
 
 _ENCODER: Final = msgspec.json.Encoder()

@@ -1,6 +1,6 @@
 """`vsync dev bench`: measures the speed of the checker, the simulator, the protocols, real nodes and the tools.
 
-- `checker` (or `judge`): the trace checker with its default profile on a trace of `--events` events, compared with only
+- `checker`: the trace checker with its default profile on a trace of `--events` events, compared with only
   decoding the file. Each runs twice in its own process, and the faster run counts.
 - `tlc`: TLC on `--traces` traces of `--trace-events` events in one JVM, compared with one JVM for each of `--alone`
   traces. The start of the JVM is included.
@@ -107,7 +107,7 @@ ONE_PROCESSOR = "one core, three sites"
 PAIRED_ROUNDS = 3
 TABLE_ROUNDS = 5
 JSON_NAMES = {"checker": "judge", "baseline": "the floor"}
-"""The released words for a part and a system."""
+"""The words of the JSON output for a part and a system."""
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
@@ -115,7 +115,6 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "what", nargs="*", type=_part, metavar="WHAT", help=f"one of {', '.join(PARTS)} (default: all)"
     )
-    command.add_argument("--only", nargs="+", type=_part, metavar="WHAT", default=(), help="the same as WHAT")
     command.add_argument(
         "--events",
         type=positive,
@@ -202,7 +201,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     table.add_column("speed", justify="right")
     table.add_column("details", justify="right")
     failed: list[str] = []
-    chosen = {*arguments.what, *arguments.only} or PARTS.keys()
+    chosen = set(arguments.what) or PARTS.keys()
     with terminal.progress("measurements", len(chosen)) as meter:
         for name in (name for name in PARTS if name in chosen):
             meter.note(name)
@@ -227,9 +226,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _part(name: str) -> str:
     """Reads the name of a part."""
-    for part in PARTS:
-        if name in (part, JSON_NAMES.get(part)):
-            return part
+    if name in PARTS:
+        return name
     raise argparse.ArgumentTypeError(f"unknown benchmark {name!r}: choose from {', '.join(PARTS)}")
 
 

@@ -94,9 +94,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         help=f"the largest number of runs for each mutant (default: {RUNS})",
     )
     command.add_argument("--seed", type=int, default=1, metavar="N", help="the seed of the first run (default: 1)")
-    command.add_argument(
-        "--all-checks", "--all-judges", action="store_true", help="try every check, also after one has found the bug"
-    )
+    command.add_argument("--all-checks", action="store_true", help="try every check, also after one has found the bug")
     command.add_argument(
         "-o", "--output", type=Path, metavar="FILE", help="write the results there as JSON, while they come"
     )

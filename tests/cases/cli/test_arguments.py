@@ -61,7 +61,7 @@ def test_learn_says_how_to_reach_a_lesson_or_an_exercise(vsync: CommandLine, wor
 
 
 def test_the_overview_groups_the_commands(vsync: CommandLine) -> None:
-    """Each command is listed once under its heading, within 80 columns. Old spellings work, but are not listed."""
+    """Each command is listed once under its heading, within 80 columns."""
     assert vsync("--help") == 0
     overview = vsync.out
     assert "cluster" in overview.splitlines()[0]
@@ -69,11 +69,11 @@ def test_the_overview_groups_the_commands(vsync: CommandLine) -> None:
     for heading, commands in GROUPS.items():
         listing = overview.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
         assert [line.split()[0] for line in listing.splitlines()] == list(commands)
-    assert "go-on" not in overview
-    assert vsync("go-on", "--help") == 0
-    assert vsync.out.startswith("usage: vsync force-quorum")
-    assert vsync("go-on", "--json") == 2
-    assert vsync.json["command"] == "go-on"
+
+
+def test_a_developers_command_without_dev_is_suggested(vsync: CommandLine) -> None:
+    assert vsync("paths") == 2
+    assert "Did you mean 'dev paths'?" in vsync.err
 
 
 def test_an_unknown_command_suggests_a_similar_one(vsync: CommandLine) -> None:
@@ -103,7 +103,7 @@ def test_wrong_arguments_get_a_hint(vsync: CommandLine, tmp_path: Path) -> None:
     [
         (("simulate", "--seed", "x"), "argument --seed: invalid int value: 'x'"),
         (("simulate", "--seed"), "argument --seed: expected one argument"),
-        (("campaign", "--runs", "0"), "argument --runs: must be a whole number of at least 1, not '0'"),
+        (("dev", "campaign", "--runs", "0"), "argument --runs: must be a whole number of at least 1, not '0'"),
         (("scenario", "--golden", "--write-golden"), "argument --write-golden: not allowed with argument --golden"),
     ],
 )
@@ -207,8 +207,8 @@ def test_bash_completes_commands_names_and_files(vsync: CommandLine, tmp_path: P
         ("scenario", "--list", "--spec"),
         ("scenario", "--list", "--write-golden"),
         ("scenario", "flush", "--cores", "2"),
-        ("cost", "--no-growth", "--sites", "4"),
-        ("paths", "--list", "--mutants"),
+        ("dev", "cost", "--no-growth", "--sites", "4"),
+        ("dev", "paths", "--list", "--mutants"),
         ("simulate", "--seed", "1", "--groups", "1", "--memberships", "2"),
     ],
 )

@@ -37,7 +37,7 @@ QUICK = (
     ("models", "MCAbcastLiveAnswered"),
     ("dev", "campaign", "--runs", "4", "--cores", "2", "--keep", "kept"),
     ("dev", "prove", "--list"),
-    ("dev", "bench", "--only", "judge", "--events", "1000"),
+    ("dev", "bench", "checker", "--events", "1000"),
     ("dev", "fuzz", "--inputs", "500"),
     ("dev", "mutants", "tells_a_view_twice", "--runs", "2", "--output", "mutants.json"),
 )

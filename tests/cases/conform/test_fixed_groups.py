@@ -71,7 +71,7 @@ def test_a_crash_can_come_between_two_packets_of_a_step(after_packets, reached):
         Crash("n1", "send", ("n2", "n3"), after_packets=after_packets), Multicast("n1"), mistake="relays nothing"
     )
     assert [node for node in ("n2", "n3") if delivered(result, node)] == reached
-    assert json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]["version"] == 2
+    assert json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]["version"] == 3
 
 
 def test_a_joiner_can_crash_in_its_first_step():

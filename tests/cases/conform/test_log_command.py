@@ -39,7 +39,7 @@ def test_a_failure_is_reported_saved_explained_drawn_and_repeated(vsync):
         "AtMostOnce"
     ]
     assert "AtMostOnce is broken" in Path("conform-failure/run.html").read_text()
-    assert json.loads(Path(TRACE).read_text().partition("\n")[0])["configuration"]["conform"]["version"] == 2
+    assert json.loads(Path(TRACE).read_text().partition("\n")[0])["configuration"]["conform"]["version"] == 3
     assert vsync("explain", TRACE) == 1
     assert unwrapped(vsync.out).strip() in report
     assert vsync("show", TRACE, "--packets") == 1

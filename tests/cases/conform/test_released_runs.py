@@ -22,15 +22,14 @@ def test_a_run_of_version_1_replays_as_recorded(vsync, program, name, rule):
     assert (vsync.json["failure"] or {}).get("rule") == rule
 
 
-@pytest.mark.parametrize(("seed", "of_n1", "version"), [(0, 1000, 2), (7, 701_000, 3)])
-def test_a_saved_run_has_its_seed_and_one_without_gives_the_nodes_their_old_seeds(seed, of_n1, version):
+@pytest.mark.parametrize(("seed", "of_n1"), [(0, 1000), (7, 701_000)])
+def test_a_saved_run_has_its_seed_and_one_without_gives_the_nodes_their_old_seeds(seed, of_n1):
     result = play(log_nodes(), Settings(level="log"), Scenario(3, (), seed))
     saved = json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]
     assert json.loads(result.steps[0].line)["body"]["seed"] == of_n1
-    assert (saved["version"], saved["scenario"].get("seed")) == (version, seed or None)
+    assert (saved["version"], saved["scenario"].get("seed")) == (3, seed or None)
 
 
-def test_programs_and_saved_runs_of_the_older_levels_still_name_version_1(program):
+def test_a_program_of_a_level_of_multicasts_is_told_version_1(program):
     result = run_scenario(program(), Settings(level="fifo"), Scenario(2, ()))
     assert json.loads(result.steps[0].line)["body"]["version"] == 1
-    assert json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]["version"] == 1

@@ -1,4 +1,4 @@
-"""`vsync bench` measures what it says: the traces are legal and of the right length, in separate processes."""
+"""`vsync dev bench` measures what it says: the traces are legal and of the right length, in separate processes."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def test_steps_of_hypothesis_are_counted() -> None:
 def test_the_command_measures_what_it_is_asked_for(long_trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Only the named parts are measured, and the JSON has their ratios."""
     arguments = ["--traces", "2", "--trace-events", "10", "--alone", "1", "--trace", str(long_trace)]
-    assert main(["bench", "--json", "--only", "tlc", "checker", *arguments]) == 0
+    assert main(["dev", "bench", "--json", "tlc", "checker", *arguments]) == 0
     told = json.loads(capsys.readouterr().out)
     assert told["judge"]["decoding"]["events"] == 1500
     assert told["judge"]["ratio"] > 0
@@ -86,5 +86,5 @@ def test_a_long_trace_that_breaks_a_guarantee_is_not_measured(
     path = tmp_path / "bad.jsonl"
     with TraceWriter(path, Header()) as writer:
         writer.write({"event": "install", "process": "p", "view": {"id": 1, "members": ["q"]}})
-    assert main(["bench", "--only", "judge", "--trace", str(path)]) == 2
+    assert main(["dev", "bench", "checker", "--trace", str(path)]) == 2
     assert "violates a guarantee" in capsys.readouterr().err

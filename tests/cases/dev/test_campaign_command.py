@@ -13,7 +13,7 @@ from vsync.sim.world import World
 
 def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: CommandLine, tmp_path: Path) -> None:
     """A campaign reports its speed, and how many runs were made twice."""
-    assert vsync("campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
+    assert vsync("dev", "campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
     (campaign,) = vsync.json["campaigns"]
     assert (campaign["runs"], campaign["twice"]) == (6, 2)
     assert vsync.json["runs_per_second"] > 0
@@ -31,7 +31,7 @@ def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
         original(self, event, process, **fields, call=next(calls))
 
     monkeypatch.setattr(World, "_event", numbered)
-    assert vsync("campaign", "--runs", "1", "--twice", "1", "--cores", "1", "--keep", tmp_path / "kept") == 1
+    assert vsync("dev", "campaign", "--runs", "1", "--twice", "1", "--cores", "1", "--keep", tmp_path / "kept") == 1
     assert "the same seed gives two runs that differ from line" in vsync.out
 
 
@@ -41,7 +41,7 @@ def test_the_printed_command_repeats_a_failure_that_no_trace_shows(
     """A replay does not check that a run settles."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("vsync.sim.quiescence._unfinished", lambda world: "planted")
-    assert vsync("campaign", "--seed", "3", "--runs", "1", "--cores", "1") == 1
+    assert vsync("dev", "campaign", "--seed", "3", "--runs", "1", "--cores", "1") == 1
     (typed,) = re.findall(r"vsync (.*?)\s+reproduces it", vsync.out)
     assert vsync(*typed.split(), "--cores", "1") == 1
     assert "(seeds 3 to 3) fails" in vsync.out
@@ -57,7 +57,9 @@ def test_failing_runs_are_reported_even_if_tlc_cannot_run(
 
     monkeypatch.setattr("vsync.cli.simulation.campaigns.checked_by_spec", without_java)
     monkeypatch.setattr("vsync.sim.campaign._nondeterminism", lambda configuration, seed: "planted" * seed)
-    assert vsync("campaign", "--runs=2", "--sample=1", "--twice=1", "--cores=1", "--keep", tmp_path, "--json") == 2
+    assert (
+        vsync("dev", "campaign", "--runs=2", "--sample=1", "--twice=1", "--cores=1", "--keep", tmp_path, "--json") == 2
+    )
     unchecked, failure = vsync.json["problems"]
     assert "Java is missing" in unchecked
     assert "planted" in failure
@@ -69,5 +71,5 @@ def test_runs_on_nodes_that_differ_are_not_called_the_same(
     """The totals agree with the failures above them."""
     notes = iter(range(10**9))
     monkeypatch.setattr("vsync.testing.campaign.run._NodeRun._note", lambda run, _: run.timeline.append(next(notes)))
-    assert vsync("campaign", "--nodes", "--workload=cohorts", "--runs=1", "--cores=1", "--keep", tmp_path) == 1
+    assert vsync("dev", "campaign", "--nodes", "--workload=cohorts", "--runs=1", "--cores=1", "--keep", tmp_path) == 1
     assert "1 run made twice." in vsync.out

@@ -41,7 +41,7 @@ def test_an_abcast_that_waits_for_nobody_is_noticed(monkeypatch: pytest.MonkeyPa
 def test_the_command_reports_and_draws(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The JSON has both tables; the chart is valid, and has all sizes and values."""
     path = tmp_path / "growth.svg"
-    assert main(["cost", "--json", "--sites", "8", "4", "-o", str(path)]) == 0
+    assert main(["dev", "cost", "--json", "--sites", "8", "4", "-o", str(path)]) == 0
     report = json.loads(capsys.readouterr().out)
     assert [one["sites"] for one in report["growth"]] == [4, 8]
     assert report["growth"][0]["messages"] < report["growth"][1]["messages"]
@@ -52,5 +52,5 @@ def test_the_command_reports_and_draws(tmp_path: Path, capsys: pytest.CaptureFix
 
 def test_a_size_without_a_majority_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     """Two sites are refused, because one of them cannot continue when the other crashes."""
-    assert main(["cost", "--sites", "2"]) == 2
+    assert main(["dev", "cost", "--sites", "2"]) == 2
     assert "at least 3 sites" in capsys.readouterr().err

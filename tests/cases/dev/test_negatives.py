@@ -123,15 +123,15 @@ def test_changes_are_spread_over_a_trace() -> None:
 def test_only_accepted_traces_are_changed(capsys: pytest.CaptureFixture[str]) -> None:
     """A trace that already breaks a guarantee is refused."""
     bad = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
-    assert main(["negatives", str(bad)]) == 2
+    assert main(["dev", "negatives", str(bad)]) == 2
     assert "FIFO" in capsys.readouterr().err
 
 
 @pytest.mark.java
 def test_the_command_counts_by_operator(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """`vsync negatives` counts, for each kind of change, the rejected and the accepted traces."""
+    """`vsync dev negatives` counts, for each kind of change, the rejected and the accepted traces."""
     trace = SERVICE / "two_groups.jsonl"
-    assert main(["negatives", str(trace), "--each", "1", "--keep", str(tmp_path / "kept"), "--cores", "1"]) == 0
+    assert main(["dev", "negatives", str(trace), "--each", "1", "--keep", str(tmp_path / "kept"), "--cores", "1"]) == 0
     said = capsys.readouterr().out
     assert "the checker and TLC agree on all" in said
     assert all(name in said for name in OPERATORS)

@@ -50,7 +50,7 @@ SLOW = {"dev", "demo", "verify", "models", "learn", "--spec", "--minimise"}
 NEED_A_NODE = {"node", "status", "inspect", "member", "backup", "restore", "evict", "force-quorum", "force-recovery"}
 NEED_A_SOLUTION = {"grade"}
 WITHOUT_CHECKOUT = (
-    ("dev", "bench", "--only", "hypothesis", "--examples", "1"),
+    ("dev", "bench", "hypothesis", "--examples", "1"),
     ("dev", "mutants", "--list", "--full"),
     ("dev", "prove", "--list"),
     ("models", "--list"),

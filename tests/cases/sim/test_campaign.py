@@ -118,13 +118,13 @@ def test_failures_fit_a_screen(vsync: CommandLine, keep: Path, monkeypatch: pyte
     """Many failures are grouped, and the answer names a command that shows the shortest failing run."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
     monkeypatch.setenv("COLUMNS", "80")
-    assert vsync("campaign", "--runs", "8", "--cores", "1", "--twice", "0", "--keep", keep) == 1
+    assert vsync("dev", "campaign", "--runs", "8", "--cores", "1", "--twice", "0", "--keep", keep) == 1
     shown_text, lines = " ".join(vsync.out.split()), vsync.out.splitlines()
     assert len(lines) <= 25
     assert max(map(len, lines)) <= 80 or str(keep) in max(lines, key=len)
     shown = [Path(line.split()[2]) for line in lines if line.startswith("  vsync explain ")]
     assert shown
-    assert vsync("campaign", "--runs", "8", "--cores", "1", "--twice", "0", "--keep", keep, "--json") == 1
+    assert vsync("dev", "campaign", "--runs", "8", "--cores", "1", "--twice", "0", "--keep", keep, "--json") == 1
     failures = vsync.json["campaigns"][0]["failures"]
     for name in {name for failure in failures for name in failure["guarantees"]}:
         traces = [Path(failure["trace"]) for failure in failures if name in failure["guarantees"]]
@@ -136,7 +136,7 @@ def test_failures_fit_a_screen(vsync: CommandLine, keep: Path, monkeypatch: pyte
 
 def test_the_report_claims_only_what_was_done(vsync: CommandLine, keep: Path) -> None:
     """The report mentions TLC only if it has checked runs, and repeated runs only if there were any."""
-    assert vsync("campaign", "--runs", "2", "--cores", "1", "--twice", "0", "--keep", keep) == 0
+    assert vsync("dev", "campaign", "--runs", "2", "--cores", "1", "--twice", "0", "--keep", keep) == 0
     assert "TLC has checked none of them" in vsync.out
     assert "agrees" not in vsync.out
     assert "twice" not in vsync.out
@@ -229,7 +229,7 @@ def test_an_aborted_campaign_reports_its_finished_runs(
         raise workers.WorkersLost("one was killed from outside")
 
     monkeypatch.setattr(workers, "results_of", two_runs_then_lost)
-    assert main(["campaign", "--runs", "5", "--json"]) == 2
+    assert main(["dev", "campaign", "--runs", "5", "--json"]) == 2
     shown_text = json.loads(capsys.readouterr().out)
     assert shown_text["campaigns"][0]["runs"] == 2
     assert shown_text["problems"][0].startswith("one was killed from outside: 2 of 5 runs were made")
@@ -240,7 +240,7 @@ def test_a_campaign_that_is_cut_short_reports_only_its_runs(
 ) -> None:
     """It does not say that all seeds hold, and counts no samples where there are none."""
     monkeypatch.setattr(workers, "results_of", lambda work, seeds, **_: (work(n) for n in islice(seeds, 0, 3, 2)))
-    assert main(["campaign", "--runs", "5"]) == 2
+    assert main(["dev", "campaign", "--runs", "5"]) == 2
     shown_text = " ".join(capsys.readouterr().out.split())
     assert "2 runs (some of the seeds 0 to 4): no guarantee is violated." in shown_text
     assert "2 of 5 runs were made; the others were not run" in shown_text
@@ -251,5 +251,5 @@ def test_a_campaign_of_fewer_runs_than_asked_for_is_no_success(
 ) -> None:
     """An interrupted campaign has no verdict, even if all its finished runs hold."""
     monkeypatch.setattr(workers, "results_of", lambda work, seeds, **_: (work(n) for n in islice(seeds, 1)))
-    assert main(["campaign", "--runs", "3", "--json"]) == 2
+    assert main(["dev", "campaign", "--runs", "3", "--json"]) == 2
     assert "1 of 3 runs were made" in json.loads(capsys.readouterr().out)["problems"][0]

@@ -92,6 +92,11 @@ OF_LINKS = ("loss", "duplication", "reordering", "corruption")
 """The options for datagrams, which only links use."""
 
 
+def option_of(field: str) -> str:
+    """Return the option that sets a field of the configuration. The fields have the names that traces store."""
+    return "--fault-phase-ms" if field == "storm_ms" else f"--{field.replace('_', '-')}"
+
+
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.usage = "%(prog)s [options]"
@@ -110,14 +115,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--mutant", default="", metavar="NAME", help="with --nodes: plant this bug")
     group = parser.add_argument_group("the simulated system")
     for each in attrs.fields(Configuration):
-        flags = [f"--{each.name.replace('_', '-')}", *(["--fault-phase-ms"] if each.name == "storm_ms" else [])]
+        flag = option_of(each.name)
         meaning = MEANINGS[each.name]
         if each.default is False:
-            group.add_argument(*flags, action="store_true", default=None, help=meaning)
+            group.add_argument(flag, dest=each.name, action="store_true", default=None, help=meaning)
         elif each.default is True:
-            group.add_argument(*flags, action=argparse.BooleanOptionalAction, help=f"{meaning} (default: yes)")
+            group.add_argument(
+                flag, dest=each.name, action=argparse.BooleanOptionalAction, help=f"{meaning} (default: yes)"
+            )
         else:
-            group.add_argument(*flags, type=int, metavar="N", help=f"{meaning} (default: {each.default})")
+            group.add_argument(flag, dest=each.name, type=int, metavar="N", help=f"{meaning} (default: {each.default})")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -150,12 +157,11 @@ def _on_nodes(arguments: argparse.Namespace, output: str, terminal: Terminal) ->
     """Make a run on whole nodes, and write its trace."""
     from vsync.cli.simulation.node_runs import simulate_nodes
 
-    others = {f"--{name.replace('_', '-')}": getattr(arguments, name) for name in MEANINGS if name != "all_steps"}
+    others = [option_of(name) for name in _given(arguments) if name != "all_steps"]
     why = "the seed determines everything"
-    refuse_beside(arguments, "--nodes", ["--drawn", *(option for option, value in others.items() if value)], why=why)
-    for option, value in others.items():
-        if value is not None:  # 0 or "no", which releases have accepted
-            terminal.say(f"vsync: {option} is ignored with --nodes: {why}")
+    refuse_beside(arguments, "--nodes", ["--drawn"], why=why)
+    if others:
+        raise InputError(f"--nodes cannot be combined with {others[0]}: {why}")
     return simulate_nodes(
         arguments.seed,
         all_steps=bool(arguments.all_steps),
@@ -164,6 +170,11 @@ def _on_nodes(arguments: argparse.Namespace, output: str, terminal: Terminal) ->
         fault=arguments.fault,
         output=output,
     )
+
+
+def _given(arguments: argparse.Namespace) -> dict[str, int | bool]:
+    """Return the fields of the configuration that options have set."""
+    return {name: value for name in MEANINGS if (value := getattr(arguments, name)) is not None}
 
 
 def _configuration(arguments: argparse.Namespace) -> Configuration:
@@ -175,7 +186,7 @@ def _configuration(arguments: argparse.Namespace) -> Configuration:
     if arguments.fault:
         raise InputError("--fault requires --nodes: without it, choose the faults with the other options")
     basis = configuration_for(arguments.seed) if arguments.drawn else Configuration()
-    given = {name: value for name in MEANINGS if (value := getattr(arguments, name)) is not None}
+    given = _given(arguments)
     if any(name in given for name in OF_LINKS) or ("all_steps" in given and "detector" not in given):
         given["links"] = True
     memberships = given.get("memberships", 0)

@@ -20,7 +20,7 @@ from support.command_line import (
     needs_proc,
     stop_in_the_middle,
 )
-from vsync.cli.simulation.simulate import MEANINGS
+from vsync.cli.simulation.simulate import MEANINGS, option_of
 from vsync.sim.configuration import Configuration
 from vsync.sim.world import World
 
@@ -34,7 +34,7 @@ def test_each_field_of_the_configuration_is_a_flag(vsync: CommandLine, tmp_path:
         for number, (name, default) in enumerate(defaults.items(), start=1)
     }
     given["memberships"] = given["groups"]  # a process is in each group once
-    flags = [f"--{name.replace('_', '-')}" + ("" if value is True else f"={value}") for name, value in given.items()]
+    flags = [option_of(name) + ("" if value is True else f"={value}") for name, value in given.items()]
     assert vsync("simulate", "--seed", "7", "-o", tmp_path / "7.jsonl", *flags) == 0
     with open(tmp_path / "7.jsonl") as trace:
         header = json.loads(trace.readline())
@@ -196,6 +196,6 @@ def test_no_replay_is_suggested_for_a_trace_without_moves(vsync: CommandLine, tm
 
 
 def test_an_option_with_the_value_zero_is_not_ignored_silently(vsync: CommandLine, tmp_path: Path) -> None:
-    """Whole nodes may crash in spite of it. Releases accepted it, so the run is made."""
-    assert vsync("simulate", "--seed", "3", "--nodes", "--site-crashes", "0", "-o", tmp_path / "3.jsonl") == 0
-    assert "--site-crashes is ignored with --nodes" in vsync.err
+    """Whole nodes may crash in spite of it."""
+    assert vsync("simulate", "--seed", "3", "--nodes", "--site-crashes", "0", "-o", tmp_path / "3.jsonl") == 2
+    assert "--nodes cannot be combined with --site-crashes" in vsync.err

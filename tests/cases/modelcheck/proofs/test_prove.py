@@ -126,7 +126,7 @@ def _constants(formula: z3.ExprRef) -> list[z3.ExprRef]:
 
 def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.CaptureFixture[str]) -> None:
     """`--list` asks z3 nothing."""
-    assert main(["prove", "--list"]) == 0
+    assert main(["dev", "prove", "--list"]) == 0
     said = capsys.readouterr().out
     assert said.count("leaves out:") == len(PROOFS)
     for omission in ("a forced quorum", "GBCAST", "liveness", "assumes, as site_views proves: SameViews"):
@@ -136,7 +136,7 @@ def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.Cap
 @pytest.mark.usefixtures("toy")
 def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 0, and a verdict for each question."""
-    assert main(["prove", "toy", "--json"]) == 0
+    assert main(["dev", "prove", "toy", "--json"]) == 0
     told = json.loads(capsys.readouterr().out)
     [proof] = told["proofs"]
     assert proof["verdict"] == "holds"
@@ -145,7 +145,7 @@ def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) 
 
 def test_the_command_does_not_know_other_proofs(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, and what there is to choose from."""
-    assert main(["prove", "liveness"]) == 2
+    assert main(["dev", "prove", "liveness"]) == 2
     assert "choose from site_views, flush" in capsys.readouterr().err
 
 
@@ -161,7 +161,7 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
 @pytest.mark.usefixtures("toy")
 def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None:
     """The verdicts come first, then what is wrong and in which state; counts only with `--all`."""
-    assert main(["prove", "toy", "wrong"]) == 1
+    assert main(["dev", "prove", "toy", "wrong"]) == 1
     told = capsys.readouterr().out
     assert told.startswith("1 of 2 proofs hold.\n")
     assert re.search(r"^  toy +holds ", told, re.MULTILINE)
@@ -169,19 +169,19 @@ def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None
     assert "wrong: Toy!Mark breaks Counted: what is marked is counted.\nThing: t1\nthen Toy!Mark with t = t1\n" in told
     assert len(told.splitlines()) <= ROWS_MAX
     assert "Invariants" not in told
-    assert main(["prove", "toy", "wrong", "--all"]) == 1
+    assert main(["dev", "prove", "toy", "wrong", "--all"]) == 1
     assert "Invariants" in capsys.readouterr().out
 
 
 def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, which questions, as many as fit a screen, and what to type next."""
     toy.setattr("vsync.modelcheck.proofs.effort.check", lambda solver: z3.unknown)
-    assert main(["prove", "toy"]) == 2
+    assert main(["dev", "prove", "toy"]) == 2
     told = capsys.readouterr().out
     assert "toy: z3 did not decide whether Counted is true at the start." in told
     assert "vsync dev prove --effort 4 toy" in told
     assert len(told.splitlines()) <= ROWS_MAX
-    assert main(["prove", "--planted", "toy"]) == 2
+    assert main(["dev", "prove", "--planted", "toy"]) == 2
     assert "not refuted" in capsys.readouterr().out
 
 
