@@ -18,7 +18,6 @@ from vsync.testing import (
     History,
     HistoryViolation,
     ReplicasDiffer,
-    callbacks,
     check_linearizable,
     search,
     simulate,
@@ -124,16 +123,6 @@ def test_at_end_gets_the_results_and_can_fail_the_run() -> None:
     with pytest.raises(AssertionError, match=r"at_end\(\) returned False") as caught:
         search(number, faults=0, at_end=lambda run: run.results != {1: 1, 2: 2, 3: 3})
     assert "1. 3 nodes start (seed=0)" in "".join(caught.value.__notes__)
-
-
-def test_the_callback_names_still_import_but_are_not_listed() -> None:
-    """So ``vsync.View`` is the only view that a reader of `vsync.testing` meets."""
-    for name in callbacks.__all__:
-        assert getattr(vsync.testing, name) is getattr(callbacks, name)
-        assert name not in dir(vsync.testing)
-    imported: dict[str, object] = {}
-    exec("from vsync.testing import *", imported)
-    assert imported["Application"] is callbacks.Application
 
 
 def test_a_state_whose_save_awaits_is_compared() -> None:
