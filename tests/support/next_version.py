@@ -2,10 +2,9 @@
 
 COMMIT is the one that was released. While the version lacks `.dev0`, that is the last commit that has landed, so
 `HEAD` will do until you have made one of your own. Run it before a change of behavior lands, since replays are strict
-with files of the same version. It does five things:
+with files of the same version. It does four things:
 
 - It adds the commit to `release_commits.txt`, for the tests that run the release beside the present code.
-- It records the digests by which vsync recognizes a copy of the release's specification.
 - It stores the examples of the release's manual, in the place of those of the release before.
 - It empties `broken_examples.toml`, which is about those.
 - It raises the version to the next `.dev0`, and begins the changelog with `## Unreleased`.
@@ -17,9 +16,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from support import released_examples, released_modules
+from support import released_examples
 from support.paths import ROOT
-from support.previous_release import release_commits, unpack
+from support.previous_release import unpack
 
 COMMITS = "tests/support/release_commits.txt"
 BROKEN = "tests/support/broken_examples.toml"
@@ -64,7 +63,6 @@ def main() -> None:
     texts = {name: (ROOT / name).read_text(encoding="utf-8") for name in (COMMITS, BROKEN, VERSION, CHANGELOG)}
     released = _git("show", f"{commit}:{VERSION}")
     texts = edited_texts(texts, commit, released)
-    released_modules.record(release_commits() | {_version_in(released): commit})
     with tempfile.TemporaryDirectory() as folder:
         released_examples.record(_version_in(released), unpack(Path(folder), commit, "README.md", "docs"))
     for name, text in texts.items():

@@ -37,11 +37,7 @@ def unpack(folder: Path, commit: str, *paths: str) -> Path:
 
 def spec_of_previous_release(folder: Path, release: str) -> Path:
     """Unpack the specification of a release into a folder, and return its directory. Skip without history."""
-    return spec_of_commit(folder, _commit(release))
-
-
-def spec_of_commit(folder: Path, commit: str) -> Path:
-    return unpack(folder, commit, "spec") / "spec"
+    return unpack(folder, _commit(release), "spec") / "spec"
 
 
 def command_of_previous_release(folder: Path, script: str, release: str = "0.1.0-2") -> list[str]:

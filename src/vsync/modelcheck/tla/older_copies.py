@@ -4,27 +4,37 @@ Such a copy differs from the bundled specification in files that its author has 
 because it has all their parts. Traces are another matter: their steps, and the constants that vsync gives TLC with
 them, fit only the modules of the same release.
 
-A copy does not name its release, so `released.toml` has a digest of each module that a release has added or changed.
+So the specification's folder has a `release.toml`, with its release and a digest of each module as it was released.
+A copy of the folder takes that along. Copies of releases up to 0.12.0 lack it, so `released.toml` beside this module
+has the digests of each module that one of those has added or changed. That table is complete.
 """
 
 import hashlib
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache
+from contextlib import suppress
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Final
+
+import msgspec
 
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import files_named, modules_used, reading_once
 
 RECORD: Final = Path(__file__).with_name("released.toml")
+RELEASE_FILE: Final = "release.toml"
+RELEASE_FORMAT: Final = "vsync-specification-release"
+
+_Releases = Mapping[str, Mapping[str, str]]
+"""For each release, the digests of its files by their names."""
 
 
 def is_released(path: Path) -> bool:
     """Whether some release had this file, with this name and text."""
     digest = digest_of(path.read_bytes())
-    return any(files.get(path.name) == digest for files in releases().values())
+    return any(files.get(path.name) == digest for files in _releases_for([path.parent]).values())
 
 
 def edited(files: Iterable[Path]) -> list[Path]:
@@ -56,10 +66,11 @@ def library_for_traces(directory: Path) -> tuple[tuple[Path, ...], str]:
 def why_too_old(library: Sequence[Path]) -> str:
     """Returns why the modules in these folders are too old for today's traces, and the remedy; or else nothing."""
     differing = differing_for_traces(library)
-    release = _release_of(library) if differing else None
+    known = _releases_for(library)
+    release = _release_of(library, known) if differing else None
     if release is None:
         return ""
-    then = releases()[release]
+    then = known[release]
     if all(then.get(path.name) == digest_of(path.read_bytes()) for path in differing):
         return ""  # these have not changed since that release, so the differences are the author's
     older = f"the copy is of an older release, {release.partition('-')[0]}"
@@ -90,8 +101,8 @@ def digest_of(content: bytes) -> str:
 
 
 @cache
-def releases() -> Mapping[str, Mapping[str, str]]:
-    """Returns the digests of each release's files by name, the oldest release first."""
+def releases() -> _Releases:
+    """Returns the digests of each release's files by name, for the releases up to 0.12.0, the oldest first."""
     files: dict[str, str] = {}
     found = {}
     for release, changed in tomllib.loads(RECORD.read_text(encoding="utf-8"))["releases"].items():
@@ -100,13 +111,32 @@ def releases() -> Mapping[str, Mapping[str, str]]:
     return found
 
 
-def _release_of(library: Sequence[Path]) -> str | None:
+def _releases_for(folders: Iterable[Path]) -> _Releases:
+    """Returns `releases`, and those that the copies with these folders name."""
+    found = dict(releases())
+    above = {each for folder in folders for each in (folder, *folder.resolve().parents)}
+    for folder in sorted(above):
+        with suppress(OSError, ValueError):  # without its digests, each difference counts as an edit
+            found |= _release_in((folder / RELEASE_FILE).read_bytes())
+    return found
+
+
+@lru_cache(maxsize=4)
+def _release_in(content: bytes) -> _Releases:
+    """Returns the release and the digests in a `release.toml`. Another program's file of that name has none."""
+    tables = tomllib.loads(content.decode("utf-8-sig"))
+    if tables.get("format") != RELEASE_FORMAT:
+        return {}
+    return msgspec.convert({tables.get("release"): tables.get("digests")}, dict[str, dict[str, str]])
+
+
+def _release_of(library: Sequence[Path], known: _Releases) -> str | None:
     """Returns the release that accounts for the most differences from the bundled modules; of equals, the latest."""
     differences = set()
     for path in bundled_modules().values():
         own = digest_of(next(files_named(path.name, library), path).read_bytes())
         if own != digest_of(path.read_bytes()):
             differences.add((path.name, own))
-    matches = {release: len(differences.intersection(files.items())) for release, files in releases().items()}
+    matches = {release: len(differences.intersection(files.items())) for release, files in known.items()}
     best = max(reversed(matches), key=matches.__getitem__)
     return best if matches[best] else None

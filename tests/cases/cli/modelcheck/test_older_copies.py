@@ -1,12 +1,13 @@
 """A copy of the specification still works after an upgrade of vsync."""
 
-import re
 import shutil
+import tomllib
 
 import pytest
 
-from support.paths import ROOT
+from support import released_modules
 from support.previous_release import release_commits, spec_of_previous_release
+from vsync import __version__
 from vsync.cli.modelcheck import verify, verify_steps
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import unread
@@ -35,22 +36,35 @@ def copy(spec, monkeypatch):
 
 
 @pytest.fixture
-def release(copy, monkeypatch):
+def release(copy):
     """Makes the copy that of a release, in which some modules were different."""
 
     def with_other(*modules):
         for module in modules:
             change(copy, module)
-        files = {path.name: older_copies.digest_of(path.read_bytes()) for path in copy.rglob("*.tla")}
-        monkeypatch.setattr(older_copies, "releases", lambda: {"0.0.9": files})
+        released_modules.record("0.0.9", copy)
 
     return with_other
 
 
-def test_each_earlier_release_is_recorded():
-    _, *earlier = re.findall(r"^## (Unreleased|[\d.]+)$", (ROOT / "docs" / "changelog.md").read_text(), re.MULTILINE)
-    missing = {*earlier, *release_commits()} - older_copies.releases().keys()
-    assert not missing, "after a release, run `python -m support.next_version COMMIT` in the folder tests"
+def test_the_specification_names_the_last_release():
+    """And in a release, it has the digests of the modules as they are."""
+    stored = tomllib.loads((spec_directory() / older_copies.RELEASE_FILE).read_text())
+    if ".dev" in __version__:
+        assert stored["release"] == list(release_commits())[-1]
+    else:
+        assert stored["release"] == __version__
+        assert stored["digests"] == released_modules.digests_in(spec_directory())
+
+
+@pytest.mark.parametrize(
+    "text", ["<<<<<<< HEAD", 'release = "0.0.9"', f'format = "{older_copies.RELEASE_FORMAT}"\ndigests = 3']
+)
+def test_without_a_readable_release_each_difference_is_an_edit(copy, release, text):
+    release("Groups")
+    assert unread.unread_edits(copy, ()) == []
+    (copy / older_copies.RELEASE_FILE).write_text(text)
+    assert [path.name for path in unread.unread_edits(copy, ())] == ["Groups.tla"]
 
 
 @pytest.mark.parametrize("version", ["0.2.0", "0.5.0"])
