@@ -54,7 +54,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
+from vsync.modelcheck.catalog.checked import CheckedModels, convert_checked_toml, forget_removed
 from vsync.modelcheck.catalog.models import TWIN, Model, load_models, select
 from vsync.modelcheck.catalog.pins import as_pinned
 from vsync.modelcheck.catalog.ranking import record_seconds
@@ -238,6 +238,8 @@ def _check(
     # Looking at all models takes seconds, which one model of an unedited specification should not wait for.
     affected = selection.affected if len(models) > 1 or selection.edits or selection.among(models) else []
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
+    if arguments.pin:
+        convert_checked_toml(path)
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
 
     def pin(result: ModelResult) -> None:

@@ -3,7 +3,8 @@
 Most models take too long for CI. So `results.toml` has a digest of each model's input, and the gate fails when that
 input has changed since. A second digest records on which text a model reached the premises of its guarantees.
 
-Earlier releases kept the digests in `checked.toml`. That file is still used in a directory without a `results.toml`.
+Earlier releases kept the digests in `checked.toml`. That file is read in a directory without a `results.toml`, until
+the next `--pin` converts it.
 
 Spec: `spec/results.toml`.
 """
@@ -14,14 +15,15 @@ from pathlib import Path
 from typing import Final
 
 import attrs
+import msgspec
 
 from vsync.errors import InputError
+from vsync.folders import files_below
 from vsync.modelcheck.catalog import results
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
-from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.text_files import read_text
 
@@ -78,8 +80,6 @@ class CheckedModels:
             self.renewed += results.update_results(self._results, results.MODELS, digest)
             if result.witnessed:
                 results.update_results(self._results, results.PREMISES, {name: {"digest": result.witnessed}})
-        elif (path := self._directory / FILE).exists() and update_tables(path, {_TABLE: {name: self.digests[name]}}):
-            self.renewed.append(name)
 
     def _recorded(self) -> Mapping[str, object]:
         if self._results:
@@ -88,10 +88,34 @@ class CheckedModels:
         path = self._directory / FILE
         if not path.exists():
             raise InputError(f"there is no {results.FILE} in {self._directory}: to begin a record, create it empty")
-        try:
-            return dict(tomllib.loads(read_text(path, strict=True)).get(_TABLE, {}))
-        except (OSError, ValueError) as error:
-            raise InputError(f"cannot read {path} ({error}): correct it") from error
+        return _digests_in(path)
+
+
+def convert_checked_toml(directory: Path) -> None:
+    """Moves the digests of a directory's `checked.toml`, if that is its record, into a new `results.toml`.
+
+    The new file also serves the folders below, so their records go into it too. Raises InputError if one is damaged, or
+    if another program's file is in the way.
+    """
+    if results.find_results(directory) or not (directory / FILE).exists():
+        return
+    new = directory / results.FILE
+    if new.exists():
+        raise InputError(f"{FILE} is to become {new}, but that is a file of another program: rename it, and pin again")
+    old = [path for path in files_below(directory, FILE) if not results.find_results(path.parent)]
+    records = {path: _digests_in(path) for path in old}
+    results.create_results(new, {name: digest for digests in records.values() for name, digest in digests.items()})
+    for path, digests in records.items():
+        if digests or path.parent == directory:  # one below without any may be another program's
+            path.unlink()
+
+
+def _digests_in(path: Path) -> dict[str, str]:
+    """Returns the digest of each model in a `checked.toml`."""
+    try:
+        return msgspec.convert(tomllib.loads(read_text(path, strict=True)).get(_TABLE, {}), dict[str, str])
+    except (OSError, ValueError) as error:
+        raise InputError(f"cannot read {path} ({error}): correct it") from error
 
 
 def forget_removed(directory: Path) -> None:

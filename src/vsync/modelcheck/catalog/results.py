@@ -98,6 +98,12 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
     return {section: {name: dict(entry) for name, entry in entries.items()} for section, entries in sections.items()}
 
 
+def create_results(path: Path, digests: Mapping[str, str]) -> None:
+    """Writes a new file with the digests of these models."""
+    entries: dict[str, Entry] = {name: {"digest": digest} for name, digest in digests.items()}
+    replace_file(path, _HEADER + _text(MODELS, entries))
+
+
 def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, int | str | None] | None]) -> list[str]:
     """Sets keys in the entries of a section, and returns which entries changed. None removes a key, or an entry."""
     sections = read_results(path)

@@ -52,6 +52,7 @@ def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     (spec / "checked.toml").touch()
     assert vsync("models", *where, "--pin", "--json") == 0
     assert vsync.json["pinned"] == ["CounterSmall"]
+    assert not (spec / "checked.toml").exists()
     assert vsync("models", *where, "--changed", "--list", "--json") == 0
     assert {each["model"] for each in vsync.json["models"]} == {"CounterLarge", "CounterEndless"}
     text = (spec / "models.toml").read_text()

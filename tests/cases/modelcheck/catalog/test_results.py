@@ -10,7 +10,7 @@ from support.command_line import CommandLine
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.apalache.symbolic_models import load_symbolic_models
-from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
+from vsync.modelcheck.catalog.checked import CheckedModels, convert_checked_toml, forget_removed
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.results import MODELS, read_results, update_results
 
@@ -77,6 +77,30 @@ def test_the_record_of_an_earlier_release_still_counts(spec: Path) -> None:
     assert CheckedModels(spec, load_models(spec), ()).changed() == ()
     (spec / "Small.cfg").write_text(FILES["Small.cfg"].replace("2", "3"))
     assert len(CheckedModels(spec, load_models(spec), ()).changed()) == 1
+
+
+def test_the_record_of_an_earlier_release_is_converted_with_those_below_it(spec: Path) -> None:
+    """The new file serves the folders below, whose own records would no longer be read."""
+    (spec / "checked.toml").write_text(OLD_RECORD)
+    (spec / "below").mkdir()
+    (spec / "below" / "checked.toml").write_text('[digests]\nOther = "0123456789abcdef"\n')
+    convert_checked_toml(spec)
+    assert list(spec.rglob("checked.toml")) == []
+    assert CheckedModels(spec, load_models(spec), ()).changed() == ()
+    assert read_results(spec / "results.toml")[MODELS]["Other"] == {"digest": "0123456789abcdef"}
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "words"),
+    [("results.toml", "score = 3\n", "rename it"), ("checked.toml", "digests = 3\n", "correct it")],
+)
+def test_a_conversion_that_is_refused_changes_no_file(spec: Path, name: str, text: str, words: str) -> None:
+    (spec / "checked.toml").write_text(OLD_RECORD)
+    (spec / name).write_text(text)
+    before = {path: path.read_bytes() for path in spec.iterdir()}
+    with pytest.raises(InputError, match=words):
+        convert_checked_toml(spec)
+    assert {path: path.read_bytes() for path in spec.iterdir()} == before
 
 
 def test_without_a_record_the_error_says_how_to_begin_one(spec: Path) -> None:
