@@ -1,7 +1,7 @@
 """Counts the work of one call at three simulated members: ``python -m vsync_dev.bench.call_cost``.
 
 Unlike times, the counts do not depend on the load of the host. They include the acknowledgements and heartbeats that
-are sent meanwhile, and leave out the simulator and its trace. Run as a script, this also measures an earlier release.
+are sent meanwhile, and leave out the simulator and its trace. Run as a script, this also measures the last release.
 """
 
 from __future__ import annotations
@@ -94,9 +94,8 @@ def cost_of(operation: Operation, times: int = 50) -> Cost:
             await done.wait()
 
     async def without_disk_latency(cluster: Cluster) -> None:
-        if hasattr(cluster, "slow_disk"):  # the disks of earlier releases have none
-            for number in cluster.numbers:
-                cluster.slow_disk(number, 0)
+        for number in cluster.numbers:
+            cluster.slow_disk(number, 0)
 
     simulate(main, faults=without_disk_latency, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS))
     return Cost(

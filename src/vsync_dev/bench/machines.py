@@ -22,8 +22,6 @@ KINDS: Final = ("abcast", "cbcast", "uniform")
 SENDERS: Final = (1, carried.SITES)
 SIZES: Final = (64, 1000)
 IN_FLIGHT: Final = (1, 50, 10_000)
-BESIDE_MAX: Final = 50
-"""How many multicasts may be in flight in the other release: older releases refuse more."""
 
 
 @attrs.frozen(kw_only=True)
@@ -40,7 +38,7 @@ class Load:
         return f"{self.kind}, {senders}, {self.size:,} bytes, {self.in_flight:,} in flight"
 
     def as_json(self) -> dict[str, Any]:
-        """The fields under their released keys. `singly` says that each message takes a call of its own."""
+        """The fields under the keys of the JSON output. `singly` says that each message takes a call of its own."""
         return {
             "kind": self.kind,
             "senders": self.senders,
@@ -79,10 +77,8 @@ def measure_here(load: Load, seconds: float) -> Throughput:
     return _measured(sys.executable, load, seconds, dict(os.environ))
 
 
-def measure_beside(python: Path, load: Load, seconds: float) -> Throughput | None:
-    """Measures the release in the environment of another Python; None if it may refuse this load."""
-    if load.in_flight > BESIDE_MAX:
-        return None
+def measure_beside(python: Path, load: Load, seconds: float) -> Throughput:
+    """Measures the release in the environment of another Python. Raises EngineError if that fails."""
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     return _measured(str(python), load, seconds, environment)
 

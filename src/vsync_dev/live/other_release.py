@@ -1,7 +1,7 @@
 """Runs a member program of this tree under another release of vsync: `PYTHON -I other_release.py PROGRAM ARGUMENT...`.
 
 A comparison is fair only if both releases run the same program. That Python imports `vsync` from its own installation,
-but `vsync_dev` from this tree, because its own is older or missing. So a member program may import other modules of
+but `vsync_dev` from this tree, because its own is older. So a member program may import other modules of
 `vsync_dev`, as long as they all use only those parts of `vsync` that both releases have.
 """
 

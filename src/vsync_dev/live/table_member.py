@@ -6,7 +6,7 @@ It answers each of its commands with one number:
 - ``["leader"]``: the node of the oldest member.
 - ``["gap", SECONDS]``: the longest time between two puts.
 
-Another release may run this file, so it uses only those parts of vsync that older releases have too.
+The last release may run this file, so it uses only those parts of vsync that both have.
 """
 
 from __future__ import annotations

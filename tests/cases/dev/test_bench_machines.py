@@ -29,7 +29,6 @@ def test_another_environment_may_have_no_vsync(tmp_path: Path) -> None:
     load = Load(kind="abcast", senders=1, size=64, in_flight=1)
     with pytest.raises(EngineError, match="does not start"):
         measure_beside(tmp_path / "python", load, 1)
-    assert measure_beside(tmp_path / "python", Load(kind="abcast", senders=1, size=64, in_flight=51), 1) is None
 
 
 def test_a_python_is_found_as_a_shell_finds_it(tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch) -> None:

@@ -1,6 +1,6 @@
 """The words that only scripts read: those in the JSON of a replay, and those by which `--until` finds an event.
 
-Releases have promised them, so they stay as they are when the sentences for people change.
+Scripts rely on them, so they stay as they are when the sentences for people change.
 """
 
 from __future__ import annotations

@@ -67,7 +67,6 @@ NOT_PROVED = (
     "the order of the members of a site view, and that it keeps a member of the one before it",
     "the order and the uniformity of deliveries to processes, which are proved only between sites",
     "credentials, names, configurations, kills and flush, and that a group keeps its healthy members",
-    "groups during an upgrade from 0.6.0 or earlier, whose nodes do not pass on who has failed",
     "state transfer; links, failure detection, discovery and leases",
     "the watermarks; that calls are linearizable (Store); and the tools, except for the durability of their logs",
     "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",

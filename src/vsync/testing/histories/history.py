@@ -170,7 +170,7 @@ _FIRST_RUNS: Final[WeakKeyDictionary[History, dict[Hashable, SearchRun]]] = Weak
 
 
 class _Header(msgspec.Struct, tag_field="event", tag="open", omit_defaults=True):
-    """A writer's first record, or with `closes` its end mark. Earlier releases would refuse another kind of record."""
+    """A writer's first record, or with `closes` its end mark."""
 
     format: str
     version: int
