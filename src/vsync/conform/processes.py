@@ -331,7 +331,7 @@ class Processes:
     def _tell_reaper(self, sign: bytes, node: NodeProcess) -> None:
         if self._reaper is None:
             reaper = Path(__file__).with_name("reaper.py")
-            script = [sys.executable, "-I", "-S", str(reaper), str(reaper.parents[2])]
+            script = [sys.executable, "-I", "-S", str(reaper), str(reaper.parents[2]), *sys.path]
             self._reaper = subprocess.Popen(
                 script, 0, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True
             )

@@ -1,6 +1,6 @@
 """Measures and kills a process together with all that it has started. The process must lead its own session.
 
-`vsync.conform.reaper` imports this module without the installed packages, so it must use only the standard library.
+Each function imports psutil itself, because that takes 20 ms, and most commands that load this module kill nothing.
 """
 
 import contextlib
@@ -8,28 +8,28 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Iterator
-from pathlib import Path
-from typing import Final
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
 
 from vsync.jobs.interrupts import deferred_signals
+
+if TYPE_CHECKING:
+    import psutil
 
 EXIT_SECONDS_MAX: Final = 10.0
 """How long to wait for killed descendants. One that is blocked on a failed disk may never exit."""
 _POLL_SECONDS: Final = 0.001
-_HAS_PROC: Final = os.path.exists("/proc/self/statm")
 
 
 def resident_bytes(pid: int) -> int:
-    """Return the resident memory of a process and of those below it; without /proc, of its process group."""
-    if not _HAS_PROC:
-        listing = subprocess.run(["ps", "-A", "-o", "pgid=", "-o", "rss="], capture_output=True, check=False).stdout
-        return sum(int(kib) << 10 for group, kib in map(bytes.split, listing.splitlines()) if int(group) == pid)
-    pages = 0
-    for each in (pid, *_descendants(pid)):
-        with contextlib.suppress(OSError):
-            pages += int(Path(f"/proc/{each}/statm").read_bytes().split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE")
+    """Return the resident memory of a process and of those below it."""
+    import psutil
+
+    total = 0
+    for process in _with_descendants(pid):
+        with contextlib.suppress(psutil.Error):
+            total += process.memory_info().rss
+    return total
 
 
 def kill_tree(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
@@ -45,8 +45,7 @@ def kill_tree(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> Non
 def kill_sessions(leaders: set[int]) -> set[int]:
     """Send SIGKILL to these sessions and to those of their descendants, and return the process groups that got it.
 
-    All are stopped first, so that none starts another process meanwhile. Without /proc, only the groups of the leaders
-    are found.
+    All are stopped first, so that none starts another process meanwhile.
     """
     sessions, groups, stopped = set(leaders), set(leaders), set[int]()
     with deferred_signals():  # otherwise Ctrl-C could leave them stopped
@@ -54,10 +53,10 @@ def kill_sessions(leaders: set[int]) -> set[int]:
             _signal_groups(new, signal.SIGSTOP)
             stopped |= new
             for member in _processes_with(os.getsid, sessions):
-                for pid in (member, *_descendants(member)):
+                for process in _with_descendants(member):
                     with contextlib.suppress(OSError):
-                        groups.add(os.getpgid(pid))
-                        sessions.add(os.getsid(pid))
+                        groups.add(os.getpgid(process.pid))
+                        sessions.add(os.getsid(process.pid))
         return _signal_groups(groups, signal.SIGKILL)
 
 
@@ -66,16 +65,18 @@ def _wait_for_exit(groups: set[int]) -> None:
     deadline = time.monotonic() + EXIT_SECONDS_MAX
     while _signal_groups(groups, 0) and time.monotonic() < deadline:
         # Zombies stay in their group, and the first process of a container may never reap them.
-        if _HAS_PROC and all(map(_has_exited, _processes_with(os.getpgid, groups))):
+        if all(map(_has_exited, _processes_with(os.getpgid, groups))):
             return
         time.sleep(_POLL_SECONDS)
 
 
 def _kill_on_windows(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
+    import psutil
+
     if process.poll() is None:
-        with contextlib.suppress(OSError):
-            subprocess.run(["taskkill", "/F", "/T", "/PID", str(process.pid)], capture_output=True, check=False)
-        process.kill()
+        for each in _with_descendants(process.pid):
+            with contextlib.suppress(psutil.Error):
+                each.kill()
     process.wait()
 
 
@@ -90,9 +91,11 @@ def _signal_groups(groups: set[int], number: int) -> set[int]:
 
 
 def _processes_with(id_of: Callable[[int], int], ids: set[int]) -> list[int]:
-    """Return the processes in /proc that belong to one of these groups or sessions."""
+    """Return the processes that belong to one of these groups or sessions."""
+    import psutil
+
     found = []
-    for pid in map(int, filter(str.isdigit, os.listdir("/proc") if _HAS_PROC else [])):
+    for pid in psutil.pids():
         with contextlib.suppress(OSError):
             if id_of(pid) in ids:
                 found.append(pid)
@@ -101,19 +104,21 @@ def _processes_with(id_of: Callable[[int], int], ids: set[int]) -> list[int]:
 
 def _has_exited(pid: int) -> bool:
     """Return whether a process is gone, or its main thread is a zombie and no other thread is left."""
+    import psutil
+
     try:
-        state = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2][:1]
-        return state == b"Z" and len(os.listdir(f"/proc/{pid}/task")) <= 1
-    except OSError:
+        process = psutil.Process(pid)
+        return bool(process.status() == psutil.STATUS_ZOMBIE and process.num_threads() <= 1)
+    except psutil.Error:
         return True
 
 
-def _descendants(pid: int) -> Iterator[int]:
-    """Yield the processes below one, where the system lists them as Linux does."""
-    children: list[int] = []
-    with contextlib.suppress(OSError):
-        for thread in os.listdir(f"/proc/{pid}/task"):
-            children += map(int, Path(f"/proc/{pid}/task/{thread}/children").read_text().split())
-    for child in children:
-        yield child
-        yield from _descendants(child)
+def _with_descendants(pid: int) -> "list[psutil.Process]":
+    """Return a process and all below it, or nothing if it is gone."""
+    import psutil
+
+    try:
+        process = psutil.Process(pid)
+        return [process, *process.children(recursive=True)]
+    except psutil.Error:
+        return []
