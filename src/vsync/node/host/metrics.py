@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sized
 from itertools import accumulate
+from types import SimpleNamespace
 from typing import Any, Final, cast
 
 HTTP_CONNECTIONS_MAX: Final = 64
@@ -84,34 +86,32 @@ class Histogram:
 
 def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) -> str:
     """Format the figures of a node's status, and its latencies, as OpenMetrics text."""
-    figures, lines = {**status, **status["queues"]}, []
+    # Only here, since the import takes 60 ms and 5 MB, and many nodes are never scraped.
+    from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
+    from prometheus_client.openmetrics.exposition import generate_latest
+
+    figures = {**status, **status["queues"]}
     for name in ("size", "headroom"):
         figures[f"disk_{name}_bytes"] = status["disk"][name] if status["disk"] else None
+    families: list[Metric] = []
     for name, text in GAUGES.items():
-        value = _gauge(figures[name])
-        lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} gauge", f"vsync_{name} {value}"]
-    lines += [f"# HELP vsync_sick_member {LABELLED_GAUGES['sick_member']}", "# TYPE vsync_sick_member gauge"]
-    lines += [f"vsync_sick_member{{{_labels(each)}}} 1" for each in status["sick_members"]]
+        families.append(GaugeMetricFamily(f"vsync_{name}", text, _gauge(figures[name])))
+    sick = GaugeMetricFamily("vsync_sick_member", LABELLED_GAUGES["sick_member"])
+    for labels in status["sick_members"]:
+        sick.add_sample(sick.name, labels, 1)
+    families.append(sick)
     for name, text in COUNTERS.items():
-        value = status["counts"][name]
-        lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} counter", f"vsync_{name}_total {value}"]
+        families.append(CounterMetricFamily(f"vsync_{name}", text, status["counts"][name]))
     for name, text in HISTOGRAMS.items():
-        totals = list(accumulate(latencies[name].counts))
-        lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} histogram"]
-        lines += [f'vsync_{name}_bucket{{le="{le}"}} {n}' for le, n in zip((*BUCKETS, "+Inf"), totals, strict=True)]
-        lines += [f"vsync_{name}_count {totals[-1]}", f"vsync_{name}_sum {latencies[name].sum:.6f}"]
-    return "\n".join([*lines, "# EOF\n"])
+        buckets = zip((*map(str, BUCKETS), "+Inf"), accumulate(latencies[name].counts), strict=True)
+        families.append(HistogramMetricFamily(f"vsync_{name}", text, [*buckets], latencies[name].sum))
+    return generate_latest(SimpleNamespace(collect=lambda: families)).decode()
 
 
-def _labels(labels: Mapping[str, str]) -> str:
-    escapes = str.maketrans({"\\": "\\\\", '"': '\\"', "\n": "\\n"})
-    return ",".join(f'{name}="{value.translate(escapes)}"' for name, value in labels.items())
-
-
-def _gauge(figure: int | Sized | None) -> int | str:
+def _gauge(figure: int | Sized | None) -> float:
     if figure is None:
-        return "+Inf"
-    return int(figure) if isinstance(figure, int) else len(figure)
+        return math.inf
+    return figure if isinstance(figure, int) else len(figure)
 
 
 def http_response(

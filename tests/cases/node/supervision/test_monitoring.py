@@ -61,7 +61,7 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) 
     assert f"waits for {two}" in output.out
     assert "g, view 1: 1.1.1" in output.out
     assert "connection refused" in output.err
-    assert "\nvsync_deliveries_total 1\n" in scraped
+    assert "\nvsync_deliveries_total 1.0\n" in scraped
     assert scraped.endswith("# EOF\n")
     families = {family.name: family for family in text_string_to_metric_families(scraped.partition("\r\n\r\n")[2])}
     assert list(families) == [f"vsync_{name}" for name in (*GAUGES, *LABELLED_GAUGES, *COUNTERS, *HISTOGRAMS)]

@@ -293,7 +293,7 @@ def test_the_log_the_status_readiness_and_a_metric_name_the_member_and_the_cause
         assert site.status()["ready"]
         assert any(what == "sick member" and f"kv at {SICK}: {words}" in text for what, text in _rows(site.status()))
         metrics = open_metrics(site.status(), site.supervisor.latencies).splitlines()
-        assert f'vsync_sick_member{{service="kv",node="{SICK}",cause="{cause}"}} 1' in metrics
+        assert f'vsync_sick_member{{cause="{cause}",node="{SICK}",service="kv"}} 1.0' in metrics
         if fault == "hang_disk":
             assert words in cluster.sites[3].status()["waits_for"]
         cluster.repair_disk(3)

@@ -120,7 +120,7 @@ def test_the_smallest_disk_stops_growth_everywhere_and_writes_resume_after_delet
         assert small in rows["no space"]
         assert "of 4.0 MiB are free" in rows["disk"]
         metrics = open_metrics(status, dict.fromkeys(HISTOGRAMS, Histogram()))
-        assert "\nvsync_space_alarms 1\n" in metrics
+        assert "\nvsync_space_alarms 1.0\n" in metrics
         assert status["disk"]["headroom"] < MIB / 8
         backup = await world.cluster.run_at(3, tools.backup(world.members[3].node, tmp_path / "backup"))
         assert (list(backup.services), backup.unlogged) == (["kv"], [])
