@@ -20,7 +20,6 @@ import attrs
 
 from vsync.actions import ACTIONS
 from vsync.check.show.legend import legend
-from vsync.check.show.markup import escape
 from vsync.check.show.page import ASSETS, viewer_style
 from vsync.check.show.svg import as_file
 from vsync.errors import InputError
@@ -41,7 +40,6 @@ PAGE: Final = Path(__file__).parent / "page"
 VIEWER: Final = ASSETS / "viewer.js"
 EDITOR: Final = ("ace.js", "mode-python.js")
 _CODE: Final = re.compile(r"^```\w*(.*)\n((?:.*\n)*?)```.*$", re.MULTILINE)
-_CODE_OR_BOLD: Final = re.compile(r"`[^`]+`|\*\*((?:[^*`]|`[^`]+`)+)\*\*")
 Located = list[tuple[str, str]]
 
 
@@ -205,8 +203,7 @@ def _script(name: str, data: Callable[[], object]) -> bytes:
 
 
 def _html(prose: str) -> str:
-    """Paragraphs, lists, **terms** and `code`."""
-    text = _CODE_OR_BOLD.sub(lambda found: f"<b>{found[1]}</b>" if found[1] else found[0], escape(prose))
-    text = re.sub(r"`([^`]+)`", r"<code>\1</code>", text)
-    blocks = [block.strip() for block in text.split("\n\n") if block.strip()]
-    return "".join(f"<ul>{re.sub(r'(?m)^- ', '<li>', b)}</ul>" if b.startswith("- ") else f"<p>{b}</p>" for b in blocks)
+    """Paragraphs, lists, **terms** and `code`. All else stays text: HTML, links, and the backslashes of TLA+."""
+    from markdown_it import MarkdownIt  # only here: replaying a lesson's run needs this module, but no prose
+
+    return str(MarkdownIt("zero").enable(["list", "emphasis", "backticks"]).render(prose))

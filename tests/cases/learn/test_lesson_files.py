@@ -61,7 +61,15 @@ def test_a_final_number_explains_a_delivery_only_where_it_is_known(lost, explain
 
 def test_stars_in_code_make_nothing_bold():
     Path("lesson.md").write_text("# Title\n## Step\n`2**n` is **below `3**n`**\n")
-    assert steps_of(Lesson.of(Path()))[0]["prose"] == "<p><code>2**n</code> is <b>below <code>3**n</code></b></p>"
+    prose = steps_of(Lesson.of(Path()))[0]["prose"]
+    assert prose == "<p><code>2**n</code> is <strong>below <code>3**n</code></strong></p>\n"
+
+
+def test_html_links_and_backslashes_in_prose_stay_text():
+    """A lesson may come from anybody, and may quote TLA+."""
+    Path("lesson.md").write_text("# Title\n## Step\n<i onclick=x>[a](b)</i> p \\/ q\n")
+    prose = steps_of(Lesson.of(Path()))[0]["prose"]
+    assert prose == "<p>&lt;i onclick=x&gt;[a](b)&lt;/i&gt; p \\/ q</p>\n"
 
 
 def test_the_text_of_a_message_may_have_the_sign_of_a_link(vsync, tmp_path):
