@@ -6,10 +6,13 @@ import contextlib
 import os
 import threading
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 from unittest import mock
 
-from vsync.jobs.hypothesis_internals import PROVIDERS, has, private
+from hypothesis.configuration import set_hypothesis_home_dir, storage_directory
+from hypothesis.internal.cache import LRUCache
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 
 
 @contextlib.contextmanager
@@ -19,22 +22,19 @@ def without_local_constants() -> Iterator[None]:
     With them, a seed would give other runs after each import, and in each worker. There is no setting for this, so
     the function that collects them is replaced.
     """
-    with contextlib.ExitStack() as replaced:
-        if has("_get_local_constants", "CONSTANTS_CACHE", "Constants", "LRUCache"):
-            empty = {"_get_local_constants": private("Constants"), "CONSTANTS_CACHE": private("LRUCache")(1024)}
-            replaced.enter_context(mock.patch.multiple(PROVIDERS, **empty))
+    with mock.patch.multiple(providers, _get_local_constants=Constants, CONSTANTS_CACHE=LRUCache(1024)):
         yield
 
 
 @contextlib.contextmanager
 def _without_storage() -> Iterator[None]:
     """Keep Hypothesis from leaving a cache in the current directory. It does without one that it cannot write."""
-    with contextlib.ExitStack() as undo:
-        if has("storage_directory", "set_hypothesis_home_dir"):
-            before, set_home = private("storage_directory")(intent_to_write=False), private("set_hypothesis_home_dir")
-            undo.callback(set_home, getattr(before, "path", before))  # older versions give the path
-            set_home(os.devnull)
+    before: Any = storage_directory(intent_to_write=False)
+    set_hypothesis_home_dir(os.devnull)
+    try:
         yield
+    finally:
+        set_hypothesis_home_dir(getattr(before, "path", before))  # Hypothesis 6.140 gives the path
 
 
 class _Isolation:

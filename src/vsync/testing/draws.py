@@ -5,7 +5,7 @@ amount may be one that the test could never draw, and with which correct code fa
 whether a strategy has a value. But it makes each value from *choices*, such as an index into a list, and can be given
 those. So a shrunk run draws all its values from their strategies, and looks for choices that give the recorded ones.
 
-Hypothesis has no public interface for choices, so this module uses its internals, if `can_redraw` finds them.
+Hypothesis has no public interface for choices, so this module uses its internals.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from typing import Any, Final
 
 from hypothesis import currently_in_test_context
 from hypothesis import strategies as st
-from hypothesis.errors import HypothesisException
+from hypothesis.control import BuildContext, current_build_context
+from hypothesis.errors import HypothesisException, StopTest
+from hypothesis.internal.conjecture.data import ConjectureData
 from hypothesis.stateful import RuleBasedStateMachine
-
-from vsync.jobs.hypothesis_internals import has, private
 
 Choices = tuple[Any, ...]
 
@@ -33,30 +33,14 @@ class NotAllowed(BaseException):
     """Hypothesis would not have made this call. An Exception would be reported as a failure of the run."""
 
 
-def can_record() -> bool:
-    """Return whether this version of Hypothesis shows the rules of a machine."""
-    return has("RuleBasedStateMachine.setup_state", "_SetupState", "Rule", "Invariant", "MultipleResults")
-
-
-def can_redraw() -> bool:
-    """Return whether it also has what it takes to make their calls again."""
-    return (
-        can_record()
-        and has("current_build_context", "BuildContext", "StopTest")
-        and has("ConjectureData", "ConjectureData.draw", "ChoiceNode")
-        and has("RuleBasedStateMachine", "RuleBasedStateMachine._add_results_to_targets")
-    )
-
-
 class ChoiceLog:
     """Notes the choices behind each value that Hypothesis draws in the current run."""
 
     def __init__(self) -> None:
         self._drawn: list[tuple[object, object, slice]] = []
-        if can_redraw():
-            self._data = private("current_build_context")().data
-            self._draw = self._data.draw
-            vars(self._data).update(draw=self._noting)
+        self._data = current_build_context().data
+        self._draw = self._data.draw
+        vars(self._data).update(draw=self._noting)
 
     def behind(self, value: object, strategy: object) -> Choices:
         """Return the choices of the latest draw that fits best. A rule does not always get the very object drawn."""
@@ -85,12 +69,12 @@ class Redrawing:
         candidates = chain([choices], islice(_with_a_lower_index(choices), TRIES), repeat((), TRIES))
         first = None
         for seed, prefix in enumerate(candidates):
-            data = private("ConjectureData")(random=Random(seed), prefix=prefix)
+            data = ConjectureData(random=Random(seed), prefix=prefix)
             data.hypothesis_runner = self._state
             # A draw changes both of these, which must last only if its value is taken.
             self._state.bundles = {name: [*bundle] for name, bundle in bundles.items()}
             self._shared = data._shared_strategy_draws = dict(shared)
-            with contextlib.suppress(private("StopTest"), HypothesisException):  # from a filter, or an empty bundle
+            with contextlib.suppress(StopTest, HypothesisException):  # from a filter, or an empty bundle
                 value = _drawn_from(data, strategy)
                 if are_equal(value, wanted):
                     return value
@@ -107,7 +91,7 @@ class Redrawing:
 
 def _drawn_from(data: Any, strategy: st.SearchStrategy[Any]) -> Any:
     """Some strategies take choices from the current test, whatever they are given: a list takes its length there."""
-    context = private("current_build_context")()
+    context = current_build_context()
     of_test, context.data = context.data, data
     try:
         return data.draw(strategy)
@@ -135,8 +119,6 @@ def are_equal(drawn: object, wanted: object) -> bool:
 
 def as_in_a_test() -> contextlib.AbstractContextManager[object]:
     """Return a context in which rules can call Hypothesis's ``note``, ``event`` and ``assume``."""
-    if currently_in_test_context() or not has("BuildContext", "ConjectureData", "ConjectureData.for_choices"):
+    if currently_in_test_context():
         return contextlib.nullcontext()
-    data = private("ConjectureData").for_choices([])
-    context: contextlib.AbstractContextManager[object] = private("BuildContext")(data, wrapped_test=as_in_a_test)
-    return context
+    return BuildContext(ConjectureData.for_choices([]), wrapped_test=as_in_a_test)

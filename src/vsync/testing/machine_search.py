@@ -15,12 +15,12 @@ from typing import Final
 import hypothesis
 from attrs import evolve
 from hypothesis import strategies as st
+from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
-from vsync.jobs.hypothesis_internals import has, private
 from vsync.jobs.progress import SearchProgress
 from vsync.testing import programs
-from vsync.testing.draws import NotAllowed, can_record, can_redraw
+from vsync.testing.draws import NotAllowed
 from vsync.testing.failed_runs import FailedRun, FailureReport
 from vsync.testing.failures import kinds, without_warnings
 from vsync.testing.programs import Step
@@ -56,8 +56,8 @@ class MachineSearch:
             report_multiple_bugs=False,
             suppress_health_check=[*hypothesis.HealthCheck],
         )
-        self._shrinks = hypothesis.Phase.shrink in settings.phases and can_redraw()
-        self._print = private("current_reporter")() if has("current_reporter") else print
+        self._shrinks = hypothesis.Phase.shrink in settings.phases
+        self._print = current_reporter()
         self._recorder = programs.Recorder()
         self._progress = SearchProgress(machine.__name__, settings.max_examples, time_limit, is_shown=is_shown)
         self._report = FailureReport(machine, self._progress)
@@ -69,12 +69,11 @@ class MachineSearch:
     def run(self) -> None:
         """Search and shrink, and raise the error of the smallest failing run."""
         __tracebackhide__ = True
-        with_reporter = private("with_reporter") or contextlib.nullcontext
         token = CURRENT.set(self)
         try:
             with without_warnings(), with_reporter(self._pass_on), self._progress:
                 self._search()
-                if self._report.run and can_redraw():
+                if self._report.run:
                     self.has_found = True
                     simpler = programs.without_one_argument if self._shrinks else None
                     self._report.shrink(self._found_steps, self._failed_run, simpler, "steps")
@@ -113,8 +112,6 @@ class MachineSearch:
         return [*map(str, self._recorder.steps)]
 
     def _with_program(self, run: FailedRun, steps: Sequence[Step]) -> FailedRun:
-        if not can_record():
-            return run
         return evolve(run, how_to_repeat=programs.program_text(self._machine, steps, uses_random=self._uses_random))
 
     def _pass_on(self, output: object) -> None:

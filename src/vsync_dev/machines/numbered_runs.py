@@ -12,19 +12,16 @@ from contextlib import AbstractContextManager, contextmanager
 from random import Random
 from typing import Any, ClassVar
 
-from hypothesis import HealthCheck, Phase, seed, settings
+from hypothesis import HealthCheck, Phase, settings
+from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS, PrimitiveProvider
 from hypothesis.stateful import run_state_machine_as_test
 
-from vsync.jobs.hypothesis_internals import has, private
 from vsync_dev.machines.state_machine import Search
 
-IS_NUMBERED = has("PrimitiveProvider", "AVAILABLE_PROVIDERS")
-"""If not, Hypothesis draws the runs in its own way, and the first number is only its seed."""
-BACKEND = "numbered runs" if IS_NUMBERED else "hypothesis"
-_Provider: Any = private("PrimitiveProvider") or object
+BACKEND = "numbered runs"
 
 
-class NumberedRuns(_Provider):  # type: ignore[misc]
+class NumberedRuns(PrimitiveProvider):
     """The source of all choices that Hypothesis makes.  ``number`` is that of the next run."""
 
     number: ClassVar[int] = 0
@@ -68,15 +65,14 @@ class NumberedRuns(_Provider):  # type: ignore[misc]
         raise NotImplementedError("no state machine draws floats")
 
 
-if IS_NUMBERED:
-    private("AVAILABLE_PROVIDERS")[BACKEND] = f"{__name__}.{NumberedRuns.__name__}"  # 6.140 takes no class here
+AVAILABLE_PROVIDERS[BACKEND] = f"{__name__}.{NumberedRuns.__name__}"  # 6.140 takes no class here
 
 
 def run_numbered(search: type[Search], *, first: int, runs: int, steps: int) -> None:
     """Make these runs of a state machine, and raise what the first failing one raises."""
     options = settings(
         backend=BACKEND,
-        derandomize=IS_NUMBERED,
+        derandomize=True,
         database=None,
         deadline=None,
         max_examples=runs,
@@ -87,4 +83,4 @@ def run_numbered(search: type[Search], *, first: int, runs: int, steps: int) -> 
         suppress_health_check=list(HealthCheck),
     )
     NumberedRuns.number = first
-    run_state_machine_as_test(search if IS_NUMBERED else seed(first)(search), settings=options)
+    run_state_machine_as_test(search, settings=options)

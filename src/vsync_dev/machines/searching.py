@@ -14,13 +14,14 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from attrs import evolve, frozen
-from hypothesis import HealthCheck, Phase, assume, seed, settings
+from hypothesis import HealthCheck, Phase, assume, settings
+from hypothesis.internal.conjecture import engine
+from hypothesis.reporting import with_reporter
 from hypothesis.stateful import run_state_machine_as_test
 
-from vsync.jobs.hypothesis_internals import has, private
 from vsync_dev.machines import reports
 from vsync_dev.machines.broken import Broken
-from vsync_dev.machines.numbered_runs import BACKEND, IS_NUMBERED, NumberedRuns
+from vsync_dev.machines.numbered_runs import BACKEND, NumberedRuns
 from vsync_dev.machines.state_machine import Search
 from vsync_dev.machines.step_rules import WrongStep
 from vsync_dev.machines.wording import History
@@ -86,7 +87,7 @@ def first_failure(machine: type[Search], *, first: int, runs: int) -> Searched:
 
 def shrunk(failure: Failure, seconds: float = SHRINK_SECONDS) -> Failure:
     """Return the shortest variant of a failing run that Hypothesis finds in this time. It breaks the same rule."""
-    if failure.is_endless or not IS_NUMBERED or not has("engine.MAX_SHRINKING_SECONDS", "with_reporter"):
+    if failure.is_endless:
         return failure
     rule = _rule_of(failure.error)
     with _shrinking_ends_after(seconds):
@@ -143,7 +144,7 @@ def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]
     reached: dict[int, set[str]] = {}
     options = settings(
         backend=BACKEND,
-        derandomize=IS_NUMBERED,
+        derandomize=True,
         database=None,
         deadline=None,
         max_examples=runs + 1,  # Hypothesis begins with the simplest run, which has no number
@@ -167,14 +168,13 @@ def _run(machine: type[Search], first: int, runs: int, phases: tuple[Phase, ...]
 
         watched: type[Search] = type(machine.__name__, (machine,), {"__init__": begin_run})
         try:
-            run_state_machine_as_test(watched if IS_NUMBERED else seed(first)(watched), settings=options)
+            run_state_machine_as_test(watched, settings=options)
         except _EndlessRun as endless:
             failed = Broken("Settling", f"the run has not ended after {RUN_SECONDS_MAX:g} s of processor time")
             failed.__cause__ = endless
         except Exception as error:
             failed = error
-    if IS_NUMBERED:
-        reached.pop(first, None)  # the simplest run, which takes no number
+    reached.pop(first, None)  # the simplest run, which takes no number
     run = max(first, NumberedRuns.number - 1)
     failure = Failure(machine=machine, run=run, error=failed, steps=history.lines()) if failed else None
     return Searched(failure=failure, situations=Counter(name for names in reached.values() for name in names))
@@ -202,10 +202,9 @@ def _time_limit() -> Iterator[Callable[[], object]]:
 @contextlib.contextmanager
 def _shrinking_ends_after(seconds: float) -> Iterator[None]:
     """Lower Hypothesis's own limit, and drop its warning, which would speak of five minutes."""
-    engine = private("engine")
     usual, engine.MAX_SHRINKING_SECONDS = engine.MAX_SHRINKING_SECONDS, seconds
     try:
-        with private("with_reporter")(lambda output: None):
+        with with_reporter(lambda output: None):
             yield
     finally:
         engine.MAX_SHRINKING_SECONDS = usual
