@@ -2,23 +2,74 @@
 
 The content goes into a hidden file beside it, which then takes its name in one step. So neither a reader nor a crash
 finds half of a file. All files are replaced this way, except those of a node's data directory: `vsync.node.storage`
-must also know that the new name survives a loss of power.
+must also know that the new name survives a loss of power. Whether a file may be replaced, `vsync.outputs` decides.
 """
 
 import contextlib
+import errno
 import os
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, Final
 
 from vsync.errors import InputError
 
+NO_ROOM: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+"""The errors of a full disk, of an exhausted quota, and of a limit on the size of files."""
 
-def write_whole(path: Path, text: str) -> None:
-    """Writes a text file that a user has named. Raises InputError if it cannot be written."""
-    with whole_file(path) as partial:
+
+def write_whole(path: Path, text: str, *, private: bool = False) -> None:
+    """Writes a text file. Raises InputError if it cannot be written."""
+    with whole_file(path, private=private) as partial:
         partial.write_text(text, encoding="utf-8", newline="\n")
+
+
+def write_files(files: Mapping[Path, bytes | Path], *, delete: Iterable[Path] = ()) -> None:
+    """Writes files that belong together, each from its bytes or from another file, and then deletes some.
+
+    Missing folders are made. No file is replaced before all are written, so a full disk leaves everything as it was.
+    Raises InputError if a file cannot be written.
+    """
+    with contextlib.ExitStack() as finishing:
+        for path, content in files.items():
+            try:
+                for folder in reversed(path.parents):
+                    if not folder.is_dir():
+                        folder.mkdir(exist_ok=True)  # another process may make it too
+                        finishing.callback(_remove_if_empty, folder)
+            except OSError as problem:
+                raise cannot_write(path, problem) from problem
+            partial = finishing.enter_context(whole_file(path))
+            with partial.open("wb") as file:
+                file.write(content.read_bytes() if isinstance(content, Path) else content)
+                file.flush()
+                if os.path.isfile(path):  # some file systems say only now that they are full
+                    os.fsync(file.fileno())
+    for path in delete:
+        path.unlink(missing_ok=True)
+
+
+def is_private(sources: Iterable[Path], output: Path) -> bool:
+    """Whether a file that shows what is in the `sources` must be private, because other users cannot read them all.
+
+    That may be due to a source's own mode, or to a folder above it which does not have the `output` too. A folder
+    among the sources stands for its files.
+    """
+    around_output = Path(os.path.realpath(output)).parents
+    for source in sources:
+        for file in filter(os.path.isfile, source.rglob("*") if os.path.isdir(source) else [source]):
+            real = Path(os.path.realpath(file))
+            is_reachable = all(each.stat().st_mode & stat.S_IXOTH for each in real.parents if each not in around_output)
+            if not (is_reachable and real.stat().st_mode & stat.S_IROTH):
+                return True
+    return False
+
+
+def cannot_write(path: Path, problem: OSError) -> InputError:
+    """Returns the error for a write that has failed, with the file, the cause and the remedy."""
+    remedy = "free some space, or name another place" if problem.errno in NO_ROOM else "name another"
+    return InputError(f"{path}: cannot write the file ({problem.strerror or problem}): {remedy}")
 
 
 @contextlib.contextmanager
@@ -33,7 +84,7 @@ def whole_file(path: Path, *, private: bool = False) -> Iterator[Path]:
         with replacing(path, private=private) if is_replaceable(path) else _copied_to_stream(path) as partial:
             yield partial
     except OSError as problem:
-        raise InputError(f"{path}: cannot write the file ({problem.strerror}): name another") from problem
+        raise cannot_write(path, problem) from problem
 
 
 @contextlib.contextmanager
@@ -45,7 +96,7 @@ def replacing(path: Path, *, private: bool = False) -> Iterator[Path]:
     """
     target = Path(os.path.realpath(path))
     old = target.stat() if target.exists() else None
-    partial = target.with_name(f".{target.name}.{os.urandom(4).hex()}.part")
+    partial = target.with_name(f".{target.name[:50]}.{os.urandom(4).hex()}.part")  # names have a greatest length
     partial.touch(0o600 if old or private else 0o666, exist_ok=False)  # the old file may be private
     try:
         yield partial
@@ -53,10 +104,30 @@ def replacing(path: Path, *, private: bool = False) -> Iterator[Path]:
             with partial.open("rb+") as written:
                 os.fsync(written.fileno())
         if old and not private:
-            partial.chmod(stat.S_IMODE(old.st_mode))
+            _copy_permissions(target, partial)
         partial.replace(target)
     finally:
         partial.unlink(missing_ok=True)
+
+
+def _copy_permissions(old: Path, new: Path) -> None:
+    """Gives a new file the owner, group, mode and access control list of the old one, as far as this user may."""
+    import shutil  # only here: with what it imports, it takes a megabyte
+
+    found = old.stat()
+    if (found.st_uid, found.st_gid) != (new.stat().st_uid, new.stat().st_gid):  # never on Windows
+        with contextlib.suppress(OSError):
+            os.chown(new, -1, found.st_gid)
+            os.chown(new, found.st_uid, -1)  # only root may
+    shutil.copystat(old, new)
+    os.utime(new)
+    if new.stat().st_gid != found.st_gid:  # the rights were meant for another group
+        new.chmod(stat.S_IMODE(found.st_mode) & ~stat.S_IRWXG)
+
+
+def _remove_if_empty(folder: Path) -> None:
+    with contextlib.suppress(OSError):
+        folder.rmdir()
 
 
 def is_replaceable(path: Path) -> bool:

@@ -23,6 +23,7 @@ from vsync.check.runs import LogFile, Run, folder_of, name_of, runs_among, surve
 from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.folders import files_below, matching
+from vsync.outputs import check_merged_trace
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
     candidates_in,
@@ -36,7 +37,7 @@ from vsync.traces.files import (
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
-from vsync.whole_files import whole_file
+from vsync.whole_files import is_private, whole_file
 
 UNREAD_MAX: Final = 2
 """How many of the files that were not read a report names."""
@@ -220,11 +221,9 @@ def check_merged(
     else:
         if output == STANDARD_STREAM:
             raise InputError("the merged trace cannot go to standard output, which has the report. Name a file.")
-        if any(Path(output).exists() and log.exists() and log.samefile(output) for _, log in files):
-            raise InputError(f"{output}: the merged trace would overwrite a log. Choose another file.")
-        # A log with steps has the bodies of messages.
-        is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
-        with whole_file(Path(output), private=is_private) as temporary:
+        sources = [log for _, log in files]
+        check_merged_trace(Path(output), sources)
+        with whole_file(Path(output), private=is_private(sources, Path(output))) as temporary:
             merged = join(files, temporary, origins=True, marks_end=True)
             shutil.copy(temporary, path)
     logs = "1 log" if len(files) == 1 else f"{len(files)} logs"

@@ -17,6 +17,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, VsyncError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.locate import how_to_install
+from vsync.whole_files import NO_ROOM
 
 OPTIONAL_PACKAGES = {
     "z3": "z3-solver",
@@ -99,6 +100,8 @@ def _message(error: BaseException) -> str:
         return "stopped by Ctrl-C before the result was complete"
     if isinstance(error, MemoryError):
         return "out of memory. Use fewer cores or a smaller input."
+    if isinstance(error, OSError) and error.errno in NO_ROOM and not error.filename:  # `whole_files` names the others
+        return f"cannot write standard output or a temporary file ({error.strerror}): free some space, or set TMPDIR"
     if isinstance(error, OSError):
         where = f"{error.filename}: " if error.filename else ""
         return f"{where}{error.strerror or error}"

@@ -25,8 +25,8 @@ from vsync.conform.repeatability import output_line
 from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
+from vsync.outputs import check_unnamed, trace_of, write_unnamed
 from vsync.traces.format import CONFORM, Header, open_trace
-from vsync.whole_files import whole_file
 
 TRACE: Final = "run.jsonl"
 PICTURE: Final = "run.html"
@@ -128,20 +128,18 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
         The paths by kind: `trace`, `picture`, `steps`, and the name of each node that wrote to standard error.
 
     Raises:
-        InputError: If a file cannot be written.
+        InputError: If a file cannot be written, or would replace one that is not of an earlier run.
     """
     place = Path(folder)
-    trace = save_trace(result, place)
     steps = [line for step in result.steps for line in _lines_of(step)]
     files = {
+        "trace": (TRACE, result.trace()),
         "picture": (PICTURE, _picture(result, steps).encode()),
         "steps": (STEPS, b"".join(steps)),
     }
     files |= {node: (f"{node}.stderr", text) for node, text in result.stderr.items() if text}
-    for name, content in files.values():
-        with whole_file(place / name) as partial:
-            partial.write_bytes(content)
-    return {"trace": trace} | {kind: place / name for kind, (name, _) in files.items()}
+    _replace_run(place, dict(files.values()))
+    return {kind: place / name for kind, (name, _) in files.items()}
 
 
 def save_trace(result: RunResult, folder: Path) -> Path:
@@ -150,16 +148,21 @@ def save_trace(result: RunResult, folder: Path) -> Path:
     The trace is quick to write, and enough to repeat, explain and draw the run. The other files of an earlier run are
     removed, since they would pass for those of this one.
     """
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-        for pattern in (PICTURE, STEPS, "n[0-9].stderr", "n[0-9][0-9].stderr"):
-            for stale in folder.glob(pattern):
-                stale.unlink()
-    except OSError as error:
-        raise InputError(f"{folder}: cannot use the folder ({error.strerror}): name another") from None
-    with whole_file(folder / TRACE) as partial:
-        partial.write_bytes(result.trace())
+    _replace_run(folder, {TRACE: result.trace()})
     return folder / TRACE
+
+
+def has_saved_run(folder: Path) -> bool:
+    """Return whether a folder has the trace of a run. Only that shows that the other files of a run are ours."""
+    return trace_of("vsync conform")(folder / TRACE)
+
+
+def _replace_run(folder: Path, files: dict[str, bytes]) -> None:
+    is_ours = has_saved_run(folder)
+    stale = [path for name in (PICTURE, STEPS, "n[0-9].stderr", "n[0-9][0-9].stderr") for path in folder.glob(name)]
+    remedy = "it is not of an earlier run, so name another folder for the failing run"
+    check_unnamed(stale, lambda _: is_ours, remedy)  # beside the new trace, they would pass for ours
+    write_unnamed({folder / name: content for name, content in files.items()}, lambda _: is_ours, remedy, stale)
 
 
 def _lines_of(step: Step) -> Iterator[bytes]:

@@ -42,6 +42,7 @@ from attrs import define, field, frozen
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.jobs.runner import run_seeds
+from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.configuration import Configuration
 from vsync.sim.replaying.replay import describe_error, replay
 from vsync.sim.seeded.faults import faults_of
@@ -49,7 +50,7 @@ from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace
 from vsync.traces.writer import TraceWriter
-from vsync.whole_files import write_whole
+from vsync.whole_files import write_files
 
 SOURCE = "vsync simulate"
 KIND = "run with "
@@ -466,8 +467,7 @@ def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: boo
         run = attrs.evolve(run, twice=True, error=_nondeterminism(configuration, seed))
     if not run.failure:
         return run
-    keep.mkdir(parents=True, exist_ok=True)
-    again = _with_replay_checked(written_run(configuration, seed, keep / f"seed-{seed}.jsonl"))
+    again = _with_replay_checked(written_run(configuration, seed, kept_trace(keep, seed)))
     # A replay shows the run, but checks neither its guarantees nor that it settles.
     repeat = ("vsync", "dev", "campaign", "--seed", str(seed), "--runs", "1", *["--all-steps"] * all_steps)
     again = attrs.evolve(again, repeat=(*repeat, "--sample", "1") if run.replayed else repeat)
@@ -476,6 +476,18 @@ def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: boo
     if again.failure:
         return again
     return attrs.evolve(run, trace=again.trace, error=f"{run.failure}; but not when it is run again")
+
+
+def kept_trace(keep: Path, seed: int) -> Path:
+    """Make the folder, and return the file for the trace of a seed. Its timeline may go beside it, as `.log`.
+
+    Raises InputError if either would replace a file that no campaign has written.
+    """
+    trace = keep / f"seed-{seed}.jsonl"
+    is_ours = trace_of(SOURCE)(trace)
+    check_unnamed([trace, trace.with_suffix(".log")], lambda _: is_ours, "name another folder with --keep")
+    keep.mkdir(parents=True, exist_ok=True)
+    return trace
 
 
 def _remote_run(seed: int, *, plan: _Plan) -> tuple[Run, _Files]:
@@ -492,9 +504,8 @@ def _store_remote_trace(run: Run, files: _Files, keep: Path, samples: Path | Non
     if run.trace is None:
         return run
     directory = keep if run.failure or samples is None else samples
-    directory.mkdir(parents=True, exist_ok=True)
-    for name, data in files.items():
-        write_whole(directory / name, zlib.decompress(data).decode())
+    kept_trace(directory, run.seed)
+    write_files({directory / name: zlib.decompress(data) for name, data in files.items()})
     return attrs.evolve(run, trace=directory / run.trace.name)
 
 

@@ -46,7 +46,7 @@ from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
 from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Divergence, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
-from vsync.whole_files import whole_file, write_whole
+from vsync.whole_files import write_files, write_whole
 
 S = TypeVar("S")
 
@@ -303,8 +303,6 @@ def _write_traces(
     copy: Path,
 ) -> list[str]:
     """Write the latest trace with the failure in its header, and any earlier ones beside it. Return their paths."""
-    for stale in path.parent.glob(f"{path.stem}.before-*.jsonl"):
-        stale.unlink(missing_ok=True)
     *earlier, latest = run.traces or [encoded(header_fields(Header()))]
     reader = TraceReader(io.BytesIO(latest), path.name)
     stored = as_stored(told, divergence)
@@ -316,7 +314,6 @@ def _write_traces(
     header.configuration[FAILURE].update(details, faults=faults, divergence=msgspec.to_builtins(divergence))
     latest = encoded(header_fields(header)) + latest.partition(b"\n")[2]
     others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}
-    for place, trace in {path: latest, copy: latest, **others}.items():
-        with whole_file(place) as partial:
-            partial.write_bytes(trace)
+    stale = [each for each in path.parent.glob(f"{path.stem}.before-*.jsonl") if each not in others]
+    write_files({path: latest, copy: latest, **others}, delete=stale)
     return [str(place) for place in others]

@@ -9,14 +9,14 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 from types import TracebackType
-from typing import Any, BinaryIO, Self
+from typing import Any, BinaryIO, NoReturn, Self
 
 import attrs
 
 from vsync.errors import InputError
 from vsync.traces.ends import end_mark
 from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Installed, Moved, Stepped
-from vsync.whole_files import is_replaceable, open_stream, replacing
+from vsync.whole_files import cannot_write, is_replaceable, open_stream, replacing
 
 
 class TraceWriter:
@@ -24,10 +24,11 @@ class TraceWriter:
 
     The file appears under its name when the block ends without an exception. The path "-" is standard output. Standard
     output, devices and pipes are written directly. Links are followed. If the header promises an end mark, the end of
-    the block writes it.
+    the block writes it. A `private` file is only for its owner. Raises InputError if the file cannot be written.
     """
 
-    def __init__(self, path: Path | str, header: Header) -> None:
+    def __init__(self, path: Path | str, header: Header, *, private: bool = False) -> None:
+        self._is_private = private
         self._path = None if str(path) == STANDARD_STREAM else Path(path)
         self._header = header
         self._line = 0
@@ -50,7 +51,7 @@ class TraceWriter:
             return sys.stdout.buffer
         if not is_replaceable(self._path):
             return closing.enter_context(open_stream(self._path))
-        partial = closing.enter_context(replacing(self._path))
+        partial = closing.enter_context(replacing(self._path, private=self._is_private))
         return closing.enter_context(partial.open("wb"))
 
     def write(self, event: Event | Mapping[str, Any]) -> int:
@@ -62,7 +63,10 @@ class TraceWriter:
         return self._line
 
     def _write(self, fields: Mapping[str, Any]) -> None:
-        self._stream.write(encoded(fields))
+        try:
+            self._stream.write(encoded(fields))
+        except OSError as problem:
+            self._raise(problem)
         self._line += 1
 
     def _mark_end(self, kind: type[BaseException] | None, *_: object) -> None:
@@ -72,7 +76,16 @@ class TraceWriter:
     def __exit__(
         self, kind: type[BaseException] | None, problem: BaseException | None, where: TracebackType | None
     ) -> None:
-        self._closing.__exit__(kind, problem, where)
+        try:
+            self._closing.__exit__(kind, problem, where)
+        except OSError as failure:
+            self._raise(failure)
+
+    def _raise(self, problem: OSError) -> NoReturn:
+        """Raises the error of a failed write, with the name of the file. A reader that has gone is no such error."""
+        if self._path is None or isinstance(problem, BrokenPipeError):
+            raise problem
+        raise cannot_write(self._path, problem) from problem
 
 
 def encoded(fields: Mapping[str, Any]) -> bytes:

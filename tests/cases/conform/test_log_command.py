@@ -164,7 +164,7 @@ def test_a_starter_is_written_whole_or_not_at_all(vsync):
     Path("harness.go").write_text("mine")
     for words, message in (
         (("go", "--level", "log"), "harness.go already exists"),
-        (("go", "--level", "log", "--output", "harness.go"), "cannot create harness.go"),
+        (("go", "--level", "log", "--output", "harness.go"), "cannot write the file (File exists)"),
         (("rust",), "add --level log"),
         (("javascript", "--level", "log"), "choose from python, go, rust"),
         (("go", "--level", "fifo"), "any level but log"),

@@ -260,7 +260,9 @@ def minimised(
     return reduced(start, breaks, on_step) if breaks(start) else sorted(start)
 
 
-def write_minimised(path: Path | str, header: Header, record: Record, lines: Iterable[int], guarantee: str) -> int:
+def write_minimised(
+    path: Path | str, header: Header, record: Record, lines: Iterable[int], guarantee: str, *, private: bool = False
+) -> int:
     """Writes the events on these lines as a trace, each with its original line number; returns how many there are.
 
     The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
@@ -270,7 +272,7 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
     """
     configuration = {**header.configuration, MINIMISED: guarantee}
     count = 0
-    with TraceWriter(path, attrs.evolve(header, configuration=configuration)) as writer:
+    with TraceWriter(path, attrs.evolve(header, configuration=configuration), private=private) as writer:
         for event in record.only(set(lines)):
             fields = {**record.fields.get(event.line, event_fields(event)), "line": event.line}
             if isinstance(event, AboutMessage) and event.group.endswith(VIEW_UNKNOWN):

@@ -14,7 +14,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.handouts import LANGUAGES, files_for
-from vsync.whole_files import write_whole
+from vsync.outputs import nothing, write_unnamed
 
 DESCRIPTION = (
     "Write the folder of a programming assignment: its handout, the pages of the manual that it needs, and a starter. "
@@ -46,13 +46,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if assignment.is_in_python and language != "python":
         raise InputError(f"the assignment {assignment.name} uses the toolkit, which is in Python: leave out --language")
     folder = arguments.output or Path(assignment.name)
-    files = {folder / name: text for name, text in files_for(assignment, language).items()}
-    for path, text in files.items():
-        if path.exists() and path.read_bytes() != text.encode():
-            raise InputError(f"{path} already exists and would be overwritten: name another folder with --output")
-    for path, text in files.items():
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, text)
+    files = {folder / name: text.encode() for name, text in files_for(assignment, language).items()}
+    write_unnamed(files, nothing, "name another folder with --output")
     steps = {command("vsync", "grade", assignment.name, folder): "runs the tests"}
     terminal.show(
         Text(f"Wrote {folder}. Begin with {folder / 'README.md'}."), Text(), suggested(steps, terminal.columns)

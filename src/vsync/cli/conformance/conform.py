@@ -39,6 +39,7 @@ from vsync.conform.levels import ALL_LEVELS, FAULTS, LOG, Settings
 from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report
 from vsync.conform.starters import LOG_STARTERS, STARTERS, write_log_starter, write_starter
 from vsync.errors import InputError, VsyncError
+from vsync.outputs import check_report
 from vsync.traces.format import PRIMITIVES
 from vsync.whole_files import write_whole
 
@@ -128,6 +129,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError(f"{folder} is not a folder: name another with --output")
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
+    if arguments.junit:
+        check_report(Path(arguments.junit))
     try:
         report, tried = _search(arguments, settings, folder, terminal.began)
     except (VsyncError, KeyboardInterrupt, SystemExit) as error:

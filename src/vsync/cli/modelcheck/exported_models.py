@@ -14,8 +14,9 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
-from vsync.modelcheck.catalog.export import files_of, tlc_command, write_files
+from vsync.modelcheck.catalog.export import files_of, tlc_command
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
+from vsync.outputs import nothing, write_unnamed
 
 
 def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -37,7 +38,8 @@ def export(
     """Write the files, and print the commands."""
     others = ["--list", "--pin", "--all", "--distributed", "--counterexamples"]
     refuse_beside(arguments, "--export", others, why="it checks nothing")
-    write_files(files, arguments.export)
+    contents = {arguments.export / name: text.encode() for name, text in files.items()}
+    write_unnamed(contents, nothing, "remove it, or name another directory")
     terminal.say(f"Wrote {counted(len(files), 'file')} into {arguments.export}. To check them, run in that directory:")
     for words in commands:
         terminal.show(Text(command(*words), no_wrap=True))

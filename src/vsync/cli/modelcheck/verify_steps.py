@@ -26,6 +26,7 @@ from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import ProtocolResult, check_protocol_with_tlc
 from vsync.modelcheck.validation.recorded.writing import Line
+from vsync.outputs import is_any_trace, write_unnamed
 from vsync.sim.replaying.replay import describe_error
 
 FIXED_RUNS: Final = "vsync_dev.fixed_runs.catalogue"
@@ -246,10 +247,9 @@ def _with_rejections(report: StepsReport, keep: Path, spec_directory: Path | Non
     for name, trace, result in sorted(checked, key=lambda each: each[2].steps):
         if not result.accepted:
             shortest.setdefault(result.module, (name, trace))
-    keep.mkdir(parents=True, exist_ok=True)
     paths = [keep / f"{module}-{name.replace('/', '-')}.jsonl" for module, (name, _) in shortest.items()]
-    for path, (_, trace) in zip(paths, shortest.values(), strict=True):
-        path.write_bytes(trace)
+    traces = {path: trace for path, (_, trace) in zip(paths, shortest.values(), strict=True)}
+    write_unnamed(traces, is_any_trace, "name another folder with --keep")
     where = ("--spec-directory", spec_directory) if spec_directory else ()
     findings: list[str] = []
     for (name, _), path, verdict in zip(shortest.values(), paths, check_by_spec(paths), strict=True):

@@ -1,7 +1,6 @@
 """A campaign whose samples TLC checks, as `vsync verify` and `vsync dev campaign` run and report it."""
 
 import argparse
-import shutil
 import tempfile
 import threading
 import time
@@ -20,7 +19,8 @@ from vsync.errors import VsyncError
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import stop_on_ctrl_c
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
-from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
+from vsync.sim.campaign import KIND, MakeRun, Report, Run, kept_trace, run_campaign
+from vsync.whole_files import write_files
 
 KEEP = Path("vsync-failures")
 
@@ -228,5 +228,6 @@ def _check_samples(
 def _keep_trace(run: Run, keep: Path) -> Run:
     """Copy the trace of a run to the directory of kept traces, and return the run."""
     assert run.trace is not None, "a sample has a trace"
-    keep.mkdir(parents=True, exist_ok=True)
-    return attrs.evolve(run, trace=Path(shutil.copyfile(run.trace, keep / f"seed-{run.seed}.jsonl")))
+    kept = kept_trace(keep, run.seed)
+    write_files({kept: run.trace})
+    return attrs.evolve(run, trace=kept)

@@ -15,17 +15,20 @@ from vsync.check.show.selection import as_it_ends, groups_of, stops_in
 from vsync.cli.simulation.replay_navigation import narrowed
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.outputs import check_report
 from vsync.sim.replaying.replay import NoMoves
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.traces.format import STANDARD_STREAM, Failure, Moved, Stepped, open_trace
 from vsync.traces.record import Record
-from vsync.whole_files import write_whole
+from vsync.whole_files import is_private, write_whole
 
 
 def check_name_of_page(page: str | None) -> None:
-    """Raise ``InputError`` if a page is asked for under a name that a browser would not open."""
+    """Raise ``InputError`` if a page is asked for under a name that a browser would not open, or that a log has."""
     if page and not page.endswith((".html", ".htm")):
         raise InputError(f"{page}: the name of the page must end in .html")
+    if page:
+        check_report(Path(page))
 
 
 def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal, *, is_temporary: bool = False) -> None:
@@ -40,11 +43,12 @@ def draw_trace(file: str, arguments: argparse.Namespace, terminal: Terminal, *, 
         return
     show.add_arguments(parser := argparse.ArgumentParser())
     words = [f"--output={arguments.page}", *["--addresses"] * arguments.addresses, "--", file]
+    sources = _sources(arguments)
     try:
-        show.run(parser.parse_args(["--packets", *words]), terminal, suggests=not is_temporary)
+        show.run(parser.parse_args(["--packets", *words]), terminal, suggests=not is_temporary, sources=sources)
     except show.NoPackets as problem:
         terminal.show(Text(f"{problem.reason}: the page has only the events."))
-        show.run(parser.parse_args(words), terminal, suggests=not is_temporary)
+        show.run(parser.parse_args(words), terminal, suggests=not is_temporary, sources=sources)
 
 
 def draw_steps(
@@ -60,6 +64,11 @@ def draw_steps(
     divergence = failure.divergence if failure else None
     model = model_of_steps(steps, with_addresses=arguments.addresses, divergence=divergence)
     _write(model, verdict, arguments, terminal, fails=fails, failure=failure if divergence else None)
+
+
+def _sources(arguments: argparse.Namespace) -> list[Path]:
+    """Return the files and folders that are replayed. Only the first is `file`."""
+    return [Path(word) for word in (arguments.file, *arguments.program)]
 
 
 def _draw_selected(file: str, arguments: argparse.Namespace, terminal: Terminal) -> None:
@@ -105,5 +114,6 @@ def _write(
         )
         verdict = f"{selection} {verdict}"
     sheet = Sheet(name=arguments.file, model=model, opens_at_end=fails)
-    write_whole(Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict, failure=failure))
+    page, text = Path(arguments.page), as_page([sheet], Path(arguments.file).name, verdict, failure=failure)
+    write_whole(page, text, private=is_private(_sources(arguments), page))
     terminal.show(Text(f"{arguments.page}: the page is written. {verdict}"))

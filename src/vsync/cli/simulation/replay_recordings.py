@@ -25,6 +25,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
+from vsync.outputs import check_derived_trace
 from vsync.sim.replaying.replay import describe_error
 from vsync.traces.calls import MULTICAST, REPLY
 from vsync.traces.ends import end_mark, listing
@@ -246,10 +247,9 @@ def _trace(file: str | None, replay: ClusterReplay, is_whole: bool) -> Iterator[
     if len(replay.runs) > 1:
         choices = [" ".join(str(site.path) for site in sites) for sites in replay.runs.values()]
         raise InputError(f"a trace holds one run, so name the files of one: {'; or '.join(choices)}")
-    if is_recording(Path(file)):
-        raise InputError(f"{file} is a recording: choose another name for the trace")
     if file == STANDARD_STREAM:
         raise InputError("the trace cannot go to standard output, which has the report: name a file")
+    check_derived_trace(Path(file), [site.path for site in replay.sites])
     with whole_file(Path(file), private=True) as partial, tempfile.TemporaryFile() as body:
         yield lambda lines: body.writelines(map(encoded, lines))
         header = Header(

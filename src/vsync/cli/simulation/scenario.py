@@ -36,11 +36,12 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.spec_coverage import spec_warnings
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
+from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.environment.moves import Arrive
 from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
-from vsync.sim.scenario_runner import ScenarioResult, run_scenario
+from vsync.sim.scenario_runner import SOURCE, ScenarioResult, run_scenario
 from vsync.sim.scenario_steps import Expect
 from vsync.sim.world import SITES
 from vsync.traces.format import STANDARD_STREAM, TraceReader, open_trace
@@ -238,6 +239,8 @@ def _output_files(files: dict[str, Path], arguments: argparse.Namespace) -> dict
     for name, path in outputs.items():
         if _is_golden(path, files[name], in_use=arguments.golden or arguments.write_golden):
             raise InputError(f"{path} is the file for the golden trace of {name}: give --output another directory")
+    if not is_file:
+        check_unnamed(outputs.values(), trace_of(SOURCE), "give --output another directory")
     return outputs
 
 
@@ -255,6 +258,7 @@ def _is_golden(path: Path, scenario_file: Path, *, in_use: bool) -> bool:
 def _write_golden(report: ScenarioReport) -> ScenarioReport:
     if report.exit is not Exit.HOLDS:
         return report
+    check_unnamed([golden_path(report.file)], trace_of(SOURCE), "it is no golden trace, so move it away")
     report.result.write(golden_path(report.file), service_only=True)
     return attrs.evolve(report, golden=WRITTEN)
 

@@ -12,6 +12,7 @@ null.
 """
 
 import argparse
+import contextlib
 import secrets
 import sys
 from collections.abc import Iterator
@@ -27,6 +28,7 @@ from vsync.cli.options import output_file, refuse_beside, warn_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.campaign import SOURCE, Run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.world import Line
@@ -209,18 +211,10 @@ def _output(arguments: argparse.Namespace) -> tuple[str, Header | None]:
         return output_file(arguments.output), None
     if arguments.json or not sys.stdout.isatty():
         return STANDARD_STREAM, None
-    if not TRACE.exists():
-        return str(TRACE), None
-    try:
-        with open_trace(TRACE) as reader:
-            earlier = reader.header
-    except InputError:
-        earlier = Header()
-    if earlier.source != SOURCE or "minimised" in earlier.configuration:
-        raise InputError(
-            f"{TRACE} already exists, and is not a trace of vsync simulate: name another file with --output"
-        )
-    return str(TRACE), earlier
+    check_unnamed([TRACE], trace_of(SOURCE), "it is not a trace of vsync simulate, so name another file with --output")
+    with contextlib.suppress(InputError), open_trace(TRACE) as reader:
+        return str(TRACE), reader.header
+    return str(TRACE), None
 
 
 # -- Output ---------------------------------------------------------------------------------------

@@ -18,10 +18,9 @@ from rich.text import Text
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.errors import InputError
 from vsync.locate import docs_directory, examples_directory
+from vsync.outputs import nothing, write_unnamed
 from vsync.sim.generated_traces import update_generated_traces
-from vsync.whole_files import whole_file
 
 DESCRIPTION = (
     "Write small applications with their tests, sample traces, scenarios and the manual into a directory. Its "
@@ -45,14 +44,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     directory: Path = arguments.directory
-    missing = _missing(directory)
-    for name, content in missing.items():
-        (directory / name).parent.mkdir(parents=True, exist_ok=True)
-        with whole_file(directory / name) as temporary:
-            temporary.write_bytes(content)
+    written = write_unnamed(_files_for(directory), nothing, "choose another directory")
+    missing = [path.relative_to(directory).as_posix() for path in written]
     terminal.show(Text(f"{counted(len(missing), 'file')} written to {directory.resolve()}", style="green"))
     terminal.show(Text(), _next_commands(directory, terminal.columns))
-    return Outcome(exit=Exit.HOLDS, fields={"directory": str(directory), "written": list(missing)})
+    return Outcome(exit=Exit.HOLDS, fields={"directory": str(directory), "written": missing})
 
 
 def samples() -> Iterator[tuple[str, Path]]:
@@ -81,22 +77,16 @@ def without_dangling_links(page: str, text: str, names: Collection[str]) -> str:
     return _CODE_OR_LINK.sub(replace, text)
 
 
-def _missing(directory: Path) -> dict[str, bytes]:
-    """Return the files that the directory lacks, with their contents. Raises InputError if another one differs."""
+def _files_for(directory: Path) -> dict[Path, bytes]:
+    """Return the content of each file that the directory is to have."""
     sources = dict(samples())
-    missing, different = {}, []
+    files = {}
     for name, source in sources.items():
-        target, content = directory / name, source.read_bytes()
+        content = source.read_bytes()
         if name.endswith(".md"):
             content = without_dangling_links(name, content.decode(), sources).encode()
-        if not target.exists():
-            missing[name] = content
-        elif not target.is_file() or target.read_bytes() != content:
-            different.append(name)
-    if different:
-        more = f" and {counted(len(different) - 1, 'other file')}" if len(different) > 1 else ""
-        raise InputError(f"{directory}: {different[0]}{more} would be overwritten. Choose another directory")
-    return missing
+        files[directory / name] = content
+    return files
 
 
 def _next_commands(directory: Path, width: int) -> Text:

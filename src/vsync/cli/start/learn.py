@@ -28,8 +28,8 @@ from vsync.learn.pages import answers_of, slides_of, steps_of
 from vsync.learn.rules import RECORDED
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.locate import docs_directory
+from vsync.outputs import IsOurs, is_picture, nothing, write_unnamed
 from vsync.traces.adapters.lines import lines_of
-from vsync.whole_files import whole_file
 
 DESCRIPTION = (
     "Open interactive lessons in the browser, in which you break the real protocols.\n\n"
@@ -97,13 +97,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         recorded = {
             str(each.folder.relative_to(top) / RECORDED): data for each in lessons if (data := recording_of(each))
         }
-        return _write_files(top, recorded, terminal, replacing=True)
+        return _write_files(top, recorded, terminal, lambda _: True)  # --record names them
     if arguments.export:
         exported_before = is_export(arguments.export)
-        return _write_files(arguments.export, exported(lessons, arguments.pyodide), terminal, replacing=exported_before)
+        return _write_files(arguments.export, exported(lessons, arguments.pyodide), terminal, lambda _: exported_before)
     if arguments.slides:
         slides = {name: text.encode() for lesson in lessons for name, text in slides_of(lesson)}
-        return _write_files(arguments.slides, slides, terminal, replacing=True)
+        return _write_files(arguments.slides, slides, terminal, is_picture)
     if arguments.copy:
         files = {
             f"{each.folder.name}/{path.name}": path.read_bytes()
@@ -124,14 +124,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.HOLDS)
 
 
-def _write_files(folder: Path, files: Mapping[str, bytes], terminal: Terminal, *, replacing: bool = False) -> Outcome:
-    for name, data in () if replacing else files.items():
-        if (folder / name).exists() and (folder / name).read_bytes() != data:
-            raise InputError(f"{folder}: {name} already exists and would be overwritten. Choose another directory.")
-    for name, data in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        with whole_file(folder / name) as temporary:
-            temporary.write_bytes(data)
+def _write_files(folder: Path, files: Mapping[str, bytes], terminal: Terminal, is_ours: IsOurs = nothing) -> Outcome:
+    write_unnamed({folder / name: data for name, data in files.items()}, is_ours, "choose another directory")
     terminal.show(Text(f"{counted(len(files), 'file')} written to {folder.resolve()}", style="green"))
     return Outcome(exit=Exit.HOLDS, fields={"written": [*files]})
 

@@ -85,6 +85,7 @@ from vsync.folders import files_below
 from vsync.locate import modules_from
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of
+from vsync.outputs import check_report
 from vsync.traces.files import has_node_steps, without_copies
 from vsync.traces.jepsen_store import is_of_jepsen
 from vsync.whole_files import write_whole
@@ -168,6 +169,8 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     required = [name for names in arguments.require or () for name in names.split(",")]
     options = check_options(arguments, arguments.guarantee, required)
     refuse_alone(arguments, "--merge", ("--output",), why="otherwise each file is a separate trace")
+    if arguments.junit:
+        check_report(arguments.junit, traces=[Path(word) for word in (*arguments.file, arguments.output) if word])
     refuse_beside(arguments, "--model", TRACE_OPTIONS, why="a client history is not a trace")
     if arguments.model or all(is_of_jepsen(Path(word)) for word in arguments.file):
         from vsync.cli.traces.check_histories import check_histories
@@ -183,8 +186,6 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     ):
         scratch = Path(directory)
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
-        if arguments.junit and arguments.junit.resolve() in map(Path.resolve, traces):
-            raise InputError(f"{arguments.junit}: the JUnit report would overwrite a trace. Choose another file.")
         found: list[LogFile] = []
         runs: list[Run] = []
         of_nodes = [path for _, path in files if arguments.spec and has_node_steps(path)]

@@ -40,9 +40,11 @@ from vsync.cli.terminal import Meter, Terminal
 from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
+from vsync.outputs import check_derived_trace
 from vsync.traces.files import rereadable
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Failure, Header, failure_of
 from vsync.traces.record import Record
+from vsync.whole_files import is_private
 
 DESCRIPTION = (
     "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. "
@@ -86,8 +88,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError("--minimise and --output FILE must be given together")
     if arguments.output == STANDARD_STREAM:
         terminal.results_to_messages()
-    elif arguments.output and _is_same_file(Path(arguments.file), Path(arguments.output)):
-        raise InputError(f"the smaller trace would overwrite {arguments.file}: give --output another file")
+    elif arguments.output:
+        check_derived_trace(Path(arguments.output), [Path(arguments.file)])
     requested = None if arguments.guarantee is None else [arguments.guarantee]
     options = check_options(arguments, requested)
     with rereadable(arguments.file) as path:
@@ -110,7 +112,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     smaller = None
     if arguments.minimise:
         violation = _first_violation(check_result, arguments.file)
-        smaller = _minimise(arguments.output, header, record, violation, found[0], terminal)
+        smaller = _minimise(arguments.file, arguments.output, header, record, violation, found[0], terminal)
     if check_result.notes:
         terminal.show(Text(" ".join(check_result.notes), style="yellow"))
     unseen = None if found or requested else _failure_outside_the_events(header)
@@ -146,10 +148,6 @@ def explanations_of_a_log(header: Header, path: Path | str) -> tuple[Explanation
     from vsync.conform.evidence import explained_log
 
     return explained_log(header, path)
-
-
-def _is_same_file(one: Path, other: Path) -> bool:
-    return one.exists() and other.exists() and one.samefile(other)
 
 
 def _explain_failure(failure: Failure, check_result: CheckResult, file: str, terminal: Terminal) -> Outcome:
@@ -228,6 +226,7 @@ def _first_violation(check_result: CheckResult, name: str) -> Violation:
 
 
 def _minimise(
+    source: str,
     path: str,
     header: Header,
     record: Record,
@@ -239,7 +238,7 @@ def _minimise(
         raise InputError(f"--minimise does not support custom guarantees such as {violation.guarantee}")
     with terminal.progress("checking", None) as meter:
         lines = minimised(record, violation, explanation.lines, _progress(meter, "minimising"))
-    write_minimised(path, header, record, lines, violation.guarantee)
+    write_minimised(path, header, record, lines, violation.guarantee, private=is_private([Path(source)], Path(path)))
     name = "standard output" if path == STANDARD_STREAM else Path(path)
     terminal.show(
         Text(

@@ -25,12 +25,14 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.unused import SKIPPED_LINES, add_allow, concluded
 from vsync.errors import InputError
+from vsync.outputs import check_derived_trace
 from vsync.traces.adapters import SYSTEMS, events_of, validated
 from vsync.traces.adapters.lines import Skipped
 from vsync.traces.adapters.pattern_file import read_patterns
 from vsync.traces.adapters.patterns import PatternImport
 from vsync.traces.format import GAP, STANDARD_STREAM, Header
 from vsync.traces.writer import TraceWriter
+from vsync.whole_files import is_private
 
 DESCRIPTION = (
     "Convert the logs of another group communication system to a trace for 'vsync check'. 'vsync examples DIR' copies "
@@ -75,17 +77,21 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     output, header = output_file(arguments.output), _header(arguments, by_patterns)
     logs = [*dict.fromkeys(str(log) for given in arguments.logs for log in _log_files(given))]
     inputs = [log for log in logs if log != STANDARD_STREAM] + ([arguments.system] if by_patterns else [])
-    if any(Path(each).resolve() == Path(output).resolve() for each in inputs):
-        raise InputError(f"{output}: the output would overwrite a log or the pattern file. Choose another file.")
     if output == STANDARD_STREAM:
         terminal.results_to_messages()
+    else:
+        check_derived_trace(Path(output), map(Path, inputs))
+    private = is_private(map(Path, logs), Path(output))
     skipped = by_patterns.skipped if by_patterns else Skipped()
     if by_patterns:
         found = by_patterns.events_of(logs, plain=arguments.plain)
     else:
         found = events_of(arguments.system, logs, plain=arguments.plain, skipped=skipped)
     events, gaps = Counter[str](), dict[str, None]()
-    with _whole_or_nothing(output) as file, TraceWriter(file, attrs.evolve(header, marks_end=True)) as writer:
+    with (
+        _whole_or_nothing(output) as file,
+        TraceWriter(file, attrs.evolve(header, marks_end=True), private=private) as writer,
+    ):
         for event in validated(found):
             writer.write(event)
             events[event["process"]] += 1

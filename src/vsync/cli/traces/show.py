@@ -62,10 +62,11 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.explain import explanations_of_a_log
 from vsync.cli.traces.unused import show_unused
 from vsync.errors import InputError
+from vsync.outputs import check_report, check_unnamed, is_page
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.record import Record
-from vsync.whole_files import write_whole
+from vsync.whole_files import is_private, write_whole
 
 DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "
@@ -128,8 +129,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 @without_garbage_collection()
-def run(arguments: argparse.Namespace, terminal: Terminal, *, suggests: bool = True) -> Outcome:
-    """Run the command. If it `suggests`, it names the command that explains a failure."""
+def run(
+    arguments: argparse.Namespace, terminal: Terminal, *, suggests: bool = True, sources: Sequence[Path] = ()
+) -> Outcome:
+    """Run the command. If it `suggests`, it names the command that explains a failure.
+
+    The page is as private as the trace, or as the `sources` from which a temporary trace was made.
+    """
     output = _output(arguments)
     if output_file(str(output)) == STANDARD_STREAM:
         terminal.results_to_messages()
@@ -181,7 +187,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal, *, suggests: bool = T
         text = as_file(first.model, title, next(iter(explained), None), shown=steps)
     else:
         text = as_page(sheets, name, verdict, explained, failure)
-    _write(output, text)
+    _write(output, text, sources or [Path(arguments.file)])
     shown = _events_in(first.model, steps)
     total = len(first.model.step_of if timeline else record.events)
     terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
@@ -256,6 +262,10 @@ def _output(arguments: argparse.Namespace) -> Path | str:
     output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).stem + ".html"
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"{output}: the name of the output must end in .html or .svg")
+    if not arguments.output:
+        check_unnamed([Path(output)], is_page, "name the page with --output")
+    elif output != STANDARD_STREAM:
+        check_report(Path(output))
     return output
 
 
@@ -379,8 +389,8 @@ def _verdict(check_result: CheckResult) -> str:
     return f"No guarantee is violated, {held} held."
 
 
-def _write(output: Path | str, text: str) -> None:
+def _write(output: Path | str, text: str, sources: Sequence[Path]) -> None:
     if str(output) == STANDARD_STREAM:
         sys.stdout.buffer.write(text.encode())
     else:
-        write_whole(Path(output), text)
+        write_whole(Path(output), text, private=is_private(sources, Path(output)))

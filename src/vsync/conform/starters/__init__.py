@@ -18,8 +18,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from vsync.errors import InputError
-from vsync.whole_files import write_whole
+from vsync.outputs import check_unnamed, nothing
+from vsync.whole_files import write_files
 
 
 class Starter(NamedTuple):
@@ -55,14 +55,6 @@ def write_log_starter(language: str, folder: Path) -> list[Path]:
 
 
 def _copy(templates: dict[Path, Path]) -> list[Path]:
-    for path in templates:
-        if path.exists() or path.is_symlink():
-            raise InputError(f"{path} already exists: move it away, or name another folder with --output")
-    for path in templates:
-        try:
-            path.parent.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise InputError(f"cannot create {path.parent} ({error.strerror}): name another with --output") from None
-    for path, template in templates.items():
-        write_whole(path, template.read_text(encoding="utf-8"))
+    check_unnamed(templates, nothing, "move it away, or name another folder with --output")
+    write_files(templates)
     return [*templates]

@@ -58,6 +58,7 @@ from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
 
 PLANTED = "planted"
 """The variable that says which planted mistake a run has."""
@@ -389,20 +390,19 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
 
     Apalache's own file is written beside it, as `.itf.json`. If the module has no histories, there is no trace, and the
     path of that file is returned. The counterexample of each planted mistake is also written under its name. Raises
-    InputError if the directory cannot be written.
+    InputError if a file cannot be written, or would replace one that is not of an earlier counterexample.
     """
     refuted = result.refuted
     if refuted is None or refuted.counterexample is None or refuted.itf is None:
         return None
     path = directory / f"{result.model.name}.jsonl"
-    try:
-        directory.mkdir(parents=True, exist_ok=True)
-        itf = directory / f"{result.model.name}.itf.json"
-        itf.write_bytes(refuted.itf)
-        for name, text in planted_found(refuted).items() if result.model.planted else ():
-            (directory / f"{result.model.name}_{name}.itf.json").write_bytes(text)
-    except OSError as error:
-        raise InputError(f"{directory}: cannot write counterexamples there: {error}") from error
+    itf = directory / f"{result.model.name}.itf.json"
+    files = {itf: refuted.itf}
+    for name, text in planted_found(refuted).items() if result.model.planted else ():
+        files[directory / f"{result.model.name}_{name}.itf.json"] = text
+    remedy = "name another directory for the counterexamples"
+    check_unnamed([path] if refuted.counterexample.has_histories else [], trace_of("Apalache, "), remedy)
+    write_unnamed(files, beginning_with(rb'\s*\{\s*"#meta"'), remedy)
     if not refuted.counterexample.has_histories:
         return itf
     source = f"Apalache, {result.model.module.stem}, {refuted.question.invariant}"

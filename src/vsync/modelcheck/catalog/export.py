@@ -3,14 +3,12 @@
 The folder has every module that the models use, so no library path is needed.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
-from vsync.errors import InputError
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.newer_features import for_tlc
 from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java
-from vsync.text_files import read_text
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
@@ -30,18 +28,3 @@ def tlc_command(model: Model) -> tuple[str, ...]:
     java = (str(find_java()), "-Xss8m", *cache, "-cp", str(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
     return (*java, "tlc2.TLC", *options, "-config", f"{model.name}.cfg", model.module.stem)
-
-
-def write_files(files: Mapping[str, str], directory: Path) -> None:
-    """Writes files into a directory. Raises InputError, and writes nothing, if one is there with other content."""
-    try:
-        for name, text in files.items():
-            path = directory / name
-            if path.exists() and read_text(path) != text:
-                raise InputError(f"{path} already exists with other content. Remove it, or name another directory.")
-        directory.mkdir(parents=True, exist_ok=True)
-        for name, text in files.items():
-            if not (directory / name).exists():
-                (directory / name).write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise InputError(f"cannot write into {directory} ({error.strerror}): name another directory") from error

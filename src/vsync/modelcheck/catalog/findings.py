@@ -1,11 +1,12 @@
 """The counterexample in the result of a model: as a story, and as files. `vsync.modelcheck.stories` has the words."""
 
+import re
+import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import attrs
 
-from vsync.errors import InputError
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import without_bug
 from vsync.modelcheck.catalog.verdicts import bounds_of, verdict_of
@@ -13,6 +14,7 @@ from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
 from vsync.modelcheck.tlc.tlc import TlcVerdict
+from vsync.outputs import beginning_with, is_page, trace_of, write_unnamed
 
 __all__ = ["Step", "described_steps", "found", "introduction", "story_of", "write_counterexample", "write_trace"]
 
@@ -61,22 +63,19 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
     The `.txt` file has its story, with the variables. The `.jsonl` file is that of `write_trace`, and the `.html`
     file plays the run. Both are left out if the model has no histories.
 
-    Raises InputError if the directory cannot be written.
+    Raises InputError if a file cannot be written, or would replace one that is not of an earlier counterexample.
     """
-    description = directory / f"{result.model.name}.txt"
-    trace = description.with_suffix(".jsonl")
-    story = story_of(result, library=library)
-    try:
-        directory.mkdir(parents=True, exist_ok=True)
-        description.write_text("".join(f"{line}\n" for line in _lines(result, story)), encoding="utf-8")
-        if not write_trace(result, trace):
-            return (description,)
-        page = description.with_suffix(".html")
-        text = page_of(_counterexample(result), story, trace, result.model.name, introduction(result), _bounds(result))
-        page.write_text(text, encoding="utf-8")
-        return description, trace, page
-    except OSError as error:
-        raise InputError(f"cannot write counterexamples into {directory} ({error}): name another directory") from error
+    name, story = result.model.name, story_of(result, library=library)
+    files = {directory / f"{name}.txt": "".join(f"{line}\n" for line in _lines(result, story)).encode()}
+    with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
+        trace = Path(scratch, f"{name}.jsonl")
+        if write_trace(result, trace):
+            page = page_of(_counterexample(result), story, trace, name, introduction(result), _bounds(result))
+            files |= {directory / trace.name: trace.read_bytes(), directory / f"{name}.html": page.encode()}
+    is_story = beginning_with(re.escape(name.encode()) + rb"(?s: .*\n\r?\n\d+  .*\n     )")  # as `_lines` has it
+    tests = {".txt": is_story, ".jsonl": trace_of("TLC, "), ".html": is_page}
+    write_unnamed(files, lambda path: tests[path.suffix](path), "name another directory for the counterexamples")
+    return tuple(files)
 
 
 def _counterexample(result: ModelResult) -> Counterexample:

@@ -10,13 +10,13 @@ import attrs
 import msgspec
 
 from vsync.errors import InputError
-from vsync.sim.campaign import Run
+from vsync.sim.campaign import Run, kept_trace
 from vsync.sim.replaying.replay import Difference
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.run import Recorded, run_nodes
 from vsync.traces.format import TraceReader
-from vsync.whole_files import write_whole
+from vsync.whole_files import write_files, write_whole
 
 
 def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
@@ -55,10 +55,10 @@ def campaign_run(
         if not is_same:  # only a campaign makes a run twice
             run = attrs.evolve(run, repeat=("vsync", "dev", "campaign", "--runs", "1", *run.repeat[2:]))
     if run.failure:
-        keep.mkdir(parents=True, exist_ok=True)
-        sample = keep / f"seed-{seed}.jsonl"
-        write_whole(sample.with_suffix(".log"), "".join(f"{line}\n" for line in recorded.timeline))
-    if sample:
+        sample = kept_trace(keep, seed)
+        timeline = "".join(f"{line}\n" for line in recorded.timeline)
+        write_files({sample: recorded.trace, sample.with_suffix(".log"): timeline.encode()})
+    elif sample:
         write_whole(sample, recorded.trace.decode())
     return attrs.evolve(run, trace=sample)
 

@@ -142,7 +142,7 @@ def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
         check=False,
     )
     assert done.returncode == 2
-    assert "File too large" in done.stderr
+    assert "old.jsonl: cannot write the file (File too large)" in done.stderr
     assert [path.name for path in tmp_path.iterdir()] == ["old.jsonl"]
     assert (tmp_path / "old.jsonl").read_text() == "the old one"
 

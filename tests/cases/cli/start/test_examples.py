@@ -49,7 +49,7 @@ def test_nothing_is_overwritten(folder: Path, vsync: CommandLine) -> None:
     Path("seats.py").write_text("mine")
     Path("README.md").unlink()
     assert vsync("examples", ".") == 2
-    assert "seats.py would be overwritten. Choose another directory" in vsync.err
+    assert "seats.py already exists and would be overwritten: choose another directory" in vsync.err
     assert Path("seats.py").read_text() == "mine"
     assert not Path("README.md").exists()
 

@@ -1,0 +1,23 @@
+"""Stands in for a full disk, which only root can make."""
+
+import contextlib
+from pathlib import Path
+
+import pytest
+
+
+@contextlib.contextmanager
+def files_limited_to(size):
+    """Make each write beyond this size of a file fail during the block, also in the processes that it starts."""
+    resource = pytest.importorskip("resource")
+    before = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (size, before[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, before)
+
+
+def contents_of(folder="."):
+    """Return everything below a folder, also what is hidden: the bytes of each file, and None for each folder."""
+    return {path: path.read_bytes() if path.is_file() else None for path in Path(folder).rglob("*")}
