@@ -24,5 +24,5 @@ of nodes from a view that has none.
 On a real network a datagram is carried in a frame of a TCP connection. Frames are in ``vsync.node.values.frames``, and
 the encoding of an application's message bodies is in ``vsync.node.values.bodies``.
 
-Only the names that ``vsync.public`` lists are public.
+This package is internal.
 """

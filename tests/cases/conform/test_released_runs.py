@@ -1,4 +1,4 @@
-"""Runs that were saved before the protocol had a version 2 still replay. Release 0.3.0 has written them."""
+"""Runs that earlier releases have saved, in version 1 or 2, still replay."""
 
 import json
 import sys
@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from support import gossip_node
-from support.log_node import log_nodes
+from support.log_node import log_nodes, log_program
 from support.paths import DATA
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.results import play
@@ -20,6 +20,13 @@ def test_a_run_of_version_1_replays_as_recorded(vsync, program, name, rule):
     assert vsync("replay", str(RELEASED / f"{name}.jsonl"), "--json", "--", *command) == (1 if rule else 0)
     assert vsync.json["as_recorded"]
     assert (vsync.json["failure"] or {}).get("rule") == rule
+
+
+def test_a_run_of_version_2_replays_as_recorded(vsync):
+    saved = DATA / "0.12.0" / "conform" / "log.jsonl"
+    assert vsync("replay", saved, "--json", "--", *log_program("proposes twice")) == 1
+    assert vsync.json["as_recorded"]
+    assert vsync.json["failure"]["rule"] == "AtMostOnce"
 
 
 @pytest.mark.parametrize(("seed", "of_n1"), [(0, 1000), (7, 701_000)])

@@ -9,7 +9,7 @@ import json
 import pytest
 
 from support.effort import sample
-from support.paths import ROOT, of_each_release
+from support.paths import DATA, ROOT, of_each_release
 from support.released_outputs import facts, facts_of, lost
 from support.releases import OUTPUTS, unpack_files
 
@@ -72,6 +72,12 @@ def test_its_recordings_and_its_simulated_run_replay(release, tmp_path, vsync):
         "changelog that older simulated runs may, and let this test expect exit code 2 for this one."
     )
     replay(tmp_path / "simulated.jsonl", what="the simulated run", row=ROW_OF_SIMULATIONS, remedy=remedy)
+
+
+def test_a_replay_leaves_out_what_an_old_trace_does_not_record(vsync):
+    """That of 0.5.0 has no calls, no contents, and no argument `older` in its steps. The run is the same even so."""
+    assert vsync("replay", DATA / "0.5.0" / "simulated.jsonl.gz", "--json") == 0
+    assert vsync.json["result"] == "exact"
 
 
 def test_the_manual_has_the_rows_to_which_a_failing_replay_points():

@@ -104,6 +104,19 @@ def test_an_action_of_this_or_an_earlier_release_may_be_denied(action: str) -> N
     assert failures_of(f"expect never 1.1 takes {action}") == ()
 
 
+@pytest.mark.parametrize(
+    ("old", "present"),
+    [
+        ("the story begins", "the scenario begins"),
+        ("expect Data is under way from 1.1 to 2.1", "expect Data is in flight from 1.1 to 2.1"),
+    ],
+)
+def test_a_phrase_of_a_stored_scenario_keeps_its_meaning(old: str, present: str) -> None:
+    (stored,) = parse_scenario(HEAD + old, "stored").steps
+    (written_today,) = parse_scenario(HEAD + present, "today's").steps
+    assert stored.step == written_today.step
+
+
 def test_true_expectations_are_met() -> None:
     """The same expectations are met in a run in which they are true."""
     assert failures_of("expect never 1.1.1 delivers m2\n1.1.1 multicasts m1 to g\nrun until 2.1.1 delivers m1") == ()
