@@ -40,8 +40,9 @@ def spec_of_previous_release(folder: Path, release: str) -> Path:
     return unpack(folder, _commit(release), "spec") / "spec"
 
 
-def command_of_previous_release(folder: Path, script: str, release: str = "0.1.0-2") -> list[str]:
-    """Unpack a release into a folder, and return the command that runs a script on it. Skip without history."""
+def command_of_previous_release(folder: Path, script: str, release: str = "") -> list[str]:
+    """Unpack a release, by default the last, and return the command that runs a script on it. Skip without history."""
+    release = release or list(release_commits())[-1]
     subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", _commit(release), "src"), check=True)
     start = f"import runpy, sys; sys.path.insert(0, {str(folder / 'src')!r}); "
     return [sys.executable, "-u", "-c", start + f"runpy.run_path({script!r}, run_name='__main__')"]

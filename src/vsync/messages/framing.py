@@ -13,6 +13,6 @@ class Part(WireStruct, frozen=True, kw_only=True, tag=0x2D):
 
 
 class Bundle(WireStruct, frozen=True, kw_only=True, tag=0x2E):
-    """The encodings of several packets in one datagram, in order. Sites accept bundles, but do not send them."""
+    """The encodings of several packets in one datagram, in order. Only recordings have them, from nodes of 0.1.0."""
 
     packets: tuple[bytes, ...]

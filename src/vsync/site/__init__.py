@@ -37,7 +37,6 @@ Begin with ``site``, and then read ``layers``.
 - ``linked_site``: wraps a ``Site`` with its links. It encodes packets, and queues them while a link is full.
 - ``packet_sizes``: leaves out of a packet the contents that its receiver has had, and rejoins packets from their parts.
 - ``link_heartbeats``: sends the heartbeats of a linked site.
-- ``old_releases``: the bugs that the replay of an old recording has to repeat.
 
 A request is addressed only at the moment when the multicast protocols can begin it. Suppose that p multicasts to a
 group while the sites are closing the epoch that adds q, at a site where the group had no member. If the site chose the

@@ -36,7 +36,7 @@ from collections.abc import Iterable
 
 from vsync.actions import ActionTaken
 from vsync.effects import SendToSite, SiteEffect, TransferEffect
-from vsync.errors import InputError, LocalProtocolError
+from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
     WITH_MESSAGES,
     Configure,
@@ -63,7 +63,6 @@ from vsync.site.layers import Layers, as_view
 from vsync.site.queries import SiteQueries
 from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, Kind, NodeList, SiteView
-from vsync.version import WIRE_VERSION
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size
 
 
@@ -81,8 +80,6 @@ class Site(SiteQueries):
         pace: Lets the site detect failures itself. Every input that has ``now_ms`` must then be given the time.
         limits: The limits of state transfers.
         call_bytes_max: How many bytes a process may hand in with one call, up to 8 MiB.
-        together: Has no effect. Each message is delivered by an effect of its own.
-        wire_version: Behave as the releases with this wire version did, bugs included, to replay their recordings.
         recording_flushes: Whether the recipients of the packets of ``flush`` are recorded too, as at a node.
 
     Raises:
@@ -100,16 +97,11 @@ class Site(SiteQueries):
         pace: Pace | None = None,
         limits: Limits | None = None,
         call_bytes_max: int = CALL_BYTES_MAX,
-        together: bool = False,
-        wire_version: int = WIRE_VERSION,
         recording_flushes: bool = False,
     ) -> None:
-        # `together` is accepted only so that existing callers keep working.
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"call_bytes_max is {call_bytes_max}: give a number from 1 to {CALL_BYTES_LIMIT}")
-        super().__init__(
-            Layers(who, initial_view, recording=recording, pace=pace, limits=limits, wire_version=wire_version)
-        )
+        super().__init__(Layers(who, initial_view, recording=recording, pace=pace, limits=limits))
         self._layers.recording_flushes = recording_flushes
         self.call_bytes_max = call_bytes_max  # how many bytes a process may hand in with one call
 
@@ -153,9 +145,9 @@ class Site(SiteQueries):
         return self._layers.run(self.views.require_voters(voters_min))
 
     def allow_for_older_nodes(self, are_left: bool) -> list[SiteEffect]:
-        """Say whether nodes with a wire version below 8 are left. Until the first call, none is.
+        """Say whether to keep from new sites which processes have failed. Only the replay of a recording calls this.
 
-        They could not read which processes have failed, so new sites are told that only when the last has gone.
+        Releases 0.7.0 to 0.12.0 have recorded this input while a node of 0.6.0 or earlier was left.
         """
         self.groups.has_older_peers = are_left
         return self._layers.run(())
@@ -190,6 +182,8 @@ class Site(SiteQueries):
             self._layers.flush_calls.check(source, payload)
         elif isinstance(payload, ViewsMessage):
             self.views.check(source, payload)
+        elif not isinstance(payload, Payload):
+            raise RemoteProtocolError(f"invalid packet: no site sends a {type(payload).__name__}")
 
     def received(self, source: Address, payload: Payload, now_ms: int = 0) -> list[SiteEffect]:
         """Take a packet from another site. It also shows that its sender is running.

@@ -10,7 +10,6 @@ the receiver in reverse::
 - ``parts``: splits a large packet, and omits the contents of forwarded messages that the receiver already has.
 - ``link_format``: the header of a datagram, with its sequence number, acknowledgement and CRC. The link
   (``vsync.protocols.link``) decides what goes into each datagram.
-- ``bundles``: reads the bundles of several small packets that release 0.1.0 sends.
 - ``sizes``: the size limit of a process's request, and estimates of the size of a message.
 
 The decoders are strict. Bytes that are no valid packet raise ``RemoteProtocolError``, so the state machines see only

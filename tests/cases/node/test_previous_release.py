@@ -1,29 +1,160 @@
-"""Earlier releases: their files open, and their nodes work in one cluster with these."""
+"""A running cluster is upgraded from the last release. The nodes of older ones are refused, and it goes on."""
 
 import asyncio
-import gzip
 import signal
 from collections import Counter, defaultdict
 
+import msgspec
 import pytest
 
-from support.node_clusters import Live, Log, Member, cluster_test, until
+import vsync
+from support.node_clusters import EMBEDDED, Live, Member, cluster_test, until
 from support.old_programs import plant, shop, tickets
-from support.paths import DATA
 from support.previous_release import command_of_previous_release, release_commits
-from vsync.node.net.peers import Peers
-from vsync.testing import simulate
-from vsync.testing.local import PYTHON, LocalCluster
+from vsync.errors import InputError
+from vsync.node.client import attached
+from vsync.node.daemon import Daemon
+from vsync.node.net.network import Network
+from vsync.node.net.requests import status_of
+from vsync.node.operations.force_quorum import find_quorum_loss
+from vsync.node.supervision.status import StatusReporter
+from vsync.node.values.releases import too_old
+from vsync.testing.local import PYTHON, LocalCluster, free_addresses
+from vsync.version import OLDEST_PEER
 
-FILES = DATA / "0.1.0-2"
+*_, BEFORE_THE_LAST, LAST = release_commits()
 
 
-def test_its_data_directory_and_its_log_open(tmp_path):
-    """They have one sale."""
-    for packed in FILES.glob("*.sqlite.gz"):
-        (tmp_path / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
-    for expected in ((200, 8), (300, 7)):
-        assert simulate(shop.sell, nodes=1, directory=tmp_path).results[1] == expected
+def test_the_oldest_peer_is_the_last_release():
+    """After a release, raise `OLDEST_PEER` in `vsync/version.py`, and delete what only served the release before."""
+    assert OLDEST_PEER == LAST
+
+
+@pytest.mark.parametrize("release", [LAST, vsync.__version__, f"{LAST}.post1", "0.100.0.dev0", "1.0.0"])
+def test_the_last_release_and_later_versions_are_accepted(release):
+    assert too_old(release) == ""
+
+
+@pytest.mark.parametrize("release", [BEFORE_THE_LAST, f"{LAST}.dev0", "0.9.0", "", "no version"])
+def test_anything_else_is_refused(release):
+    assert f"works only with {LAST} or later" in too_old(release)
+
+
+def announce_release(live: Live, number: int, release: str) -> None:
+    supervisor = live.supervisor(number)
+    hello = supervisor._hello
+    supervisor._hello = lambda: msgspec.structs.replace(hello(), release=release)
+    supervisor.announce()
+
+
+@cluster_test(worlds=EMBEDDED)
+async def test_an_older_node_is_refused_until_it_is_upgraded(live: Live):
+    """Each side names the remedy."""
+    a, b, _ = await live.members()
+    live.crash(3)
+    await until(lambda: a.size == b.size == 2)
+    (old,) = await live.start(3)
+    announce_release(live, 3, "")
+
+    def reason(node, number):
+        return node.status()["unconnected"].get(live.addresses[number - 1], "")
+
+    await until(lambda: "it runs vsync 0.7.0 or earlier" in reason(live.nodes[1], 3))
+    await until(lambda: "upgrade this node" in old.status()["waits_for"])
+    assert len(live.nodes[1].status()["sites"]) == 2
+    live.crash(3)
+    Member(*await live.start(3))
+    await until(lambda: a.size == 3)
+    assert reason(live.nodes[1], 3) == ""
+
+
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_a_node_that_one_member_refuses_says_so(live: Live):
+    """The others would admit it, as nodes of the release between the two do."""
+    await live.members()
+    live.crash(3)
+    await asyncio.sleep(3)
+    live.supervisor(1).peers._incompatibility = lambda hello: ""
+    announce_release(live, 2, BEFORE_THE_LAST)
+    (new,) = await live.start(3)
+    expected = f"admission by {live.addresses[0]}, but cannot work with {live.addresses[1]}: it runs vsync"
+    await until(lambda: new.status()["waits_for"].startswith(expected))
+
+
+@cluster_test(worlds=("real",))
+async def test_no_quorum_is_forced_beside_an_older_node_that_runs(live: Live):
+    """Commands refuse that node, but must not take it for a dead one."""
+    await live.members()
+    status = live.supervisor(1).status()
+    live.supervisor(1).status = lambda: status | {"has_majority": False, "suspected": live.addresses[1:]}
+    for number in (2, 3):
+        old = live.supervisor(number).status() | {"releases": {}}
+        live.supervisor(number).status = old.copy
+    with pytest.raises(InputError, match=r"runs vsync 0\.7\.0 or earlier.*: upgrade that node"):
+        await status_of(live.addresses[1], Network())
+    with pytest.raises(InputError, match="could cause split brain"):
+        await find_quorum_loss(live.addresses[0], Network())
+
+
+@pytest.mark.sockets
+@pytest.mark.parametrize("older", ["daemon", "application"])
+def test_a_daemon_and_an_application_refuse_an_older_partner(older, tmp_path, monkeypatch):
+    (address,) = free_addresses(1)
+    if older == "daemon":
+        monkeypatch.setattr(StatusReporter, "_releases", lambda self: {address: BEFORE_THE_LAST})
+    else:
+        monkeypatch.setattr(attached, "__version__", BEFORE_THE_LAST)
+
+    async def run():
+        async with Daemon(vsync.Settings(address=address, cluster=(address,), socket=str(tmp_path / "s"))):
+            with pytest.raises(InputError, match=f"the {older} runs vsync {BEFORE_THE_LAST}, but .*: upgrade it"):
+                async with vsync.Node(socket=str(tmp_path / "s")):
+                    pass
+
+    asyncio.run(run())
+
+
+@pytest.mark.sockets
+def test_an_application_attaches_to_a_daemon_of_the_last_release(tmp_path):
+    (tmp_path / "daemon.py").write_text("from vsync.cli import main; main(['node'])")
+
+    async def run():
+        async with LocalCluster((), 1, socket=str(tmp_path / "s")) as cluster, asyncio.timeout(120):
+            cluster.commands[1] = command_of_previous_release(tmp_path, str(tmp_path / "daemon.py"))
+            await cluster.start()
+            await until((tmp_path / "s").exists, 100)
+            async with vsync.Node(socket=str(tmp_path / "s")) as node, node.join("chat"):
+                assert list(node.status()["releases"].values()) == [LAST]
+
+    asyncio.run(run())
+
+
+@pytest.mark.sockets
+def test_a_real_node_of_the_release_before_the_last_is_refused(tmp_path):
+    """The others draw tickets all the time."""
+    old = command_of_previous_release(tmp_path, tickets.__file__, BEFORE_THE_LAST)
+
+    async def draws(cluster, members):
+        for _ in range(5):
+            while (await cluster.line())[1].split()[0] != members:
+                pass
+
+    async def run():
+        async with LocalCluster([tickets.__file__], 3, directory=f"{tmp_path}/{{number}}") as cluster:
+            await cluster.start()
+            await draws(cluster, "3")
+            await cluster.kill(3)
+            cluster.commands[3] = old
+            await cluster.start(3)
+            await until(lambda: b"upgrade this node" in cluster.errors.get(3, b""), 100)
+            await until(lambda: f"it runs vsync {BEFORE_THE_LAST}".encode() in cluster.errors[1], 100)
+            before = (await status_of(cluster.addresses[1], Network()))["counts"]["deliveries"]
+            while (status := await status_of(cluster.addresses[1], Network()))["counts"]["deliveries"] < before + 50:
+                await draws(cluster, "2")
+            assert f"works only with {LAST} or later: upgrade it" in status["unconnected"][cluster.addresses[3]]
+            assert len(status["sites"]) == 2
+
+    asyncio.run(asyncio.wait_for(run(), 200))
 
 
 @pytest.mark.sockets
@@ -54,12 +185,12 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
 
 
 @pytest.mark.sockets
-def test_a_cluster_of_0_3_0_is_upgraded_node_by_node_under_load(tmp_path):
+def test_a_logged_service_is_upgraded_node_by_node_under_load(tmp_path):
     """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice.
 
     Two of them do so in sessions. In the end, a member of that release joins while the others remember their results.
     """
-    old, new = command_of_previous_release(tmp_path, tickets.__file__, "0.3.0"), [*PYTHON, tickets.__file__]
+    old, new = command_of_previous_release(tmp_path, tickets.__file__), [*PYTHON, tickets.__file__]
     drawn = []
 
     async def each_draws(cluster, numbers):
@@ -91,10 +222,9 @@ def test_a_cluster_of_0_3_0_is_upgraded_node_by_node_under_load(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.sockets
-@pytest.mark.parametrize("release", ["0.7.0", list(release_commits())[-1]])
-def test_a_service_with_all_tools_is_upgraded_member_by_member_under_load(tmp_path, release):
+def test_a_service_with_all_tools_is_upgraded_member_by_member_under_load(tmp_path):
     """A new member is also stopped beside old ones, and beside new ones. It cuts off no payment."""
-    old, new = command_of_previous_release(tmp_path, plant.__file__, release), [*PYTHON, plant.__file__]
+    old, new = command_of_previous_release(tmp_path, plant.__file__), [*PYTHON, plant.__file__]
     seen = defaultdict(list)
 
     async def read(cluster):
@@ -145,65 +275,3 @@ def test_a_service_with_all_tools_is_upgraded_member_by_member_under_load(tmp_pa
     assert (stops[1][0], stops[4]) == (0, (0, 0))
     for what in ("ticket", "total", "locked", "balance", "payment"):  # a lost update would show as a repetition
         assert len(set(seen[what])) == len(seen[what]) > 0, what
-
-
-@pytest.fixture
-def mixed(monkeypatch):
-    """All nodes act as they do while one of that release is in the view."""
-    monkeypatch.setattr(Peers, "any_is_old", lambda self, sites: True)
-
-
-@pytest.mark.usefixtures("mixed")
-@cluster_test()
-async def test_a_whole_state_arrives_although_its_connection_breaks(live: Live):
-    """The joiner asks for the rest."""
-    one, two, _ = await live.start()
-    a = Member(one, log=Log(["x" * 5_000_000]))
-    await until(lambda: a.size)
-    await two.ready()
-    site, blocks = live.supervisor(2).driver.site, []
-    received = site.bulk_received
-
-    def breaking(block):
-        blocks.append(block.number)
-        if len(blocks) == 3:
-            live.supervisor(2).peers.close()
-        return received(block)
-
-    site.bulk_received = breaking
-    b = Member(two)
-    await until(lambda: b.size)
-    assert b.log == a.log
-    assert len(blocks) > 3
-
-
-@pytest.mark.usefixtures("mixed")
-@cluster_test(worlds=("virtual",), trace="", unread_bytes_max=100_000)
-async def test_a_sender_that_knows_no_backpressure_is_slowed_down_all_the_same(live: Live):
-    """The site of the slow reader stops acknowledging."""
-    a, b = await live.members(2)
-    live.supervisor(1).services.flow.update = lambda: None
-    b.react = lambda group, event: asyncio.Event().wait()
-
-    async def flood():
-        for _ in range(1000):
-            await a.group.abcast("x" * 10_000)
-
-    flooding = asyncio.create_task(flood())
-    await asyncio.sleep(5)
-    assert 10 < len(a.log) < 400
-    flooding.cancel()
-
-
-@pytest.mark.usefixtures("mixed")
-@cluster_test(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
-async def test_what_waits_behind_a_whole_state_is_bounded(live: Live):
-    """The joiner is excluded when too much has come meanwhile."""
-    a, b = await live.members(2)
-    async with live.nodes[3].join("h", state=Log()):
-        joiner = Member(live.nodes[2], "h")
-        await asyncio.sleep(1)
-        for _ in range(50):
-            await a.group.abcast("x" * 10_000)
-        await until(lambda: joiner.task.done() and b.task.done(), seconds=3)
-    assert "while it waited for a state" in str(b.task.exception())

@@ -16,7 +16,7 @@ import pytest
 import vsync.protocols.site_views.agreement
 import vsync.site.linked_site
 from support import effort
-from support.linked_sites import NEW, OLD, OTHER, datagrams, forgets, heard_by, keeps_order, linked
+from support.linked_sites import NEW, OLD, OTHER, datagrams, forgets, keeps_order, linked
 from vsync.effects import Cease, RecordSiteView, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, StateBlock
@@ -29,7 +29,6 @@ from vsync.site import Site
 from vsync.site.linked_site import LINK, LinkedSite
 from vsync.traces.format import open_trace
 from vsync.types import Address, Kind, SiteView, View
-from vsync.wire.bundles import unbundled
 from vsync.wire.codec import decode, encode
 
 
@@ -118,22 +117,12 @@ def test_a_multicast_is_encoded_once(monkeypatch: pytest.MonkeyPatch) -> None:
     assert encoded == [payload]
 
 
-def test_the_packets_of_a_bundle_are_handed_over_in_order() -> None:
-    """Nodes of release 0.1.0 send several small packets in one message of a link."""
+def test_a_bundle_is_refused() -> None:
+    """Only the replay of a recording takes one."""
     site, other = linked(OLD), linked(OTHER)
-    heard = heard_by(other)
-    fields: Any = {"group": Address(1, 1, 1, Kind.GROUP), "view": 2, "joiner": OTHER.process(1), "total": 9}
-    sent = [StateBlock(number=number, origin=0, data=b"x", **fields) for number in (1, 2, 3)]
-    for data in datagrams(site.links.send(OTHER, encode(Bundle(packets=tuple(map(encode, sent)))), 0)):
+    (data,) = datagrams(site.links.send(OTHER, encode(Bundle(packets=(encode(JoinRequest()),) * 2)), 0))
+    with pytest.raises(RemoteProtocolError, match="no site sends a Bundle"):
         other.datagram_received(data, 1)
-    assert heard == sent
-
-
-def test_a_bundle_in_a_bundle_is_refused() -> None:
-    """Nothing of it is handed to the site."""
-    inner = encode(Bundle(packets=(encode(JoinRequest()),) * 2))
-    with pytest.raises(RemoteProtocolError, match="another bundle"):
-        unbundled(encode(Bundle(packets=(encode(JoinRequest()), inner))))
 
 
 def test_a_heartbeat_is_not_queued() -> None:

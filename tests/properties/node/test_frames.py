@@ -17,7 +17,7 @@ from vsync.node.values import frames
 @given(st.binary(max_size=40), st.integers(0, 60))
 def test_any_bytes_are_a_frame_or_are_refused(noise: bytes, place: int) -> None:
     """Reading continues after a frame, and stays before an incomplete one."""
-    whole = frames.framed(frames.Bulk("system", "1.1.1", "g1.1.1", 3))
+    whole = frames.framed(frames.RaiseWatermark("view of shop", 3, "no refusal"))
     buffer = bytearray(whole[:place] + noise + whole[place + len(noise) :])
     with contextlib.suppress(RemoteProtocolError):
         frame, end = frames.frame_at(buffer, 0, frames.decoded, frames.BYTES_MAX)

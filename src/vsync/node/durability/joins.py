@@ -63,7 +63,7 @@ def is_ahead(log: Mark, group: Mark) -> bool:
         return False
     if log.starts == group.starts:  # the view that this member has joined is later than any that it can have logged
         return log.view >= group.view or not may_be_same_start(log, group)
-    oldest = group.restarts[0] if group.restarts else group  # an older release remembers no restarts
+    oldest = group.restarts[0] if group.restarts else group  # the logs of early releases have none
     # The log is older than all restarts that the group remembers, so only the counts of updates can be compared.
     if log.starts < oldest.starts:
         return log.updates > oldest.updates
@@ -103,6 +103,6 @@ def proves_loss(log: Mark, source: Mark) -> bool:
 
 def may_be_same_start(one: Mark, other: Mark) -> bool:
     """Whether two marks may be of the same start of the group."""
-    # Without watermarks, two starts can have one number, so the starters are compared too. An older release does not
-    # say who has made a start.
+    # Without watermarks, two starts can have one number, so the starters are compared too. The logs of early releases
+    # do not say who has made a start.
     return one.starts == other.starts and (one.starter == other.starter or not one.starter or not other.starter)

@@ -48,7 +48,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     view: int = 0  # the number of the view, counted from that start
     updates: int = 0  # how many updates it has, of all starts together
     nodes: tuple[str, ...] = ()  # the nodes of that view, oldest first
-    has_joined: bool = False  # only older releases use it
+    has_joined: bool = False  # unused, but in stored marks
     starter: str = ""  # the process that has made this start
     restarts: tuple[Mark, ...] = ()  # the marks of the logs from which the group was last restarted, oldest first
     sufficed: bool = False  # only in `restarts`: the watermark showed that log to have every acknowledged update

@@ -203,7 +203,7 @@ def last_to_fail(marks: Marks, listing: Listing) -> str:
     """Return the node whose log goes farthest. If nobody is missing, the oldest member wins a tie."""
     best = best_of(marks)
     if not missing_from(marks, listing):
-        # Older releases choose in this way too, and all members of the lobby must agree.
+        # All members of the lobby must choose alike, also those of the last release.
         for node in best.nodes or sorted(listing.expected(marks)):
             if marks[node].reach == best.reach:
                 return node

@@ -60,13 +60,3 @@ def could_split(roster: Roster) -> bool:
     # With the setting `new`, a majority of empty nodes bootstraps. Of one or two nodes, that is all of them.
     needs_only_some = settings.new and len(settings.cluster) > 2
     return roster.is_outgrown or needs_only_some or settings.names_nodes
-
-
-def announces_risk(hello: Hello, roster: Roster) -> bool:
-    """Whether another node ``could_split`` the cluster."""
-    if hello.could_split is not None:
-        return hello.could_split
-    # An older release does not say. Each node of the first list (added in version 0) then counts as a risk, once a
-    # voter has been added that its settings cannot name.
-    added = {node.number: node.added for node in roster.listed.nodes if node.role == "voter"}
-    return added.get(hello.number) == 0 and any(added.values())

@@ -1,7 +1,7 @@
 """What a node keeps across its starts, as a value. Each method returns the state after one step of the lifecycle.
 
-``vsync.node.storage.persistent_state`` writes it. An older release that writes the file drops the fields that it does
-not know, so each default is the cautious one.
+``vsync.node.storage.persistent_state`` writes it. The file of an earlier release lacks the fields that came
+later, so each default is the cautious one.
 
 Spec: Lifecycle (disk), SiteViews (Remembers, Stopped).
 """
@@ -109,8 +109,8 @@ class StoredState(msgspec.Struct, frozen=True):
     def pledged(self, system: str, founding: NodeList | None) -> StoredState:
         """Store a pledge to a new system, which seals the node's votes."""
         generation = generation_of(system)
-        # An older release proposes systems of generation 0. After a pledge to one, the node's record would wrongly look
-        # later than that system, so it stops counting.
+        # After a pledge to an earlier generation, the node's record would wrongly look later than that system, so it
+        # stops counting.
         counts, promised = self.counts and generation >= self.generation, max(self.promised, generation)
         return replace(self._proposing(founding), attempt="", counts=counts, sealed=True, promised=promised)
 

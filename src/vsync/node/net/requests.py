@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar
 from vsync.errors import InputError
 from vsync.node.net.network import Connection, Network, describe_error
 from vsync.node.values.frames import Frame, Status
+from vsync.node.values.releases import release_in, too_old
 
 ANSWER_SECONDS: Final = 5
 
@@ -16,8 +17,11 @@ F = TypeVar("F", bound=Frame)
 
 
 async def status_of(address: str, network: Network) -> dict[str, Any]:
-    """Request the status of a node. Raise ``InputError`` if it does not answer."""
-    return (await answer_of(address, network, Status())).fields or {}
+    """Request the status of a node. Raise ``InputError`` if it does not answer, or its release is too old."""
+    status = (await answer_of(address, network, Status())).fields or {}
+    if problem := too_old(release_in(status)):
+        raise InputError(f"{address} {problem}: upgrade that node, or use the vsync that it runs")
+    return status
 
 
 async def answer_of(address: str, network: Network, question: F) -> F:

@@ -19,7 +19,7 @@ from vsync.node.host.environment import key_files
 from vsync.node.host.log import Log
 from vsync.node.lifecycle.roster import node_at
 from vsync.node.net.network import Network
-from vsync.node.net.requests import answer_of, status_of
+from vsync.node.net.requests import answer_of
 from vsync.node.operations.kept_directories import note_whether_holder, reason_to_keep
 from vsync.node.values.frames import NAME_MAX, Nodes, NodesAnswer
 from vsync.node.values.settings import normalized, split_list
@@ -266,11 +266,8 @@ class Admin:
             try:
                 return await self._ask(address, Nodes())
             except InputError as error:
-                errors.append((address, error))
-        address, first = errors[0]
-        if "closed the connection" in str(first) and "nodes" not in await status_of(address, self._network):
-            raise InputError(f"{address} runs an older release, which does not support this command: upgrade it")
-        raise first
+                errors.append(error)
+        raise errors[0]
 
     async def _ask(self, address: str, request: Nodes) -> NodesAnswer:
         answer = (await answer_of(address, self._network, request)).answer

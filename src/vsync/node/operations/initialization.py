@@ -175,7 +175,6 @@ async def _ask(address: str, request: Create, network: Network) -> Candidate:
     try:
         answer = (await answer_of(address, network, request)).answer
     except InputError as error:
-        is_rejected = "closed the connection" in str(error)
-        raise _NoAnswer(f"{error}, or upgrade it if it runs an older release" if is_rejected else error) from None
+        raise _NoAnswer(error) from None
     assert answer is not None
     return answer

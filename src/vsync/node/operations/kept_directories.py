@@ -5,7 +5,7 @@ application runs on the new ones, one holder is left, and would be a majority by
 nodes. So here a new voter counts in the place of a removed holder, although the service does not wait for it.
 
 The cluster has a watermark for each removed address. Such a node is taken for a holder, unless the command that removed
-it has found it to be none. So an interrupted command, or one of an older release, errs towards a warning.
+it has found it to be none. So an interrupted command errs towards a warning.
 
 Spec: Replacement, Recovery (MustKeep).
 """
@@ -22,8 +22,8 @@ from attrs import frozen
 
 from vsync.errors import InputError
 from vsync.node.net.network import Network
-from vsync.node.net.requests import answer_of
-from vsync.node.operations.operator_commands import POLL_SECONDS, status_with_watermarks
+from vsync.node.net.requests import answer_of, status_of
+from vsync.node.operations.operator_commands import POLL_SECONDS
 from vsync.node.values.frames import Nodes, RaiseWatermark
 from vsync.node.values.watermark_names import (
     HAS_HELD_AGAIN,
@@ -94,8 +94,8 @@ async def reason_to_keep(running: Sequence[str], network: Network, seconds: floa
 async def standing_reason_to_keep(address: str, status: Mapping[str, Any], network: Network) -> str:
     """Return the ``reason_to_keep`` that still stands at the node with this status, or ""."""
     # Both signs of a removal are needed: a move changes the list too, and a refused removal may leave a watermark.
-    watermarks = status.get("watermarks", {})
-    if not (status.get("list_version") and removals_in(watermarks) and logged_services(watermarks)):
+    watermarks = status["watermarks"]
+    if not (status["list_version"] and removals_in(watermarks) and logged_services(watermarks)):
         return ""
     with contextlib.suppress(InputError, TimeoutError):
         async with asyncio.timeout(STATUS_SECONDS):
@@ -115,7 +115,7 @@ async def note_whether_holder(node: str, contact: str, network: Network) -> None
             watermarks = status["watermarks"]
             # Only a running member can say that a node is no holder.
             is_holder = any(node in each.holders or not each.latest for each in services.values())
-            if status.get("era"):  # a forced quorum has turned the lost holders into learners
+            if status["era"]:  # a forced quorum has turned the lost holders into learners
                 is_holder |= any((each["address"], each["role"]) == (node, "learner") for each in status["nodes"])
             earlier = watermarks.get(REMOVED_NODE + node)
             if is_holder and earlier == HAS_HELD_NOTHING:
@@ -138,7 +138,7 @@ def _shortage(services: Mapping[str, ServiceNodes], status: Mapping[str, Any]) -
 
 async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNodes], dict[str, Any]]:
     """Return the nodes of each logged service, and the status. Raises ``InputError`` if a node does not answer."""
-    status = await status_with_watermarks(address, network)
+    status = await status_of(address, network)
     answer = (await answer_of(address, network, Nodes())).answer
     assert answer is not None
     statuses, services = {status["address"]: status}, {}
@@ -149,9 +149,9 @@ async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNode
         latest = [node for node in (answer.latest_logs or {}).get(name, ()) if node in with_members]
         latest.sort(key=lambda node: node not in statuses)  # ask no further node if one of these can tell
         if latest and latest[0] not in statuses:
-            statuses[latest[0]] = await status_with_watermarks(latest[0], network)
-        reported = statuses[latest[0]] if latest else {}
-        holders, named = reported.get("holders", {}).get(name, ()), reported.get("named_nodes", {}).get(name, ())
+            statuses[latest[0]] = await status_of(latest[0], network)
+        holders = statuses[latest[0]]["holders"].get(name, ()) if latest else ()
+        named = statuses[latest[0]]["named_nodes"].get(name, ()) if latest else ()
         services[name] = _service_nodes(answer.nodes, latest, holders, named)
     return services, status
 
@@ -161,8 +161,8 @@ def _service_nodes(
 ) -> ServiceNodes:
     """Combine the list with the holders and the ``nodes=`` that a member has reported.  Spec: Recovery!ServiceNodes.
 
-    Only a member can tell a founder without a log from a node at which the service is not meant to run. One of an older
-    release does not report that, so then all voters count.
+    Only a member can tell a founder without a log from a node at which the service is not meant to run. If none has
+    reported that, all voters count.
     """
     voters = [node.address for node in listed.nodes if node.role == "voter"]
     holders = frozenset(reported or voters).intersection(node.address for node in listed.nodes)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Final
+from typing import Final
 
 from attrs import frozen
 
@@ -30,7 +30,7 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
     """
     if process.kind is not Kind.PROCESS:
         raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
-    status = await status_with_watermarks(address, network)
+    status = await status_of(address, network)
     if (host := status["sites"].get(str(process.at))) is None:
         raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
     if host in status["spared"]:  # the whole node hangs, and cannot be asked
@@ -39,7 +39,6 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
         for other in sorted(set(status["sites"].values()).difference(status["suspected"])):
             await answer_of(other, network, Evict(process))
         return str(host), True
-    await status_with_watermarks(host, network)
     if refusal := (await answer_of(host, network, Evict(process))).refusal:
         raise InputError(f"{host} evicted nothing, because {refusal}: see `vsync status {host}`")
     return str(host), False
@@ -63,7 +62,7 @@ class Lobby:
 
 async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
     """Return who is waiting to restart a service. Raise ``InputError`` if it is running, or nobody waits."""
-    status = await status_with_watermarks(address, network)
+    status = await status_of(address, network)
     if service in status["groups"]:
         raise InputError(f"{service!r} is running, so there is nothing to restart")
     if (lobby := status["groups"].get(LOBBY + service)) is None:
@@ -72,7 +71,7 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
         raise InputError(f"no member waits to restart {service!r}: {hint}")
     members = [Address.parse(member) for member in lobby["members"]]
     nodes = sorted(status["sites"][str(member.at)] for member in members)
-    latest, no_logs = await _logs(address, status, network)
+    latest, no_logs = await _logs(address, network)
     return Lobby(
         service,
         nodes,
@@ -102,15 +101,7 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
     return False
 
 
-async def _logs(address: str, status: dict[str, Any], network: Network) -> tuple[NodesByService, NodesByService]:
-    """Return the running nodes that have the latest log, and those that have none. An older release names none."""
-    answer = (await answer_of(address, network, Nodes())).answer if "nodes" in status else None
+async def _logs(address: str, network: Network) -> tuple[NodesByService, NodesByService]:
+    """Return the running nodes that have the latest log, and those that have none."""
+    answer = (await answer_of(address, network, Nodes())).answer
     return (answer and answer.latest_logs) or {}, (answer and answer.no_logs) or {}
-
-
-async def status_with_watermarks(address: str, network: Network) -> dict[str, Any]:
-    """Return the status of a node. Raise ``InputError`` if it does not answer, or is too old to have watermarks."""
-    status = await status_of(address, network)
-    if "watermarks" not in status:
-        raise InputError(f"{address} runs an older release, which does not support this command: upgrade it")
-    return status

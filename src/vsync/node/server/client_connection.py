@@ -21,6 +21,7 @@ from vsync.node.server.timeouts import Timeouts
 from vsync.node.site.transfers import PIECE_BYTES, WINDOW
 from vsync.node.values import calls
 from vsync.node.values.frames import framed
+from vsync.node.values.releases import too_old
 from vsync.node.values.settings import unread_ticks_max
 from vsync.types import Address
 
@@ -131,6 +132,8 @@ class ClientConnection:
         if self._starting is None:
             if not isinstance(call, calls.Open) or not 1 <= call.version <= calls.VERSION:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")
+            if call.release and (problem := too_old(call.release)):
+                raise RemoteProtocolError(f"the application {problem}: upgrade its vsync")
             if call.version > 1:
                 self._sends_reports = True
                 self.connection.allow_unsent(UNSENT_BYTES_MAX)

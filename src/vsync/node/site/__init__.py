@@ -10,7 +10,8 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
   also answers a process that has raised a watermark.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
 - ``recorder``: the lines and files of a trace, for ``vsync check``.
-- ``recording``: writes the trace, and the inputs as ``recording_format`` says. ``replay`` runs sites on them again.
+- ``recording``: writes the trace, and the inputs as ``recording_format`` says. ``replay`` runs sites on them again,
+  and ``old_recordings`` has what only the recordings of earlier releases need.
 
 While the site runs:
 
@@ -27,7 +28,6 @@ When a process joins a group with a state:
 - ``transfers``: streams the state from the donor's node to the joiner's, on a connection of its own, with credit.
   The donor's process has cut it into pieces already, in ``vsync.node.client.state``.
 - ``holders``: keeps a node from being excluded while it is silent because it saves or loads that state.
-- ``bulk``: the older way to send a large state, used only while a node of wire version 4 is in the view.
 
 When sites end:
 
@@ -42,6 +42,5 @@ with the old value. But A's lease needs grants from a majority, and whoever gran
 it lasts. So A's processes have stopped being served before B and C can install that view.
 
 This assumes that the clocks of the hosts run at the same rate, within 5%. A lease also ends early when the holder's
-port refuses connections, if the setting ``trust_refusals`` takes that as proof of its death. Nodes of wire version 4
-know no leases, so while one of them is in the view, no site needs one.
+port refuses connections, if the setting ``trust_refusals`` takes that as proof of its death.
 """

@@ -33,7 +33,6 @@ from vsync.symbol_table import SymbolTable
 from vsync.traces.decoding import decompressed, is_cut, unreadable
 from vsync.traces.format import END_OF_LOG
 from vsync.types import Address, SiteView
-from vsync.version import WIRE_VERSION
 from vsync.wire.codec import decoding_hook
 from vsync.wire.link_format import HEADER_BYTES, fast_crc32
 
@@ -125,19 +124,12 @@ def new_site(
     failure_ms: int,
     *,
     with_actions: bool,
-    wire_version: int = WIRE_VERSION,
+    linked_class: type[LinkedSite] = LinkedSite,
 ) -> LinkedSite:
     """Create a site as a node runs it, and so as its recording must be replayed."""
     pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
-    site = Site(
-        who,
-        bootstrap_view,
-        recording=with_actions,
-        pace=pace,
-        wire_version=wire_version,
-        recording_flushes=with_actions,
-    )
-    return LinkedSite(site, recording=False, wide=True, stream=True)
+    site = Site(who, bootstrap_view, recording=with_actions, pace=pace, recording_flushes=with_actions)
+    return linked_class(site, recording=False, wide=True, stream=True)
 
 
 def checksum_of(effects: Iterable[object] | None) -> int:
@@ -157,7 +149,7 @@ def framed(value: Start | Entry) -> bytes:
 
 
 def end_entry(start: Start) -> Entry:
-    """Return the end mark. It has the form of an input that changes nothing, so that earlier releases can read it."""
+    """Return the end mark. It has the form of an input that changes nothing."""
     return Entry(start.clock, "trace.marked", (), {"site": start.site, "label": END_OF_LOG, "sites": []}, 0)
 
 

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from vsync.effects import SendDatagram
 from vsync.errors import InputError
 from vsync.messages import Payload
+from vsync.node.site.old_recordings import UnbundlingSite, restore_bugs
 from vsync.node.site.recorder import SiteTrace
 from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, end_entry, new_site, read
 from vsync.protocols.lease import LeaseMachine
@@ -63,8 +64,9 @@ class SiteReplay(SiteTrace):
             start.bootstrap_view,
             start.failure_ms,
             with_actions=with_actions,
-            wire_version=start.wire_version,
+            linked_class=UnbundlingSite,
         )
+        restore_bugs(self.linked.site, start.wire_version)
         self._arrivals = Arrivals()
         self._arrivals.watch(self.linked.site)
         self.cut_off = ""

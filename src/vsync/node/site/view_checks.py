@@ -3,7 +3,7 @@
 A next view needs a majority that has accepted it. So if a majority has accepted none, nobody had excluded the site when
 it asked. A lease shows the same without a round trip, but only if the clocks keep running.
 
-A check may always fail, as when a frame is lost or the other nodes are of an older release. Its caller then multicasts.
+A check may always fail, as when a frame is lost. Its caller then multicasts.
 
 Spec: ViewChecks.
 """
@@ -83,8 +83,7 @@ class ViewChecks:
                 self._peers.send_back(site.site, frame)
 
     def _can_be_asked(self, site: Address) -> bool:
-        hello = self._peers.hello if site == self._who else self._peers.hello_of(site, self._system)
-        return hello is not None and hello.checks_views
+        return site == self._who or self._peers.hello_of(site, self._system) is not None
 
     def _confirmed(self, number: int, by: Address) -> None:
         """Spec: ViewChecks!IsConfirmed."""

@@ -39,7 +39,7 @@ class Presence(NamedTuple):
     has_log: int = False
     since: int = 0  # in seconds of the wall clock
     state: int = RUNNING
-    needs_operator: int = False  # it would not add itself again, so it is the last to be displaced
+    needs_operator: int = False  # stored of a node of 0.7.0 or earlier, which is the last to be displaced
 
     def packed(self) -> int:
         """Return the value of the watermark. Values are ordered as the tuples are."""
@@ -105,18 +105,16 @@ class Absences:
             return known._replace(state=GONE) if known.state == RUNNING else None
         if hello:
             return self._announced(node, hello)._replace(state=GONE)
-        # It has never run, or only beside older releases. Then only a service can tell that it does not count on it.
+        # It has not run since presences are stored. Then only a service can tell that it does not count on it.
         if all(name in reports and reports[name].holders for name in logged_services(self._watermarks.values)):
             return Presence(_entry_of(node), state=GONE)
         return None
 
     def _announced(self, node: ListedNode, hello: Hello) -> Presence:
-        # A node of 0.7.0 or earlier that remembers its entry takes the loss of that for a removal.
         return Presence(
             _entry_of(node),
             has_log=bool(hello.logs),
             state=STOPPED if _is_stopping(hello) else RUNNING,
-            needs_operator=hello.durable and not hello.release,
         )
 
     def _store(self, news: Iterable[tuple[ListedNode, Presence | None]]) -> None:

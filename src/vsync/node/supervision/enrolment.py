@@ -190,7 +190,7 @@ class Enrolment:
         try:
             answer = (await answer_of(address, self._network, request)).answer
         except InputError as error:
-            causes = f"it {self._network.key_mismatch()}, or it runs an older release"
+            causes = f"it {self._network.key_mismatch()}"
             self._problems[address] = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", causes)
             return address, None
         if answer is None or ((self._roster.has_run or answer.running) and not self._roster.may_enter(answer.cluster)):

@@ -9,6 +9,7 @@ A node has three boundaries, and one module says what crosses each::
   ``Excluded``), and the ``State`` that it provides for joiners.
 - ``calls``: the calls of a process and the notices of its site, and the interfaces through which they pass. This is
   also the protocol of the daemon's socket, and what a journal stores. Begin here.
+- ``releases``: which releases work together.
 - ``frames``: what goes over a connection to a node's port, its length prefix, and the wire versions. Besides datagrams
   there are leases, state streams and operators' requests. The most important frame is ``Hello``, in which a node
   describes itself to all others, again after every change.

@@ -52,9 +52,10 @@ class Piece(msgspec.Struct, frozen=True):
 
 
 class Open(_Call, frozen=True):
-    """The first call on a connection."""
+    """The first call on a connection. vsync's own library names its ``release``; other clients need not."""
 
     version: int
+    release: str = ""
 
 
 class Join(_Call, frozen=True):

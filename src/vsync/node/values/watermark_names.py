@@ -23,8 +23,9 @@ VIEW, STARTS = "view of ", "starts of "
 MIXED: Final = "older release in "
 """The prefix of a watermark that has the last value at which another was in doubt.
 
-It is in doubt if it was raised beside a node of an older release, whose members acknowledge updates without raising it,
-or if the cluster has restarted after the loss of so many disks that a greater value may be lost with them.
+It is in doubt if the cluster has restarted after the loss of so many disks that a greater value may be lost with them.
+Data directories of 0.2.0 to 0.12.0 also have it if the other was raised beside a node of 0.1.0, whose members have
+acknowledged updates without raising it. Its text comes from that, and cannot change because it is stored.
 """
 
 RESTORED: Final = "restored at"

@@ -14,12 +14,8 @@ Paper: Birman and Joseph 1987, section 2.4.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Final
 
 from vsync.types import Address
-
-DEPARTED_VERSION: Final = 8
-"""The wire version from which the directory names the departed processes."""
 
 
 class Departed:

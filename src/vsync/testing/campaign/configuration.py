@@ -44,7 +44,6 @@ class NodeConfiguration:
     - ``sites``: how many nodes; with ``daemons``, each is a daemon; with ``directories``, each has a data directory;
     - ``workload``: the name of the application, or of a script, which has its own faults;
     - ``faults``: rounds of methods of ``Faults``. Those of one round overlap; after each, the cluster has to recover;
-    - ``older``: whether the nodes begin with the oldest wire version, until a ``renewal`` upgrades them;
     - ``steadfast``: whether the faults of a round hit the same minority of the nodes;
     - ``scenario``: one of ``SCENARIOS``, which comes at the end; or none;
     - ``apart_ms``: the nodes start at different times, up to this long apart;
@@ -60,7 +59,6 @@ class NodeConfiguration:
     directories: bool = False
     workload: str = GROUPS
     faults: tuple[tuple[str, ...], ...] = ()
-    older: bool = False
     steadfast: bool = True
     scenario: str = ""
     apart_ms: int = 0
@@ -102,7 +100,6 @@ def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> No
         daemons=drawn.daemons or fault in DAEMON_FAULTS,
         directories=drawn.directories or fault in FILE_FAULTS + DISK_FAULTS + NODE_CHANGES,
         faults=((fault,),),
-        older=(drawn.workload, fault) == ("recovery", "renewal"),  # the other workloads rely on leases
         scenario="",
     )
 

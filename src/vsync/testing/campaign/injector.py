@@ -63,7 +63,6 @@ COUNTED: Final = (
     "added nodes",
     "removed nodes",
     "replaced nodes",
-    "upgraded nodes",
     "new key files",
     "restarts by the operator",
 )

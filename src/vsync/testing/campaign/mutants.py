@@ -177,7 +177,12 @@ def only_the_sender_checks_values(plant: Planting) -> None:
 def one_window_for_all_groups(plant: Planting) -> None:
     """A site with a slow reader stops acknowledging, instead of naming the reader's groups to the senders."""
     plant.setattr(FlowControl, "update", lambda self: None)
-    plant.setattr(FlowControl, "withholds_acknowledgements", lambda self: bool(self.local))
+    may_wait = Driver._may_wait
+
+    def waits_for_readers(self: Driver) -> bool:
+        return may_wait(self) or any(client.congested() for client in self.clients.values())
+
+    plant.setattr(Driver, "_may_wait", waits_for_readers)
 
 
 @_mutant("One hung process stops others", "TimelyExclusion|eviction of hung processes")

@@ -79,7 +79,7 @@ def test_init_says_so_if_it_has_found_no_restored_data(tmp_path, capsys):
 
 
 def test_status_shows_the_release_that_each_node_announces(tmp_path, capsys, monkeypatch):
-    hello, releases = SiteSupervisor._hello, {"a": "1.2.3", "b": ""}
+    hello, releases = SiteSupervisor._hello, {"a": "1.2.3", "b": "1.3.0"}
     monkeypatch.setattr(
         SiteSupervisor, "_hello", lambda self: replace(hello(self), release=releases[self.settings.directory[-1]])
     )
@@ -88,10 +88,10 @@ def test_status_shows_the_release_that_each_node_announces(tmp_path, capsys, mon
         async with nodes_in(tmp_path / "a", tmp_path / "b") as nodes:
             a, b = (node.settings.address for node in nodes)
             await member(capsys, "init", a)
-            assert nodes[1].status()["releases"] == {a: "1.2.3", b: None}
+            assert nodes[1].status()["releases"] == {a: "1.2.3", b: "1.3.0"}
             shown = await status(capsys, a)
             assert f"{a}, vsync 1.2.3" in shown
-            assert f"{b}, vsync 0.7.0 or earlier" in shown
+            assert f"{b}, vsync 1.3.0" in shown
 
     asyncio.run(scenario())
 

@@ -66,6 +66,8 @@ def test_a_remedy_repeats_the_key(vsync: CommandLine, monkeypatch: pytest.Monkey
             "address": address, "ready": False, "waits_for": f"a log: run `vsync force-recovery {address} jobs`",
             "sites": {}, "unconnected": {}, "groups": {"vsync.lobby jobs": {"id": 1, "members": ["1.1.1"]}},
             "queues": {}, "slows_senders": False, "rates": {"multicasts": 0, "deliveries": 0, "datagrams": 0},
+            "nodes": [], "releases": {}, "sick_members": [], "could_split": [], "space_alarms": {}, "disk": None,
+            "watermarks": {}, "list_version": 0,
         }  # fmt: skip
 
     monkeypatch.setattr("vsync.cli.cluster.status.status_of", status_of)

@@ -29,7 +29,6 @@ from support.lifecycle import (
     votes,
     willing,
 )
-from vsync.node.lifecycle.creation import announces_risk
 from vsync.node.lifecycle.interface import Dial, Observation, Phase, RequestJoin, Store
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.stored import StoredState
@@ -308,17 +307,6 @@ def test_a_node_announces_whether_its_settings_could_create_a_second_cluster(set
     assert machine.hello().could_split is expected
 
 
-def test_a_first_node_of_an_older_release_is_taken_to_be_a_risk_once_a_voter_was_added():
-    def risks(roles, **announced):
-        roster = started().roster
-        added = listing(1, roles, added=1).nodes[3:]
-        roster.adopt(CLUSTER, replace(FIRST, version=1, nodes=(*FIRST.nodes, *added)))
-        return [n for n in (2, 4) if announces_risk(hello(n, **announced), roster)]
-
-    assert (risks("vvvv"), risks("vvvl"), risks("vvvv", could_split=False)) == ([2], [], [])
-    assert risks("vvvl", could_split=True) == [2, 4]
-
-
 def test_a_node_whose_state_was_damaged_takes_no_part_in_a_first_bootstrap():
     def damaged(stored=None):
         machine = see(LifecycleMachine(settings_of(), "try1"))
@@ -415,8 +403,7 @@ def test_only_the_oldest_site_grants_and_only_what_can_succeed():
     assert [
         granted(running(1, CHANGED), replace(SEEKER, nodes=each)) for each in (None, listing(0, "vvv"), CHANGED.nodes)
     ] == [[], [], [3]]
-    cases = (65535, 5), (65534, 5), (65535, 6)
-    assert [granted(running(1, view(k, 1, 2)), replace(SEEKER, versions=(4, v))) for k, v in cases] == [[], [3], [3]]
+    assert granted(running(1, view(65535, 1, 2)), SEEKER) == [3]
 
 
 @pytest.mark.parametrize(

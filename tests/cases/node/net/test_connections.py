@@ -219,19 +219,17 @@ async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(
     one, _ = await live.start(1, 2, new=True)
     (other,) = await live.start(3, cluster=live.addresses[::2])
     await until(lambda: "another list of nodes" in error_at(other, one))
-    oldest, newest = frames.VERSIONS
+    newest = frames.VERSIONS[1]
     too_new, overlapping = (newest + 1, newest + 2), (newest, newest + 1)
-    rejection = f"{oldest} to {newest}, and this node {newest + 1} to {newest + 2}: upgrade it"
     for versions in (too_new, overlapping):
         live.crash(3)
         (newer,) = await live.start(3)
         discovery = newer._access.supervisor.discovery
         discovery.hello = lambda hello=discovery.hello, own=versions: msgspec.structs.replace(hello(), versions=own)
-        newer._access.supervisor.version_max = versions[1]
         newer._access.supervisor.reconsider()
         if versions == too_new:
-            await until(lambda node=newer: error_at(node, one).endswith(rejection))
-            await until(lambda node=newer: error_at(one, node).endswith("upgrade this node"))
+            await until(lambda node=newer: "no wire version in common: upgrade it." in error_at(node, one))
+            await until(lambda node=newer: "in common: upgrade this node." in error_at(one, node))
     await newer.ready()
 
 

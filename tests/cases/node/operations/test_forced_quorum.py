@@ -16,7 +16,7 @@ from vsync.node.net.requests import answer_of
 from vsync.node.operations.force_quorum import find_quorum_loss
 from vsync.node.site.quorum_recovery import BACKOFF_SECONDS, FORCE_SECONDS, RETRY_SECONDS
 from vsync.node.values import frames
-from vsync.node.values.frames import NODES_VERSION, ForceQuorum
+from vsync.node.values.frames import ForceQuorum
 from vsync.testing import Cluster, simulate
 from vsync.testing.virtual_network import Plug
 from vsync.types import Address, SiteView
@@ -151,25 +151,15 @@ def test_voters_that_were_excluded_one_by_one_lose_their_votes() -> None:
     simulate(logged_service, faults=faults, directories=True, seconds=5)
 
 
-@pytest.mark.parametrize(
-    ("versions", "evicted"),
-    [({4: NODES_VERSION, 2: NODES_VERSION - 1}, "learner"), ({4: NODES_VERSION - 1}, "voter")],
-    ids=["an older node is lost", "an older node survives"],
-)
-def test_two_survivors_keep_their_votes_and_change_the_list_only_if_both_can_read_it(versions, evicted) -> None:
+def test_two_survivors_keep_their_votes() -> None:
     async def faults(cluster: Cluster) -> None:
         await asyncio.sleep(1)
-        cluster.wire_versions |= versions
-        for number in versions:
-            await cluster.stop(number)
-            cluster.start(number)
-            await cluster.ready()
         cluster.crash(2, 3)
         await asyncio.sleep(1.2)
         assert await cluster.force_quorum(1)
         await asyncio.sleep(0.8)
         assert [each["ready"] for each in (cluster.nodes[1].status(), cluster.nodes[4].status())] == [True, True]
-        assert roles(cluster.nodes[1]) == ["voter", evicted, evicted, "voter"]
+        assert roles(cluster.nodes[1]) == ["voter", "learner", "learner", "voter"]
 
     simulate(logged_service, nodes=4, faults=faults, directories=True, seconds=9)
 

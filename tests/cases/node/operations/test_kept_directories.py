@@ -9,8 +9,6 @@ from support.effort import seeds
 from support.removal_operator import Operator, Plan, random_plan
 from support.replacing_operator import Change, ReplacingOperator, random_changes
 from vsync.node.operations import kept_directories
-from vsync.node.site.site_services import SiteServices
-from vsync.node.supervision.status import StatusReporter
 from vsync.types import ListedNode, NodeList
 
 BEHIND = Plan(down=(3,), is_replaced=True)
@@ -41,23 +39,6 @@ def test_updates_are_lost_if_half_of_the_nodes_count_as_enough(tmp_path, monkeyp
     monkeypatch.setattr(kept_directories, "has_enough_copies", lambda copies, nodes: 2 * copies >= nodes)
     with pytest.raises(AssertionError, match="updates are lost"):
         Operator(Plan(down=(3,)), tmp_path).run()
-
-
-@pytest.mark.parametrize(("plan", "event"), [(Plan(), "silent"), (Plan(down=(3,), never_logs=True), "warned")])
-def test_an_older_daemon_is_sent_no_holders_and_all_voters_count(plan, event, tmp_path, monkeypatch):
-    status, raise_watermark, reported = StatusReporter.status, SiteServices.raise_watermark, set()
-
-    def old_status(self):
-        return {key: value for key, value in status(self).items() if key not in ("holders", "named_nodes")}
-
-    def note_holders(self, call, notices):
-        reported.add(call.holders + call.named_nodes)
-        raise_watermark(self, call, notices)
-
-    monkeypatch.setattr(StatusReporter, "status", old_status)
-    monkeypatch.setattr(SiteServices, "raise_watermark", note_holders)
-    assert Operator(plan, tmp_path).run()[0] == event
-    assert reported == {()}
 
 
 REPLACE, ADD, ONE = Change("replace"), Change("add"), Plan(nodes=1, holders=1)

@@ -90,14 +90,12 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
 
     async def run() -> None:
         await hosts.start(old, *first, cluster=",".join(first))
-        assert "older release" in str(await member("list", first[0], exit=2))
+        assert len((await member("list", first[0]))["nodes"]) == 3
         began["upgrade"] = time.monotonic()
         for address in first:
             hosts.processes[address].send_signal(signal.SIGTERM)
             await hosts.ended(address)
             await hosts.start(new, address, cluster=",".join(first))
-            if address == first[0]:
-                assert "until all nodes support" in str(await member("add", address, added[0], exit=2))
         began["grow"] = time.monotonic()
         await hosts.start(new, *added, join=first[0])
         began["replace"] = time.monotonic()

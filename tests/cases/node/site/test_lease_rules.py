@@ -25,7 +25,7 @@ FIRST = view(1, 1, 2, 3)
 class Host:
     """Node 2, as the host and the peers of its site. It keeps the frames that it should send."""
 
-    hello_of, any_is_old = Peers.hello_of, Peers.any_is_old
+    hello_of = Peers.hello_of
 
     def __init__(self, *hellos, first=FIRST, **settings):
         self.settings = settings_of(2, failure_seconds=60, **settings)
@@ -43,7 +43,7 @@ class Host:
     def ignore(self, *arguments, **keywords):
         return True
 
-    send_datagram = reconsider = review = store_votes = withholds_acknowledgements = ignore
+    send_datagram = reconsider = review = store_votes = ignore
 
     def recorded_leases(self, machine):
         def request_received(request, method=machine.request_received):
@@ -217,13 +217,7 @@ async def test_a_bound_site_is_not_active_alone_and_changes_no_list_unless_it_is
 
 
 @in_virtual_time
-async def test_no_lease_is_needed_beside_a_node_that_grants_none():
-    assert Host(member(3, versions=(4, 4))).driver.lease_ends_ms == math.inf
-
-
-@in_virtual_time
 async def test_no_timer_outlasts_a_site():
-    """Not even one for the end of a lease that never ends."""
     loop, times = asyncio.get_running_loop(), []
     call_at = loop.call_at
     loop.call_at = lambda when, *rest, **named: times.append(when) or call_at(when, *rest, **named)

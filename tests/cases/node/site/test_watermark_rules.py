@@ -12,7 +12,7 @@ from vsync.node.storage.database import StorageError
 class Host:
     """Node 1, as the storage, the peers and the recorder of its watermarks."""
 
-    hello_of, any_is_old = Peers.hello_of, Peers.any_is_old
+    hello_of = Peers.hello_of
 
     def __init__(self, *hellos, **values):
         self.stored, self.writes, self.steps, self.is_full = disk(watermarks=values, logs={"log": 3}), [], [], False
@@ -56,7 +56,6 @@ def test_a_value_that_could_not_be_stored_is_neither_announced_nor_complete():
     ("own", "third", "is_complete"),
     [
         (5, having(3), True),
-        (5, member(3, versions=(4, 4)), True),
         (4, having(3), False),
         (5, having(3, 4), False),
         (5, having(3, view=3), False),

@@ -16,7 +16,6 @@ from vsync.node.host.log import Log as NodeLog
 from vsync.node.lifecycle import discovery
 from vsync.node.operations.force_quorum import find_quorum_loss
 from vsync.node.site import driver
-from vsync.node.values import frames
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.local import free_addresses
 from vsync.tools.durability.log_writer import LogWriter
@@ -511,17 +510,6 @@ async def test_bad_requests_are_refused(live: Live):
     with pytest.raises(vsync.ChangeUnconfirmed, match="nothing was changed"):
         await admin(live, timeout_seconds=2).remove(3)
     assert [each.running for each in await admin(live).nodes()] == [None] * 3
-
-
-@cluster_test(worlds=VIRTUAL)
-async def test_the_list_does_not_change_beside_an_older_release(live: Live):
-    a, b, _ = await live.members()
-    live.crash(3)
-    with live.patch.context() as patch:
-        patch.setattr(frames, "VERSIONS", (4, 5))
-        await works(a, b, Member(*await live.start(3)))
-        with pytest.raises(InputError, match=f"upgrade .*{live.addresses[2]}"):
-            await admin(live).add("127.0.0.1:7009")
 
 
 @pytest.mark.parametrize("at_once", [False, True])

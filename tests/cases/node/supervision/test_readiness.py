@@ -9,10 +9,7 @@ import pytest
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
-from vsync.node.lifecycle import discovery
 from vsync.node.operations.force_quorum import find_quorum_loss
-from vsync.node.supervision import readiness
-from vsync.node.values import frames
 from vsync.testing import block, simulate
 
 
@@ -105,20 +102,6 @@ def test_refused_connections_are_no_reason_to_advise_forcing_a_quorum(case: str)
         cluster.crash(1, 2, 3)
 
     simulate(main, faults=cut_off, directories=True, trust_refusals=True, seconds=30)
-
-
-@cluster_test(worlds=VIRTUAL)
-async def test_a_node_says_that_an_older_release_has_used_all_view_numbers(live: Live) -> None:
-    """The limit is lowered to the view that excludes the node."""
-    for module in (discovery, readiness):
-        live.patch.setattr(module, "SITE_MAX", 2)
-    live.patch.setattr(frames, "VERSIONS", (4, 5))
-    await live.members(1)
-    live.crash(3)
-    await asyncio.sleep(3)
-    await live.start(3)
-    await asyncio.sleep(3)
-    assert waits_for(live, 3).endswith("supports only 2 views: upgrade all nodes")
 
 
 def test_a_node_that_waits_for_a_blocking_save_does_not_suggest_forcing_quorum() -> None:

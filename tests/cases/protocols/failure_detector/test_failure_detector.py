@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from vsync.effects import Suspect, Trust
 from vsync.errors import LocalProtocolError
+from vsync.node.site.old_recordings import restore_bug_of_detector
 from vsync.protocols.failure_detector import BEAT, Estimator, FailureDetectorMachine, Pace, Record
-from vsync.site.old_releases import detector_class
 from vsync.types import Address
 
 A, B, C = (Address.of_site(number) for number in (1, 2, 3))
@@ -177,7 +177,9 @@ def test_of_two_that_do_not_hear_each_other_a_non_voter_is_blamed_first(non_vote
 def test_a_site_reports_others_if_it_hears_most_sites_or_most_voters(silent, counts_voters, reports) -> None:
     """Of five sites, 4 and 5 have no vote."""
     sites = {number: Address.of_site(number) for number in range(1, 6)}
-    detector = detector_class(8 if counts_voters else 7)(sites[1])
+    detector = FailureDetectorMachine(sites[1])
+    if not counts_voters:
+        restore_bug_of_detector(detector)
     detector.watch(tuple(sites.values()), 0, non_voters=[sites[4], sites[5]])
     for now_ms in range(100, 9000, 100):
         for number in sorted({2, 3, 4, 5} - silent):

@@ -6,21 +6,19 @@ Spec: Groups (``departed``, HasSeen, Kill).
 from __future__ import annotations
 
 import asyncio
-from functools import partialmethod
 from types import NoneType
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-import vsync
 from vsync.messages import DirectoryShown, DirectoryWithDeparted, FailProcess, Message
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
-from vsync.protocols.groups import HAS_FAILED, GroupsMachine
+from vsync.node.site.old_recordings import restore_bugs_of_groups
+from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.groups.departed import Departed
 from vsync.sim.environment import moves
 from vsync.site import Site
-from vsync.site.old_releases import restore_bugs
 from vsync.testing import simulate
 from vsync.types import NUMBER_MAX, Address, MessageId, View
 from vsync_dev.mutants.catalogue import CODE
@@ -49,11 +47,12 @@ def test_an_early_process_may_fail_after_a_late_one() -> None:
     assert departed.bitmaps() == ((TWO, bytes([2, *[0] * 11, 16])),)
 
 
-@pytest.mark.parametrize(("wire_version", "remembers"), [(8, True), (7, False)])
-def test_no_failure_is_forgotten(wire_version, remembers) -> None:
+@pytest.mark.parametrize("remembers", [True, False])
+def test_no_failure_is_forgotten(remembers) -> None:
     """Except in the replay of an older release, which kept 10,000."""
     groups = GroupsMachine(ONE, recording=False)
-    restore_bugs(groups, wire_version)
+    if not remembers:
+        restore_bugs_of_groups(groups)
     groups.apply_changes(tuple(FailProcess(process=TWO.process(n)) for n in range(1, 10_002)))
     assert TWO.process(2) in groups.departed
     assert (TWO.process(1) in groups.departed) == remembers
@@ -167,9 +166,19 @@ def test_a_process_that_comes_back_waits_until_a_member_has_seen_that() -> None:
     assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2, 3, 4], [2, 4])
 
 
+def give_sites_the_old_bugs(patch: pytest.MonkeyPatch) -> None:
+    create = Site.__init__
+
+    def create_with_bugs(site, *arguments, **keywords) -> None:
+        create(site, *arguments, **keywords)
+        restore_bugs_of_groups(site.groups)
+
+    patch.setattr(Site, "__init__", create_with_bugs)
+
+
 def test_the_replay_of_an_older_release_welcomes_that_process_at_once(monkeypatch) -> None:
     """A recording has to replay as it was, with its bugs."""
-    monkeypatch.setattr(Site, "__init__", partialmethod(Site.__init__, wire_version=7))
+    give_sites_the_old_bugs(monkeypatch)
     run = comes_back_unseen()
     assert (views_of(run, FIRST), views_of(run, SECOND)) == ([1, 2], [2, 4])
 
@@ -207,7 +216,7 @@ def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
     runs = [new_site_adds_the_failed(), new_site_adds_the_failed(has_older_node=True), comes_back_unseen()]
     runs += [killed_while_waiting(crashes=False), killed_while_waiting(crashes=True), donor_comes_back()]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Site, "__init__", partialmethod(Site.__init__, wire_version=7))
+        give_sites_the_old_bugs(patch)
         runs += [new_site_adds_the_failed(), comes_back_unseen()]
     assert (views_of(runs[-2], THIRD), views_of(runs[-1], SECOND)) == ([4, 5, 6], [2, 4])
     with CODE["new_sites_know_no_failures"].applied():
@@ -215,47 +224,6 @@ def test_tlc_holds_each_trace_to_the_rules_of_its_wire_version() -> None:
     *accepted, rejected = check_protocol_with_tlc([*(run.lines for run in runs), wrong])
     assert [result for result in accepted if not result.accepted] == []
     assert wrong[rejected.line - 2]["action"] == "Groups!Enrol"
-
-
-def test_nodes_hear_of_earlier_failures_when_the_last_one_is_upgraded(monkeypatch) -> None:
-    """Until then no node sends the new packet, at which an older one would stop."""
-    nodes, packets, refusals = {}, [], []
-    learn = GroupsMachine._learn_departed
-    monkeypatch.setattr(
-        GroupsMachine, "_learn_departed", lambda *given: (packets.append(type(given[1])), learn(*given))
-    )
-
-    async def main(node):
-        nodes[node.number] = node
-        await asyncio.Event().wait()
-
-    async def restart(cluster, number, wire_version):
-        cluster.crash(number)
-        cluster.wire_versions[number] = wire_version
-        await asyncio.sleep(1)
-        cluster.start(number)
-        await cluster.ready()
-        await asyncio.sleep(1)
-
-    async def faults(cluster):
-        await cluster.ready()
-        await restart(cluster, 3, 7)
-        with pytest.raises(vsync.VsyncError):  # noqa: PT012
-            async with nodes[1].spawn() as worker, worker.join("workers") as workers:
-                address = await worker.ready()
-                worker.abort()
-                await workers.abcast("too late")
-        await restart(cluster, 2, 8)
-        assert DirectoryWithDeparted not in packets
-        await restart(cluster, 3, 8)
-        for number in 2, 3:
-            async with nodes[number].join("workers") as workers:
-                with pytest.raises(vsync.Refused, match=HAS_FAILED):
-                    await workers.add(address)
-                refusals.append(number)
-
-    simulate(main, faults=faults, seconds=15)
-    assert refusals == [2, 3]
 
 
 def test_a_new_process_does_not_get_an_address_that_has_failed() -> None:

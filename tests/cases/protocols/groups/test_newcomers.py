@@ -21,16 +21,15 @@ from vsync.messages import (
     Welcome,
     WelcomeLeft,
 )
+from vsync.node.site.old_recordings import restore_bugs_of_groups
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.groups.newcomers import Newcomers, as_known
 from vsync.protocols.state_transfer import Limits
 from vsync.requests import Changing, Joining, Multicasting
 from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
-from vsync.site.old_releases import restore_bugs
 from vsync.symbol_table import as_message
 from vsync.types import Address, Kind, MessageId, View
-from vsync.version import WIRE_VERSION
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 A, B, C = ONE.process(1), TWO.process(1), THREE.process(1)
@@ -115,10 +114,11 @@ def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> 
     assert [seen for seen in run.seen_by(B) if seen.startswith("deliver")] == [f"deliver {C}:2", f"deliver {C}:3"]
 
 
-def machine(who: Address, *members: Address, wire_version: int = WIRE_VERSION) -> GroupsMachine:
+def machine(who: Address, *members: Address, is_old: bool = False) -> GroupsMachine:
     """The groups of one of three sites: A has created g, and these have joined; nobody has welcomed the last."""
     groups = GroupsMachine(who, recording=False)
-    restore_bugs(groups, wire_version)
+    if is_old:
+        restore_bugs_of_groups(groups)
     groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
     groups.apply_changes((CreateGroup(group=G, name="g", credentials="", process=A),))
@@ -169,10 +169,10 @@ def test_an_undone_join_takes_back_nothing_of_an_earlier_membership() -> None:
     assert [effect.lost for effect in effects if isinstance(effect, NeverJoined)] == [frozenset(), frozenset()]
 
 
-@pytest.mark.parametrize(("wire_version", "left"), [(WIRE_VERSION, {B}), (7, set())])
-def test_a_newcomer_whose_group_ends_has_not_failed(wire_version: int, left: set[Address]) -> None:
+@pytest.mark.parametrize(("is_old", "left"), [(False, {B}), (True, set())])
+def test_a_newcomer_whose_group_ends_has_not_failed(is_old: bool, left: set[Address]) -> None:
     """Older releases said that it had, and their recordings replay as they were."""
-    effects = machine(TWO, B, wire_version=wire_version).apply_changes((FailProcess(process=A),))
+    effects = machine(TWO, B, is_old=is_old).apply_changes((FailProcess(process=A),))
     assert [each.left for each in effects if isinstance(each, GroupViewInstalled)] == [left]
 
 

@@ -137,8 +137,8 @@ def test_a_renewal_holds(tmp_path: Path) -> None:
         6, sample=None, twice=False, all_steps=False, keep=tmp_path, workload="recovery", fault="renewal"
     )
     assert (run.failure, run.settled, run.repeat[-2:]) == ("", True, ("--fault", "renewal"))
-    steps = ("upgraded nodes", "added nodes", "replaced nodes", "new key files", "removed nodes")
-    assert [run.faults[name] for name in steps] == [3, 2, 5, 3, 2]
+    steps = ("added nodes", "replaced nodes", "new key files", "removed nodes")
+    assert [run.faults[name] for name in steps] == [2, 5, 3, 2]
     assert next(each.cases for each in run.progress if each.guarantee == "pauses") > 10
 
 

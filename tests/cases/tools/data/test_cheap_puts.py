@@ -120,32 +120,10 @@ def test_the_updates_of_a_scheduler_stay_uniform(kinds_of):
     run(scenario, prepare=lambda service: schedulers.append(tools.Scheduler(tools.Clock(service), "schedule", print)))
 
 
-def test_a_joiner_and_a_node_of_an_older_release_get_what_they_got_before(kinds_of, monkeypatch):
-    """Node 3 comes back without the new versions. It is sent no direct reply, and no update that is not uniform."""
+def test_a_site_sends_a_reply_to_one_process_and_refuses_one_to_several(kinds_of):
+    """A program in another language may use the kind "reply" for any process."""
 
     async def scenario(cluster, members):
-        await members[2]["map"].put("key", 1)
-        assert await kinds_of(members[2]["map"].put("key", 2)) == CHEAP
-        await cluster.stop(3)
-        cluster.wire_versions[3] = 6
-        monkeypatch.setattr(calls, "VERSION", 2)
-        cluster.start(3)
-        await asyncio.sleep(3)
-        for value in range(2):
-            assert sorted(await kinds_of(members[2]["map"].put("key", value))) == ["cbcast", *["reply"] * 2, "uniform"]
-            assert await kinds_of(members[3]["map"].put("key", value)) == ["uniform", "cbcast", "cbcast"]
-
-    run(scenario, daemons=True)
-
-
-def test_a_site_sends_a_reply_to_an_older_node_as_a_cbcast_and_refuses_one_to_several(kinds_of):
-    """A program in another language may use the kind "reply" for any process. An older node would stop at it."""
-
-    async def scenario(cluster, members):
-        await cluster.stop(3)
-        cluster.wire_versions[3] = 6
-        cluster.start(3)
-        await asyncio.sleep(3)
         one, two, three = [await cluster.nodes[number]._running() for number in (1, 2, 3)]
 
         def reply(*to):
@@ -156,7 +134,6 @@ def test_a_site_sends_a_reply_to_an_older_node_as_a_cbcast_and_refuses_one_to_se
             assert (await anext(at.inbox)).body == "text"
 
         assert await kinds_of(received(two)) == ["reply"]
-        assert await kinds_of(received(three)) == ["cbcast"]
         one.line.submit(reply(two, three))
         with pytest.raises(vsync.Refused, match="give it one process"):
             await one.answer(10**6)

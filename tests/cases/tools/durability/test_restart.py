@@ -14,7 +14,6 @@ from support.node_clusters import until
 from vsync import Refused, tools
 from vsync.node.durability.joins import Fate, fate_of, replacing
 from vsync.node.durability.marks import Known, Mark, restarted
-from vsync.node.net.peers import Peers
 from vsync.node.values.events import LOBBY
 from vsync.testing import simulate
 from vsync.tools.logs.log import CHANGES, LogFile
@@ -136,17 +135,6 @@ def test_a_member_that_was_slow_to_load_its_log_does_not_undo_a_later_start(monk
         await asyncio.sleep(3)
         assert not tills
 
-    run(script)
-
-
-def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monkeypatch):
-    """A member of that release would have acknowledged updates without raising the watermark."""
-
-    async def script(cluster, tills, come_back):
-        cluster.crash(1, 2, 3)
-        assert await come_back(1, 2) == {}
-
-    monkeypatch.setattr(Peers, "any_is_old", lambda self, sites: True)
     run(script)
 
 
