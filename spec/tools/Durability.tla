@@ -158,8 +158,8 @@ EndWrite(n) ==
 
 (* Member n begins to raise the watermark to its view, which these nodes    *)
 (* have logged. It raises that of the starts first.                         *)
-Raise(n, list, logged, knowEras) ==
-    /\ phase[n] = "serving" /\ MayRaise(replica[n], list, logged, knowEras)
+Raise(n, list, logged) ==
+    /\ phase[n] = "serving" /\ MayRaise(replica[n], list, logged)
     /\ Set(raising, n, PositionOf(replica[n]))
     /\ UNCHANGED <<entering, log, replica, writing, covered, knownHolders, replied>>
 

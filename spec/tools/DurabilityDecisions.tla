@@ -142,12 +142,11 @@ HasHalf(mark, list) == list.strict => IsHalf(NodesIn(mark), Counted(mark, list))
 AllHaveLogged(mark, logged) == NodesIn(mark) \subseteq logged
 
 (* After a forced quorum, evicted nodes may still count in the old era. So  *)
-(* the group begins a new one before it covers a view, if all its members   *)
-(* can.                                                                     *)
-NeedsEra(mark, list, knowEras) == knowEras /\ mark.starts < list.era
+(* the group begins a new one before it covers a view.                      *)
+NeedsEra(mark, list) == mark.starts < list.era
 
-MayRaise(mark, list, logged, knowEras) ==
-    HasHalf(mark, list) /\ AllHaveLogged(mark, logged) /\ ~ NeedsEra(mark, list, knowEras)
+MayRaise(mark, list, logged) ==
+    HasHalf(mark, list) /\ AllHaveLogged(mark, logged) /\ ~ NeedsEra(mark, list)
 
 IsLogged(mark, log)      == ~ Shorter(log, mark)
 IsCovered(mark, covered) == ~ Before(covered, PositionOf(mark))

@@ -124,7 +124,7 @@ Shrink(Q) ==
 
 (* Member n multicasts the era of a forced quorum.                          *)
 SendEra(n) ==
-    /\ n \in group /\ phase[n] = "serving" /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list, TRUE)
+    /\ n \in group /\ phase[n] = "serving" /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list)
     /\ inbox' = ToGroup(NewEra(list.era))
     /\ UNCHANGED <<members, group, sent, memory, disks, cluster, promised>>
 
@@ -164,7 +164,7 @@ HaveLogged(n) == {m \in NodesIn(replica[n]) : log[m].starts = replica[n].starts 
 
 (* Member n begins to raise the watermark to its view.                      *)
 StartRaise(n) ==
-    /\ Raise(n, list, HaveLogged(n), TRUE)
+    /\ Raise(n, list, HaveLogged(n))
     /\ UNCHANGED <<ordering, memory, disks, cluster, promised>>
 
 (* A raise completes only at a site that is not excluded (see Watermarks),  *)

@@ -12,10 +12,8 @@
 (* members refuse growth, and still apply deletions. A refused update is    *)
 (* not logged, so a replay of a log needs no alarm.                         *)
 (*                                                                          *)
-(* A member of an older release knows no alarm. One is therefore raised     *)
-(* only in a view whose members all know it, and an older member cannot     *)
-(* join until it has ended. Views, GBCASTs and updates are in one order, so *)
-(* they are atomic steps here.                                              *)
+(* Views, GBCASTs and updates are in one order, so they are atomic steps    *)
+(* here.                                                                    *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/space_alarm.py,                          *)
 (* src/vsync/tools/durability/log_space.py                                  *)
@@ -31,20 +29,19 @@ CONSTANTS
 VARIABLES
     view,          \* the members, oldest first
     number,        \* the number of the view
-    older,         \* the members that run an older release
     raised,        \* at each member: those whose alarm is raised
     data,          \* at each member: the size of its replica
     log,           \* at each member: the size of its log
     sent,          \* for each member: its GBCAST in flight, or None
     late           \* the growth since an alarm became due: seen by no member
 
-vars == <<view, number, older, raised, data, log, sent, late>>
+vars == <<view, number, raised, data, log, sent, late>>
 
 In   == {view[i] : i \in DOMAIN view}
 None == [view |-> 0, full |-> FALSE]
 
 SpaceAlarmTypeOK ==
-    /\ In \subseteq Member /\ Cardinality(In) = Len(view) /\ older \subseteq In /\ late \in 0..InFlight
+    /\ In \subseteq Member /\ Cardinality(In) = Len(view) /\ late \in 0..InFlight
     /\ raised \in [Member -> SUBSET Member]
     /\ data \in [Member -> Nat] /\ log \in [Member -> Nat]
     /\ sent \in [Member -> [view : 0..number, full : BOOLEAN]]
@@ -59,9 +56,8 @@ IsFull(p)   == Headroom(p) < 0
 
 Refuses(p, grows) == grows /\ raised[p] # {}
 
-AllKnowAlarms == older = {}
-
-(* An older member may have joined since the sender has asked.              *)
+(* An alarm counts only in the view of its report. Otherwise it is sent     *)
+(* again.                                                                   *)
 Counts(message) == ~ message.full \/ message.view = number
 
 RaisedAfter(alarms, p, message) ==
@@ -70,23 +66,19 @@ RaisedAfter(alarms, p, message) ==
 (* The alarms that a joiner gets with the state.                            *)
 Given == raised[view[1]]
 
-MayJoin(isOlder) == isOlder => Given = {}
-
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
 SpaceAlarmInit(first) ==
-    /\ view = <<first>> /\ number = 1 /\ older = {} /\ late = 0
+    /\ view = <<first>> /\ number = 1 /\ late = 0
     /\ raised = [p \in Member |-> {}] /\ sent = [p \in Member |-> None]
     /\ data = [p \in Member |-> 0] /\ log = data
 
-(* Member p joins (it runs an older release: `isOlder`). Its disk must have *)
-(* room for the data.                                                       *)
-Join(p, isOlder) ==
-    /\ p \notin In /\ MayJoin(isOlder) /\ Size[p] >= 2 * data[view[1]] + Reserve
+(* Member p joins. Its disk must have room for the data.                    *)
+Join(p) ==
+    /\ p \notin In /\ Size[p] >= 2 * data[view[1]] + Reserve
     /\ view' = Append(view, p) /\ number' = number + 1
-    /\ older' = IF isOlder THEN older \cup {p} ELSE older
-    /\ raised' = [raised EXCEPT ![p] = IF isOlder THEN {} ELSE Given]
+    /\ raised' = [raised EXCEPT ![p] = Given]
     /\ data' = [data EXCEPT ![p] = data[view[1]]] /\ log' = [log EXCEPT ![p] = data[view[1]]]
     /\ UNCHANGED <<sent, late>>
 
@@ -94,7 +86,6 @@ Join(p, isOlder) ==
 Leave(p) ==
     /\ p \in In /\ Len(view) > 1
     /\ view' = SelectSeq(view, LAMBDA q : q # p) /\ number' = number + 1
-    /\ older' = older \ {p}
     /\ raised' = [q \in Member |-> IF q = p THEN {} ELSE raised[q] \ {p}]
     /\ data' = [data EXCEPT ![p] = 0] /\ log' = [log EXCEPT ![p] = 0]
     /\ sent' = [sent EXCEPT ![p] = None]
@@ -103,18 +94,17 @@ Leave(p) ==
 (* Member p looks at its disk, and sends a GBCAST to raise or end its       *)
 (* alarm.                                                                   *)
 Report(p) ==
-    /\ p \in In \ older /\ sent[p] = None
+    /\ p \in In /\ sent[p] = None
     /\ IsFull(p) # (p \in raised[p])
-    /\ IsFull(p) => AllKnowAlarms
     /\ sent' = [sent EXCEPT ![p] = [view |-> number, full |-> IsFull(p)]]
-    /\ UNCHANGED <<view, number, older, raised, data, log, late>>
+    /\ UNCHANGED <<view, number, raised, data, log, late>>
 
 (* The members deliver the GBCAST of member p.                              *)
 Deliver(p) ==
     /\ sent[p] # None
-    /\ raised' = [q \in Member |-> IF q \in In \ older THEN RaisedAfter(raised[q], p, sent[p]) ELSE {}]
+    /\ raised' = [q \in Member |-> IF q \in In THEN RaisedAfter(raised[q], p, sent[p]) ELSE {}]
     /\ sent' = [sent EXCEPT ![p] = None]
-    /\ UNCHANGED <<view, number, older, data, log, late>>
+    /\ UNCHANGED <<view, number, data, log, late>>
 
 IsDue == \E p \in In : IsFull(p)
 
@@ -125,27 +115,27 @@ Grow ==
     /\ LET added(p) == IF p \in In /\ ~ Refuses(p, TRUE) THEN 1 ELSE 0
        IN  /\ data' = [p \in Member |-> data[p] + added(p)]
            /\ log' = [p \in Member |-> log[p] + added(p)]
-    /\ UNCHANGED <<view, number, older, raised, sent>>
+    /\ UNCHANGED <<view, number, raised, sent>>
 
 (* The members get an update that deletes a unit of data. Its record in the *)
 (* log is too small to count.                                               *)
 Delete ==
     /\ data[view[1]] > 0
     /\ data' = [p \in Member |-> IF data[p] > 0 /\ ~ Refuses(p, FALSE) THEN data[p] - 1 ELSE data[p]]
-    /\ UNCHANGED <<view, number, older, raised, log, sent, late>>
+    /\ UNCHANGED <<view, number, raised, log, sent, late>>
 
 (* Member p replaces its log with a checkpoint, which has to fit beside it. *)
 Compact(p) ==
     /\ log[p] > data[p] /\ log[p] + data[p] <= Size[p]
     /\ log' = [log EXCEPT ![p] = data[p]]
-    /\ UNCHANGED <<view, number, older, raised, data, sent, late>>
+    /\ UNCHANGED <<view, number, raised, data, sent, late>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)
 (****************************************************************************)
 
 (* Refused Alike. All members have refused the same updates, whatever their *)
-(* disks and releases, so their replicas are equal.                         *)
+(* disks, so their replicas are equal.                                      *)
 RefusedAlikeInv == \A p, q \in In : data[p] = data[q]
 
 (* Room to Compact. Each member's log has all its data, and there is room   *)
@@ -164,12 +154,12 @@ NoOrphanedAlarmInv == \A p \in In : raised[p] \subseteq In
 (* Progress                                                                 *)
 (****************************************************************************)
 
-(* Alarm Follows. Without older members, a member whose alarm is not as its *)
-(* disk demands can report that, and the report has its effect.             *)
+(* Alarm Follows. A member whose alarm is not as its disk demands can       *)
+(* report that, and the report has its effect.                              *)
 AlarmFollowsInv ==
     \A p \in In :
         LET due == [view |-> number, full |-> IsFull(p)]
-        IN  older = {} /\ IsFull(p) # (p \in Given) =>
+        IN  IsFull(p) # (p \in Given) =>
                 /\ sent[p] = None => ENABLED (Report(p) /\ sent'[p] = due)
                 /\ sent[p] = due => ENABLED (Deliver(p) /\ (p \in Given') = due.full)
 
@@ -189,7 +179,7 @@ WritesResumeProp == []<>(Given = {})
 ASSUME ReserveSuffices == Reserve >= 2 * (InFlight + 1)
 
 SpaceAlarmNext ==
-    \/ \E p \in Member : Leave(p) \/ \E isOlder \in BOOLEAN : Join(p, isOlder)
+    \/ \E p \in Member : Leave(p) \/ Join(p)
     \/ \E p \in Member : Report(p) \/ Deliver(p) \/ Compact(p)
     \/ Grow \/ Delete
 

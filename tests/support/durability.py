@@ -197,9 +197,9 @@ class World:
         elif machine.raising:
             yield lambda node: self._take(node, "cover", self.listing)
         elif member.written and machine.covered < position(machine.replica):
-            if machine.may_raise(self.listing, logged := self._who_has_logged(machine.replica), True):
-                yield lambda node: self._take(node, "begin_raise", self.listing, logged, True)
-            elif machine.needs_era(self.listing, True) and not member.events:
+            if machine.may_raise(self.listing, logged := self._who_has_logged(machine.replica)):
+                yield lambda node: self._take(node, "begin_raise", self.listing, logged)
+            elif machine.needs_era(self.listing) and not member.events:
                 yield lambda node: self._multicast(("era", self.listing.era))
         if member.writing:
             yield self._end_write

@@ -19,7 +19,7 @@ def serving(node: vsync.Node, build, **named) -> Service:
 
 
 def as_released(service: Service) -> None:
-    """Take away the entries that release 0.2.0 does not have."""
+    """Let a member pose as one of an older release, which cannot confirm an upgrade."""
     for entry in (*(each.value for each in upgrades.Upgrade), presence.RENEW):
         del service._member.entries.required[entry]
 

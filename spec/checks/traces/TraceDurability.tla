@@ -60,7 +60,7 @@ Step(e, n) ==
       [] e.action = "Durability!BeginWrite"   -> BeginWrite(n)
       [] e.action = "Durability!EndWrite"     -> EndWrite(n)
       [] e.action = "Durability!Raise"        ->
-            HaveLogged(e.logged, replica[n]) = TRUE /\ Raise(n, e.list, e.logged, e.knowEras)
+            HaveLogged(e.logged, replica[n]) = TRUE /\ Raise(n, e.list, e.logged)
       [] e.action = "Durability!Cover"        -> Cover(n, e.list)
       [] e.action = "Durability!Acknowledge"  ->
             ShowsCover(e, log[n]) = TRUE /\ Acknowledge(n, e.starts, e.view, e.updates)

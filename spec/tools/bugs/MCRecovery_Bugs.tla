@@ -85,7 +85,7 @@ TrustsTheNumbers(mark, state) == FALSE
 (****************************************************************************)
 
 (* After a forced quorum, the group continues to count in the old era.      *)
-KeepsEra(mark, nodes, knowEras) == FALSE
+KeepsEra(mark, nodes) == FALSE
 
 (* A forced recovery takes the log of the first node, even if that is lost  *)
 (* or from before a restore. The bug's model needs no other restart.        *)

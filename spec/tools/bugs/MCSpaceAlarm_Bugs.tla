@@ -8,12 +8,6 @@ EXTENDS MCSpaceAlarm
 (* A member refuses growth when its own disk is full.                       *)
 RefusesAlone(p, grows) == grows /\ (raised[p] # {} \/ IsFull(p))
 
-(* An alarm counts in a later view, too.                                    *)
-RaisedInAnyView(message) == TRUE
-
-(* A member of an older release may join during an alarm.                   *)
-OlderJoins(isOlder) == TRUE
-
 (* The alarm comes when the log alone has taken all but the reserve.        *)
 NoRoomForCheckpoint(p) == Size[p] - log[p] - Reserve \div 2
 

@@ -61,8 +61,8 @@ IsDue(duty, n) ==
                                   /\ \/ PositionOf(log[n]) # PositionOf(replica[n]) \/ log[n].updates # replica[n].updates
                                      \/ log[n].knownHolders # knownHolders[n]
            [] duty = "raise"   -> /\ covered[n] # PositionOf(replica[n]) /\ raising[n] = NoPosition /\ MayFinishRaise(n)
-                                  /\ \E logged \in {HaveLogged(n)} : MayRaise(replica[n], list, logged, TRUE)
-           [] duty = "era"     -> n \in group /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list, TRUE)
+                                  /\ \E logged \in {HaveLogged(n)} : MayRaise(replica[n], list, logged)
+           [] duty = "era"     -> n \in group /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list)
            [] duty = "list"    -> n \in relisting
            [] duty = "deliver" -> inbox[n] # <<>>
            [] OTHER            -> FALSE

@@ -11,7 +11,7 @@ Sizes == [p \in Member |-> Reserve + 2 * ((p + 1) \div 2)]
 
 Upkeep == \E p \in Member : Report(p) \/ Deliver(p) \/ Compact(p)
 
-Changes == number < ViewsMax /\ \E p \in Member : Leave(p) \/ \E isOlder \in BOOLEAN : Join(p, isOlder)
+Changes == number < ViewsMax /\ \E p \in Member : Leave(p) \/ Join(p)
 
 Next == Changes \/ Upkeep \/ Grow \/ Delete
 

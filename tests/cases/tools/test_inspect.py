@@ -9,7 +9,6 @@ import os
 
 import pytest
 
-from support.command_line import unwrapped
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services
 from vsync import tools
@@ -21,7 +20,6 @@ from vsync.errors import InputError
 from vsync.node.net.network import Network
 from vsync.tools.data import hosted
 from vsync.tools.data.counters import CounterData
-from vsync.tools.data.listings import LIST
 
 PLAIN = ("virtual",)
 HOSTILE = "a\x1b[2J\nb\r\x9b\u202e\u2028\x7f"
@@ -258,27 +256,6 @@ async def test_it_is_refused_where_a_client_is(live: Live) -> None:
     partly = await result(live)
     assert (partly["exit_code"], len(partly["not_shown"])) == (1, 4)
     assert [tool["kind"] for tool in partly["tools"] if len(tool) > 2] == ["queue"]
-
-
-@cluster_test(worlds=PLAIN, trace="")
-async def test_members_of_an_earlier_release_show_what_they_can(live: Live) -> None:
-    """One upgraded member is enough for all of it, even if another one is nearer."""
-    members, client = await services(live, Tools, 2)
-    queue = Tools(client).queue
-    await queue.put("dead", attempts=1)
-    await fail_next_job(queue, 1)
-    await queue.put("later", delay=100)
-    del members[1]._member.entries.required[LIST]
-    assert len((await result(live, "queue", "q"))["jobs"]) == 2
-    del members[0]._member.entries.required[LIST]
-    found = await result(live, "queue", "q")
-    assert found["counts"] == {"ready": 1, "taken": 0, "failed": 1}
-    assert [job["value"] for job in found["jobs"]] == ["dead"]
-    assert "earlier release of vsync, which lists only failed jobs" in found["not_shown"][0]
-    run = Run(live, "s", "locks")
-    assert await run.lines() == []
-    assert "earlier release of vsync, which cannot show locks" in unwrapped(run.err.getvalue())
-    assert [(await result(live, *words))["exit_code"] for words in ([], ["map", "m"], ["store", "t"])] == [1, 0, 1]
 
 
 @cluster_test(worlds=PLAIN, trace="")

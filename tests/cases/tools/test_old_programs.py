@@ -1,4 +1,4 @@
-"""Where releases differ, a program gets the behavior that loses no data and no work, and is warned once."""
+"""A program that chooses nothing gets the behavior that loses no data and no work."""
 
 import asyncio
 import contextlib
@@ -7,31 +7,14 @@ import pytest
 
 import vsync
 from cases.tools.data.test_queues import build, finish
-from support.node_clusters import Live, cluster_test
-from support.services import services
 from vsync import tools
-from vsync.node.host.log import Log
 from vsync.testing import block, simulate
-from vsync.tools.members.upgrades import Upgrade
-
-
-def remedies(caplog):
-    return [record.fields["remedy"] for record in caplog.records if record.event == "behavior has changed"]
-
-
-def test_each_node_is_warned_once_of_each_change(caplog):
-    async def main(node):
-        for change in ("keys", "jobs", "keys"):
-            Log(node.address).warn_of_change(change, f"{change} {node.number}")
-
-    simulate(main, nodes=2)
-    assert sorted(remedies(caplog)) == ["jobs 1", "jobs 2", "keys 1", "keys 2"]
 
 
 @pytest.mark.parametrize("is_transaction", [False, True])
 @pytest.mark.parametrize("options", [{}, {"ephemeral": False}, {"keep_lifetime": False}])
-def test_a_confirmed_reservation_is_permanent(is_transaction, options, caplog):
-    """Whether a ttl or a session has held it. Only a program that does not say what it means is warned."""
+def test_a_confirmed_reservation_is_permanent(is_transaction, options):
+    """Whether a ttl or a session has held it."""
 
     async def main(node):
         seats = tools.Map(service := tools.Service(node, "shop"), "seats")
@@ -50,27 +33,12 @@ def test_a_confirmed_reservation_is_permanent(is_transaction, options, caplog):
                 await seats.put("owned", "held", ephemeral=session)
                 assert await confirm("plain", await seats.record("plain"))
                 assert not await confirm("timed", stale)
-                assert remedies(caplog) == []
                 for key in ("timed", "owned"):
                     assert await confirm(key, await seats.record(key))
             await asyncio.sleep(3)
             return await seats.scan()
 
     assert simulate(main, nodes=1).results[1] == dict.fromkeys(["owned", "plain", "timed"], "sold")
-    assert ["keep_lifetime=True" in each for each in remedies(caplog)] == ([] if options else [True])
-
-
-@pytest.mark.parametrize(("choice", "holds", "warnings"), [(None, True, 1), (False, True, 0), (None, False, 0)])
-def test_a_frozen_session_warns_only_if_it_holds_something_and_has_not_chosen(choice, holds, warnings, caplog):
-    async def main(node):
-        keys = tools.Map(service := tools.Service(node, "s"), "keys")
-        async with service, tools.Session(node, timeout=1, expire_if_frozen=choice) as session:
-            await keys.put("k", 1, ephemeral=holds and session)
-            block(2)
-            await asyncio.sleep(0.2)
-
-    simulate(main, nodes=1, daemons=True)
-    assert len(remedies(caplog)) == warnings
 
 
 class Shutdown(BaseException):
@@ -85,7 +53,7 @@ async def interrupted(queue, error):
 
 
 @pytest.mark.parametrize("error", [asyncio.CancelledError, Shutdown])
-def test_a_job_that_is_interrupted_again_and_again_blocks_no_other_and_is_done_in_the_end(error, caplog):
+def test_a_job_that_is_interrupted_again_and_again_blocks_no_other_and_is_done_in_the_end(error):
     async def main(node):
         queue = build(service := tools.Service(node, "s"))
         async with service:
@@ -102,23 +70,6 @@ def test_a_job_that_is_interrupted_again_and_again_blocks_no_other_and_is_done_i
             return await queue.counts()
 
     assert simulate(main, nodes=1).results[1] == (0, 0, 0)
-    assert ["count_interruptions" in each for each in remedies(caplog)] == [True]
-    assert "goes behind the other jobs, unlike in 0.3.0" in caplog.text
-
-
-@cluster_test(2, worlds=("virtual",))
-async def test_a_job_is_given_back_while_a_member_cannot_postpone_it(live: Live) -> None:
-    def build_older(service):
-        queue = build(service)
-        for upgrade in (Upgrade.AFTER_0_4, Upgrade.AFTER_0_5):
-            del service._member.entries.required[upgrade.value]
-        return queue
-
-    _, client = await services(live, build_older, 1)
-    queue = build(client)
-    await queue.put("long", attempts=1)
-    await queue.put("short")
-    assert [(await interrupted(queue, SystemExit)).body for _ in range(7)] == ["long"] * 7
 
 
 def test_the_tools_take_the_id_of_a_job_with_a_key_as_a_number():
@@ -134,7 +85,7 @@ def test_the_tools_take_the_id_of_a_job_with_a_key_as_a_number():
 
 
 @pytest.mark.parametrize("settings", [{}, {"hang_seconds_max": 3}])
-def test_a_busy_member_at_a_daemon_is_excluded_only_on_request(settings, caplog):
+def test_a_busy_member_at_a_daemon_is_excluded_only_on_request(settings):
     starts = []
 
     async def main(node):
@@ -148,7 +99,6 @@ def test_a_busy_member_at_a_daemon_is_excluded_only_on_request(settings, caplog)
 
     simulate(main, daemons=True, directories=True, seconds=10, **settings)
     assert starts.count(3) == (2 if settings else 1)
-    assert ["hang_seconds_max" in each for each in remedies(caplog)] == ([] if settings else [True])
 
 
 def test_a_frozen_member_is_excluded_when_its_session_has_timed_out():
@@ -173,7 +123,7 @@ def test_a_frozen_member_is_excluded_when_its_session_has_timed_out():
     assert len(freed) == 1
 
 
-def test_an_observer_stays_in_a_service_that_has_only_plain_entries(caplog):
+def test_an_observer_stays_in_a_service_that_has_only_plain_entries():
     """It is at the caller's node. No kind of call waits for it, or fails."""
     sizes = []
 
@@ -196,7 +146,6 @@ def test_an_observer_stays_in_a_service_that_has_only_plain_entries(caplog):
 
     assert simulate(main, nodes=2, seconds=4).results[2] == ["heard"] * 3
     assert sizes == [2]
-    assert remedies(caplog) == ["follow the members with node.monitor"]
 
 
 def test_an_observer_has_to_leave_a_service_whose_coordinator_it_could_be():

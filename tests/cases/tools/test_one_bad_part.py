@@ -16,7 +16,6 @@ from support.services import services
 from vsync import blocking, tools
 from vsync.testing import simulate
 from vsync.testing.local import free_addresses
-from vsync.tools.members.upgrades import Upgrade
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=120)
 two_nodes = cluster_test(2, worlds=("virtual",), seconds=60)
@@ -60,24 +59,18 @@ def test_an_urgent_job_that_stops_its_worker_goes_behind_the_others(how: str) ->
 
 
 @two_nodes
-async def test_a_job_keeps_its_priority_while_a_member_cannot_demote_it(live: Live) -> None:
-    """That is the change that the logs of release 0.5.0 have. ``inspect`` shows that the job has run."""
+async def test_inspect_shows_that_a_job_has_been_interrupted(live: Live) -> None:
 
-    def build_older(service: tools.Service) -> tools.Queue:
-        queue = build(service)
-        del service._member.entries.required[Upgrade.AFTER_0_5.value]
-        return queue
-
-    _, client = await services(live, build_older, 1)
+    _, client = await services(live, build, 1)
     queue = build(client)
     await queue.put("bad", priority=9)
     await queue.put("plain")
-    for times, state, remark in ((1, "waiting", "once"), (5, "delayed", "5 times or more")):
+    for times, state, remark in ((1, "waiting", "once, priority 9"), (5, "delayed", "5 times or more")):
         assert [await interrupt(queue) for _ in range(times)] == ["bad"] * times
         await queue.counts()
         *_, bad, plain = await shown(live, "queue", queue.name)
         assert bad.startswith(state)
-        assert bad.endswith(f"interrupted {remark}, priority 9)")
+        assert bad.endswith(f"interrupted {remark})")
         assert "interrupted" not in plain
 
 

@@ -10,8 +10,7 @@ EXTENDS SpaceAlarm, Scripted
 Sizes == <<6, 6, 10>>
 
 Do(x) ==
-    CASE x[1] = "Join" -> Join(x[2], FALSE)
-      [] x[1] = "JoinOlder" -> Join(x[2], TRUE)
+    CASE x[1] = "Join" -> Join(x[2])
       [] x[1] = "Leave" -> Leave(x[2])
       [] x[1] = "Report" -> Report(x[2])
       [] x[1] = "Deliver" -> Deliver(x[2])
@@ -33,10 +32,6 @@ Scripts ==
      AnotherLeaves    |-> Alarm \o By("Leave", 3),
      FullOneLeaves    |-> Alarm \o By("Leave", 1) \o Grows,
      JoinsInAlarm     |-> Fills \o Tells(1) \o By("Join", 3) \o Grows,
-     OlderJoins       |-> Fills \o Tells(1) \o By("JoinOlder", 3) \o Grows,
-     OlderOvertakes   |-> Fills \o By("Report", 1) \o By("JoinOlder", 3) \o By("Deliver", 1) \o Grows,
-     OlderIsThere     |-> By("JoinOlder", 3) \o Fills \o Tells(1) \o Grows,
-     OlderLeaves      |-> By("JoinOlder", 3) \o By("Leave", 3),
      JoinsTwice       |-> By("Join", 1),
      SmallDiskJoins   |-> By("Join", 3) \o By("Leave", 1) \o Fills \o Fills \o By("Join", 2),
      AlarmComesLate   |-> Fills \o Fills,

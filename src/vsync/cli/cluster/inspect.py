@@ -6,9 +6,9 @@ counts, `revision` or `value`). For a map, `keys` (each with `key`, `value`, `re
 `revision`, after which a watch misses no change. A watch first prints one line for each change, with the fields of a
 key and `ends_transaction`; the `value` of a deletion is null. Its last line has the `revision` after which another
 watch can continue. For a store or board, `keys`, each with `key` and `value`, and for a board the id of the `posting`.
-For a queue, `counts` (`waiting`, `delayed`, `taken`, `failed` and `idle_workers`; members of 0.4.0 count only `ready`,
-`taken` and `failed`) and `jobs` (each with `id`, `state`, `value`, `attempts`, `attempts_max`, `priority`, `key`,
-`interruptions`, which are counted up to five, `error`, `holder`, and `delay`, the seconds that are left). For locks,
+For a queue, `counts` (`waiting`, `delayed`, `taken`, `failed` and `idle_workers`) and `jobs` (each with `id`, `state`,
+`value`, `attempts`, `attempts_max`, `priority`, `key`, `interruptions`, which are counted up to five, `error`,
+`holder`, and `delay`, the seconds that are left). For locks,
 `grace_period` (whether a restarted service grants none yet) and `locks`, each with `name`, `holder` and `state`
 ("held", "waiting" or "abandoned"). A semaphore also has `token` and `permits`, and the lock of a transaction has
 `store` and `mode` ("read", "write" or "scan"). A `holder` has `process`, `node`, `pid`, `session`, the session's
@@ -36,7 +36,6 @@ from vsync.tools.data.listings import Row
 from vsync.tools.data.queue_listing import STATES
 from vsync.tools.inspection import Inspector, Pages, inspecting, services_in
 from vsync.tools.logs.file_thread import off_loop
-from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.replies import EntryFailed
 
 DESCRIPTION = (
@@ -46,7 +45,7 @@ DESCRIPTION = (
 )
 EXIT_CODES = {
     0: "all that was asked for is shown",
-    1: "a part is not shown, because it is refused, or the members run an earlier release",
+    1: "a part is not shown, because it is refused",
     2: "the service or tool does not exist, refuses, or does not answer",
 }
 EXAMPLES = (
@@ -63,8 +62,6 @@ _OPTIONS_OF_KIND: Final = {
     "queue": ("state", "limit"),
     "locks": ("prefix", "limit"),
 }
-_NO_LOCKS: Final = "which cannot show locks or stores. To see them, upgrade one member"
-_FEWER_JOBS: Final = "which lists only failed jobs, and counts delayed ones as ready. To see all, upgrade one member"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -120,8 +117,6 @@ class Report:
         async with inspecting(arguments.address, network, arguments.service, arguments.timeout) as inspector:
             try:
                 await self._show_part(inspector)
-            except NotUpgraded as error:
-                self._leave_out(f"{error}, {_NO_LOCKS}")
             finally:
                 if inspector.revision is not None:
                     self._fields["revision"] = inspector.revision
@@ -152,9 +147,7 @@ class Report:
         for kind, name in inspector.tools:
             summary: Row = {}
             try:
-                summary = await self._summary(inspector, kind, name)
-            except NotUpgraded as error:
-                self._leave_out(f"{error}, {_NO_LOCKS}")
+                summary = await inspector.summary(kind, name)
             except EntryFailed as error:
                 refusals.append(error)
             tools.append({"kind": kind, "name": name} | summary)
@@ -167,25 +160,14 @@ class Report:
             self._leave_out(str(refusal))
 
     async def _show_jobs(self, inspector: Inspector, name: str) -> None:
-        self._fields["counts"] = counts = await self._summary(inspector, "queue", name)
+        self._fields["counts"] = counts = await inspector.summary("queue", name)
         self._terminal.show_lines(text.queue_lines(counts))
-        if counts.get("waiting") and counts["taken"] and not self._arguments.json:
+        if counts["waiting"] and counts["taken"] and not self._arguments.json:
             with contextlib.suppress(EntryFailed):  # a client may be allowed to read the queue, and not the locks
                 self._terminal.show_lines(map(text.blocker_line, await inspector.blockers(name)))
         self._print("jobs", [], text.job_line)
         for state in [self._arguments.state] if self._arguments.state else STATES:
-            if "ready" not in counts or state == "failed":
-                await self._print_all("jobs", inspector.jobs(name, state), text.job_line)
-
-    async def _summary(self, inspector: Inspector, kind: str, name: str) -> Row:
-        try:
-            return await inspector.summary(kind, name)
-        except NotUpgraded as error:
-            if kind != "queue":
-                raise
-            counts = await inspector.coarse_counts(name)
-            self._leave_out(f"{error}, {_FEWER_JOBS}")
-            return counts
+            await self._print_all("jobs", inspector.jobs(name, state), text.job_line)
 
     async def _show_locks(self, inspector: Inspector) -> None:
         kinds = {kind for kind, _ in inspector.tools}

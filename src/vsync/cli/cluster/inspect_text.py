@@ -53,7 +53,7 @@ def change_line(row: Row) -> str:
 
 def queue_lines(counts: Row) -> list[str]:
     """Return the counts of a queue, and if jobs wait, why."""
-    if not counts.get("waiting"):
+    if not counts["waiting"]:
         return [_counts(counts)]
     cause = "all workers are busy with the taken ones" if counts["taken"] else "no worker asks for one"
     return [_counts(counts), f"Jobs wait because {cause}."]

@@ -108,17 +108,17 @@ class DurabilityMachine:
         """Whether the log may have updates that the group lacks. Only then do the watermarks matter to ``compare``."""
         return is_ahead(self.log, self.replica)
 
-    def needs_era(self, listing: Listing, know_eras: bool) -> bool:
+    def needs_era(self, listing: Listing) -> bool:
         """Whether the group has to begin the era of a forced quorum, because evicted nodes may go on in the old one."""
-        return know_eras and self._replica.starts < listing.era
+        return self._replica.starts < listing.era
 
-    def may_raise(self, listing: Listing, logged: Collection[str], know_eras: bool) -> bool:
+    def may_raise(self, listing: Listing, logged: Collection[str]) -> bool:
         """Whether the watermark may be raised to the current view, which these nodes have logged."""
         # If the watermark passed the others' logs and this node were lost, no log would reach it, and nobody could
         # restart.
         all_have_logged = all(node in logged for node in self._replica.nodes)
         # With fewer than half of the holders, a later majority might include none of these logs.
-        return listing.has_half(self._replica) and all_have_logged and not self.needs_era(listing, know_eras)
+        return listing.has_half(self._replica) and all_have_logged and not self.needs_era(listing)
 
     def next_mark(self) -> Mark:
         """The mark that a write would give the log now. If the log has it already, no write is needed."""
@@ -271,10 +271,10 @@ class DurabilityMachine:
         return []
 
     @action("Durability!Raise")
-    def begin_raise(self, listing: Listing, logged: Collection[str], know_eras: bool) -> list[Effect]:
+    def begin_raise(self, listing: Listing, logged: Collection[str]) -> list[Effect]:
         """Raise the watermark to the current view."""
         assert self.phase == "serving"
-        assert self.may_raise(listing, logged, know_eras)
+        assert self.may_raise(listing, logged)
         self.raising = position(self._replica)
         if self._replica.era:  # the era of a forced quorum is a start that nobody has claimed
             return [RaiseStarts(self._replica.starts), RaiseView(self.raising)]

@@ -7,8 +7,7 @@ time it has counted since its last one. A member that loads the state subtracts 
 No wall clock is read, so no wrong clock can end a lifetime early. In return, the time in which the service is down does
 not count, and neither do the seconds before the first of these updates and after the last.
 
-The sum only sets a member's timers. What an update does never depends on it, so members of an older release may ignore
-it.
+The sum only sets a member's timers. What an update does never depends on it.
 """
 
 from __future__ import annotations

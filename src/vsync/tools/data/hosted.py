@@ -30,7 +30,7 @@ from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.members.session_calls import CHECK_SECONDS, in_order, repeated
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, Session, naming
-from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
+from vsync.tools.members.upgrades import Upgrade, UpgradedMembers, not_upgraded, upgraded_view
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.enclosing import ENCLOSING
@@ -307,7 +307,7 @@ class Hosted(Generic[W]):
 async def update_if_upgraded(
     item: Item[Any], change: object, returns: TypeForm[R], upgrade: Upgrade = Upgrade.AFTER_0_2
 ) -> R:
-    """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
+    """Like ``Item.update``, for a change that needs a confirmed view. Raises ``NotUpgraded``."""
     failed: tuple[GroupWatch, int, EntryFailed] | None = None
 
     async def confirm(client: Client) -> tuple[GroupWatch, int]:
@@ -317,7 +317,7 @@ async def update_if_upgraded(
     while True:
         watch, view = await repeated(item.client, confirm)
         if not view:
-            raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
+            raise not_upgraded(watch.name)
         if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
             raise failed[2]
         try:

@@ -16,7 +16,6 @@ from vsync.node import Refused
 from vsync.node.values.bodies import encoded
 from vsync.tools.data.hosted import page_of
 from vsync.tools.members.interface import MemberInterface
-from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.access import passes_filters
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
@@ -88,10 +87,10 @@ class Listings:
 
 
 async def listed(caller: Caller, service: str, tool: str, part: str | None, after: Position = ()) -> Page:
-    """Ask a member that has listings, preferably at this node. Raises ``NotUpgraded``, or as a call does."""
-    watch, older = await caller.watches.of(service), set[Address]()
-    while others := [each for each in watch.members if each not in older]:
-        member = min(others, key=lambda each: each.site != caller.process.address.site)
+    """Ask one member, preferably at this node. Raises as a call does."""
+    watch = await caller.watches.of(service)
+    while watch.members:
+        member = min(watch.members, key=lambda each: each.site != caller.process.address.site)
         query = Query(member, tool, part, after)
         try:
             page: Page = (await caller.ask(watch, LIST, query, "cbcast", 1, Page, among=[member]))[0].body
@@ -100,9 +99,5 @@ async def listed(caller: Caller, service: str, tool: str, part: str | None, afte
             if member in watch.members:
                 raise
         except EntryFailed as error:
-            if not error.replies.errors[member].startswith(f"unknown entry {LIST!r}"):
-                raise EntryFailed(f"{member} has refused: {error.replies.errors[member]}", error.replies) from None
-            older.add(member)
-    if not older:
-        raise Unanswered(f"all members of {service!r} have failed or left")
-    raise NotUpgraded(f"the members of {service!r} run an earlier release of vsync")
+            raise EntryFailed(f"{member} has refused: {error.replies.errors[member]}", error.replies) from None
+    raise Unanswered(f"all members of {service!r} have failed or left")

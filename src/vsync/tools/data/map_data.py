@@ -4,8 +4,8 @@ Each change of a key has the next revision. The data knows only how long a key m
 their own clocks, and the oldest ends the key by an update, so it ends at the same revision everywhere.
 
 All changes that one update makes are a *transaction*: the map has no state in between. Where a transaction ends, and
-the ``countdown`` of long lifetimes, decide no change. They are stored and sent as further fields at the end of a row,
-which earlier releases skip, so the format is the same for all.
+the ``countdown`` of long lifetimes, decide no change. They are optional fields at the end of a row, which the
+checkpoints of releases up to 0.3.0 lack.
 
 Spec: Ownership (Reap).
 """
@@ -45,7 +45,7 @@ class Row(Struct, frozen=True, array_like=True, gc=False):
     revision: int
     owner: str = ""
     ttl: float = 0.0  # never an int, which a joiner would load as a float, and then save as other bytes
-    following: int | None = None  # how many further changes its transaction has made; an older release does not say
+    following: int | None = None  # how many further changes its transaction has made; an old checkpoint does not say
     passed_ms: int | None = None  # only in a checkpoint: how much of a long ``ttl`` has passed
 
     @property
@@ -267,7 +267,7 @@ class MapData:
             for row in decoder_of(list[Row])(rows):
                 if kind == "rows":
                     self._insert(row)
-                elif row.following is None:  # of an older release: the only state that is known to be whole is the last
+                elif row.following is None:  # in an old checkpoint: the only state known to be whole is the last
                     self.history.add(replace(row, following=self.revision - row.revision))
                 else:
                     self.history.add(row)

@@ -4,13 +4,11 @@ A worker claims the next job under a ticket of its own. If there is none, the cl
 later; the worker then repeats its ``Take``. Only a ``Take`` starts an attempt, so a worker that fails while it waits
 uses up none. All changes of workers are idempotent, and can be repeated after a restart of the service.
 
-Members of different releases must agree on what a change does, so a released kind of change keeps its effect, and a new
-effect gets a new kind (``members.upgrades``). ``Put``, ``Take``, ``Settle``, ``Reap`` and ``Discard`` are those of
-release 0.2.0. Only the others make delays, remembered keys and uncounted attempts. Without those, a checkpoint has
-the format of that release.
+Logs have every kind of change that a release has sent, so a released kind keeps its exact effect, and a new effect gets
+a new kind (``members.upgrades``). ``Take``, ``Retry`` and ``Postpone`` are no longer sent, and stay for those logs.
 
-The errors of attempts and the ``countdown`` of delays decide no change. They are stored and sent as further fields
-at the end of a row, which earlier releases skip. So a member of release 0.3.0 can always load a checkpoint.
+The errors of attempts and the ``countdown`` of delays decide no change. They are optional fields at the end of a row,
+which the logs of releases up to 0.3.0 lack.
 
 Spec: Ownership (Take, Settle, Reap).
 """
@@ -36,7 +34,9 @@ from vsync.tools.data.lifetimes import Lifetimes
 from vsync.tools.members.replica import Snapshot
 from vsync.types import COUNT_BITS
 
-FIRST_FORMAT, FORMAT = "vsync queue 1", "vsync queue 2"
+FORMAT: Final = "vsync queue 2"
+FIRST_FORMAT: Final = "vsync queue 1"
+"""Releases up to 0.12.0 have stored a queue under this name if it had only ready, claimed and failed jobs."""
 JOB, KEY = "job ", "key "
 """The prefixes of the two kinds of lifetimes. The version of each is the id of a job, or its place."""
 
@@ -44,7 +44,7 @@ WORKER_LOST: Final = "the session of its worker has ended, as by a crash"
 """The error of a job that has lost its last attempt in that way."""
 TOKENS_PER_RETRY: Final = 8
 """A retry rounds the uncounted attempts of a job up to a multiple of this. So the remainder says how often the job has
-been given back since, without a further field that older members would lack."""
+been given back since."""
 
 Outcome = Literal["done", "failed", "unused"]
 
@@ -62,21 +62,19 @@ class Stored(Struct, frozen=True, array_like=True, gc=False):
 
 
 class Taken(Stored, frozen=True):
-    """A job as its worker gets it. The fencing ``token`` is 0 if a member of an older release has answered."""
+    """A job as its worker gets it, with its fencing ``token``."""
 
     token: int = 0
 
     @property
     def times_given_back(self) -> int:
         """How often the job has been given back since it was put or retried."""
-        if not self.token:
-            return 0
         uncounted = self.token % (1 << COUNT_BITS) - self.attempts
         return uncounted % TOKENS_PER_RETRY
 
 
 class Failed(Stored, frozen=True):
-    """A job that has used up its attempts, with the ``error`` of the last. An older release leaves that empty."""
+    """A job that has used up its attempts, with the ``error`` of the last. In an old log, that is empty."""
 
     error: str = ""
 
@@ -311,8 +309,6 @@ class QueueData:
         ready = chunks_of("ready", list(self.ready.values()), _size)
         claims = chunks_of("claims", list(map(copy, self.claims.values())), lambda claim: _size(claim.job))
         failed = chunks_of("failed", list(self.failed.values()), _size)
-        if not (self.delayed or self.remembered or self.uncounted):
-            return Snapshot(chain([encoded((FIRST_FORMAT, self._last))], ready, claims, failed))
         passed_ms = self.countdown.passed_ms
         delays = [replace(each, passed_ms=passed_ms(f"{JOB}{id}")) for id, each in self.delayed.items()]
         keys = [replace(each, passed_ms=passed_ms(KEY + key)) for key, each in self.remembered.items()]

@@ -68,7 +68,7 @@ def is_plain(data: bytes, decode: Callable[[bytes], Any]) -> bool:
 def reads_as(stored: bytes, expected: bytes, decode: Callable[[bytes], Any]) -> bool:
     """Whether a stored value is the expected one for a type, and has nothing that this type ignores.
 
-    Only the type tells a set from a list, and knows the default of a field that an earlier release did not write.
+    Only the type tells a set from a list, and knows the default of a field that an earlier program did not write.
     """
     try:
         value = decode(stored)

@@ -103,8 +103,6 @@ async def backup_through(
     """The same as ``backup``, with a process that runs at the node with this address."""
     async with _target(path) as file:
         status = await status_of(address, network)
-        if "watermarks" not in status:
-            raise InputError(f"{address} runs an older release, which cannot make a backup: upgrade it")
         if not status["sites"]:
             raise InputError(f"{address} cannot make a backup, because it waits for {status['waits_for']}")
         node = Node(settings_of({"socket": "tunnel"}, {}), Attached(address, TunnelNetwork(network)))

@@ -1,7 +1,7 @@
 """How a member starts without room for a second copy of its log.
 
 A member's first write usually replaces its log by a checkpoint, which is staged beside it. The alarm keeps room for
-that. But an older release had no alarm, and something else may have taken the room. The member cannot simply delete its
+that. But an old log grew without an alarm, or something else has taken the room. The member cannot simply delete its
 log first: it may be one of the few that have the acknowledged updates. There are two other ways.
 
 It can *continue* its log. The member that restarts the group has loaded its state from there, so it only appends. A
@@ -133,7 +133,7 @@ class LogReuse:
         own = await self.file.run("read log tail", partial(self.file.tail, shared, COMPARED_BYTES), Tail())
         try:
             theirs, is_of_source = await self._fetch(own.first, joined_at, group.starts)
-        except (CallFailed, TimeoutError):  # that member has failed, or runs an older release
+        except (CallFailed, TimeoutError):  # that member has failed
             return None
         return continuation(own, theirs, source, joined_at, is_of_source=is_of_source)
 

@@ -84,7 +84,6 @@ class LogSpace:
         self._began = self._ended = 0.0  # of the last attempt, on the clock of the event loop
         self._low_at = -math.inf  # when the disk was last found to be low
         self._published = -math.inf  # the claim that the other services on the disk know of
-        self._asked_in, self._all_know_alarms = 0, False
         self._lags = False  # it would leave for its full disk, but too few others have room
         self._woken = asyncio.Event()
         self.has_looked = asyncio.Event()  # set once the disk was measured, and an alarm that is due was raised
@@ -281,27 +280,11 @@ class LogSpace:
         """Raise or end the alarm of this member, and wait until that is delivered.  Spec: SpaceAlarm!Report."""
         member = self._member
         while is_full != self._is_raised:
-            view = member.group.view.number
-            if is_full and not await self._all_know(view):
-                return
-            self._send_report(Report(view, member.service.node.address, is_full))
+            self._send_report(Report(member.group.view.number, member.service.node.address, is_full))
             await member.drained()
 
-    async def _all_know(self, view: int) -> bool:
-        """Whether no member of this view runs an older release.  Spec: SpaceAlarm!AllKnowAlarms."""
-        member = self._member
-        if self._asked_in != view:
-            self._asked_in = view
-            try:
-                await member.caller.ask(member.watch, KNOWS_ALARMS, None, "cbcast", ALL)
-                self._all_know_alarms = True
-            except CallFailed:
-                self._all_know_alarms = False
-                event = "the disk is nearly full, but updates cannot be refused until all members are upgraded"
-                member.log.warning(event, group=member.name, log=self._file.path)
-        return self._all_know_alarms
-
     def _asked(self, request: Request[None]) -> bool:
+        """A member of 0.12.0 raises no alarm until all have answered this."""
         request.rank = 0  # a successor that has no rank yet applies updates, too
         return True
 

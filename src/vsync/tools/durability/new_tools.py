@@ -30,7 +30,6 @@ from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
-from vsync.tools.members.upgrades import Upgrade, upgraded_view
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import CallFailed
 
@@ -68,7 +67,7 @@ class NewTools:
         machine = self._driver.machine
         self._lacked, self._expected = self._new_to(machine.log), set(nodes)
         if self._lacked and self._driver.listing().has_half(Mark(nodes=tuple(nodes), holders=machine.replica.holders)):
-            with contextlib.suppress(CallFailed):  # an older release does not say
+            with contextlib.suppress(CallFailed):
                 replies = await lobby.ask(OWN_TOOLS, returns=list[str])
                 if {self._member.service.node.address_of(reply.sender) for reply in replies} >= set(nodes):
                     self._lacked -= self._lacked.intersection(*replies.bodies)
@@ -105,11 +104,11 @@ class NewTools:
         await member.until(lambda: not member.is_logged or self._driver.listing().has_half(machine.replica))
 
     async def _era_for(self, replica: Replica) -> int | None:
-        """None if the item has heard of each era, or if a member of 0.7.0 would ignore this one."""
-        member, era = self._member, self._driver.machine.replica.era
+        """None if the item has heard of each era."""
+        era = self._driver.machine.replica.era
         if not era or not hasattr(replica.data, "begin_era") or retained_name(replica.name) in self._retained.names():
             return None
-        return era if await upgraded_view(member.caller, member.watch, upgrade=Upgrade.AFTER_0_7) else None
+        return era
 
     def _begin(self, replica: Replica, era: int | None) -> None:
         if era:

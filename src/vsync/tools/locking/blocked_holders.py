@@ -91,5 +91,4 @@ class BlockedHolders:
 
     async def _tell(self) -> None:
         with contextlib.suppress(VsyncError):  # the request has ended too, and its task is told why
-            if await self._attachment.try_to_attach():  # else a member does not know this entry
-                self._attachment.post(BLOCK, (self._number, self._blocked))
+            self._attachment.post(BLOCK, (self._number, self._blocked))

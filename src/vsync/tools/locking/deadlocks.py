@@ -160,7 +160,7 @@ class Deadlocks:
 
 
 def _youth(lock: Lock) -> tuple[float, str, int]:
-    """An older release's state has no order across stores, so their names decide.  Spec: Transactions!Yields."""
+    """Among equal ages, the name of the store decides, and then the order.  Spec: Transactions!Yields."""
     return lock.age or math.inf, lock.store, lock.order
 
 

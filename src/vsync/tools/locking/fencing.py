@@ -69,12 +69,9 @@ async def last_token_of_earlier_starts(process: Process) -> int:
 
 
 async def _skip_tokens(attachment: Attachment, era: int) -> bool:
-    """Have all members skip the tokens before an era. Return False if one cannot, since it is of an older release."""
+    """Have all members skip the tokens before an era. Return False if they have failed."""
     try:
-        for each in (0, era):  # the first changes nothing, so that no member skips unless all can
-            replies = await attachment.caller.ask(attachment.watch, SKIP, each, "abcast", ALL, bool)
-            if replies.skipped:
-                return False
+        await attachment.caller.ask(attachment.watch, SKIP, era, "abcast", ALL, bool)
     except CallFailed:
         return False
     return True

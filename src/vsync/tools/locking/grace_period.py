@@ -12,7 +12,6 @@ import hashlib
 import math
 from typing import Final
 
-from vsync.node import Refused
 from vsync.node.client.process import Process
 from vsync.node.values.watermark_names import NAME_BYTES_MAX
 
@@ -35,8 +34,6 @@ async def raise_mark(process: Process, service: str, mark: int) -> int:
 
 async def cover(process: Process, service: str, timeout: float) -> int:
     """Make the next grace period at least this long, and return the mark.  Spec: GracePeriod!Cover."""
-    if process.line.version < 2:
-        raise Refused("this daemon is too old for locks in a session: upgrade it")
     return await raise_mark(process, service, mark_of(await read_mark(process, service) // GENERATION, timeout))
 
 

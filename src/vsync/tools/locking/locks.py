@@ -46,13 +46,13 @@ class LocksMachine:
         return sorted((lock for family in self._table.families().values() for lock in family.waiting), key=order_of)
 
     def load(self, store: str, held: Iterable[Lock], waiting: Iterable[Lock], requests: int) -> None:
-        """Replace the locks and requests of a store. Those of an older release have no store, home or order."""
+        """Replace the locks and requests of a store."""
         self._remove([each for each in self.waiting + self.held if each.store == store])
         self.requests = max(self.requests, requests)
-        for locks, add in ((held, self._table.hold), (waiting, self._enqueue)):
-            for lock in locks:
-                self.requests += not lock.order
-                add(lock if lock.order else replace(lock, store=store, home=store, order=self.requests))
+        for lock in held:
+            self._table.hold(lock)
+        for lock in waiting:
+            self._enqueue(lock)
 
     # -- Inputs ---------------------------------------------------------------------------------
 

@@ -22,7 +22,7 @@ _FILTERED: Final = "the service refuses 'use locks': "
 
 
 def filtered(reason: str) -> Refusal:
-    """Return the refusal by a filter. It has no kind of its own, which a client of release 0.7.0 could not decode."""
+    """Return the refusal by a filter. It has no kind of its own, which a client of 0.12.0 could not decode."""
     return "invalid", _FILTERED + reason
 
 

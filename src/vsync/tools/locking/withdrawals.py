@@ -2,8 +2,7 @@
 
 Otherwise the request would block those behind it, and complete deadlocks in which its transaction has no part.
 
-A member of release 0.2.0 cannot withdraw a request, and all members must compute the same locks. So a withdrawal
-takes effect only if all are confirmed to be upgraded (``members.upgrades``). The later requests of the process wait for
+A withdrawal takes effect only in a confirmed view (``members.upgrades``). The later requests of the process wait for
 that, so that they cannot deadlock with the one that is being withdrawn.
 
 Spec: Transactions (Withdraw).

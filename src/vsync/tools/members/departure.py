@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 STAYS: Final = OWN + "stays"
 """The entry that replies True for a member that stays, and False for one that waits to leave."""
 DRAINED: Final = "drained"
-"""With this body, False is the reply of a stopping member, until it has finished. One of 0.7.0 replies True."""
+"""With this body, False is the reply of a stopping member, until it has finished."""
 RETRY_SECONDS: Final = 0.2
 TOGETHER_SECONDS: Final = 0.5
 """How long a member that is needed waits for the others to be stopped, too. Signals never arrive at the same time."""
@@ -86,9 +86,9 @@ class Departure:
                 with inside(()):  # the session that was lost may enclose the service
                     replies = await member.service.ask(STAYS, wants=ALL)
             except CallFailed as error:
-                replies = error.replies  # an older release has no such entry, and loses no locks
+                replies = error.replies
             keeps = [sender for stays, sender in replies if stays or self._is_older(sender)]
-            if (keeps or replies.errors) and not self._is_relied_on:
+            if keeps and not self._is_relied_on:
                 self._stays = None
                 return
             if len(replies.members) == 1 and not is_reported:

@@ -16,7 +16,6 @@ from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import EntryFailed
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -48,15 +47,12 @@ class _Answers(defaultdict[str, _Answer]):
 
 
 async def lineage_of(caller: Caller, watch: GroupWatch) -> str:
-    """Return the name of the members' state; empty if they run a release that does not tell. Raises as a call does."""
+    """Return the name of the members' state. Raises as a call does."""
     answer = caller.share(_Answers)[watch.name]
     async with answer.asking:
         members = watch, watch.members.copy()
         if answer.members != members:
-            try:
-                with caller.repeating():
-                    answer.lineage = (await caller.ask(watch, LINEAGE, None, "cbcast", 1, str))[0].body
-            except EntryFailed:
-                answer.lineage = ""
+            with caller.repeating():
+                answer.lineage = (await caller.ask(watch, LINEAGE, None, "cbcast", 1, str))[0].body
             answer.members = members
         return answer.lineage

@@ -1,7 +1,7 @@
 """The names under which sessions are present in the cluster.
 
 What a session holds is stored with the session's name, and that includes its timeout. So a log has all that is needed
-to end it, and its format is that of release 0.2.0, in which each owner was a process.
+to end it. In the logs of release 0.2.0, each owner is a process.
 """
 
 from __future__ import annotations

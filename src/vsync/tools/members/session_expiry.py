@@ -146,7 +146,7 @@ class SessionExpiry:
             request._finish(None)
         has_holders = any(timeout_of(owner) for each in self.holdings.values() for owner in each.owners())
         if has_holders and len(member.group.view.members) > 1 and member.process.has_majority and self._is_stopped():
-            with contextlib.suppress(TimeoutError, Excluded, Refused, CallFailed):  # 0.7.0 has no such entry
+            with contextlib.suppress(TimeoutError, Excluded, Refused, CallFailed):
                 async with time_limit(STAY_SECONDS):
                     await member.caller.ask(member.watch, RELEASED, None, "cbcast", ALL)
 

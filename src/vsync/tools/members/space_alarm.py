@@ -3,7 +3,7 @@
 A member cannot refuse an update because of its own disk, since the others would apply it. So it raises its alarm by a
 GBCAST, which every member delivers at the same point among the updates, whichever multicast those come by. A refused
 update changes nothing and is not logged, so the replay of a log needs no alarm. A joiner gets the alarms with the
-state. That state is left out while there is none, so that a member of an older release can join at all other times.
+state.
 
 This is the replicated half. ``vsync.tools.durability.log_space`` watches the disk, and sends the GBCAST.
 
@@ -32,7 +32,7 @@ STATE: Final = "space alarm"
 
 
 class Report(Struct, frozen=True):
-    """Says whether the disk of the sender's ``node`` is full. All members of this ``view`` know alarms."""
+    """Says whether the disk of the sender's ``node`` is full. An alarm counts only in the ``view`` of its report."""
 
     view: int
     node: str
@@ -43,7 +43,7 @@ def raised_after(raised: Mapping[Address, str], sender: Address, report: Report,
     """Return the alarms after a report that is delivered in this view."""
     if not report.is_full:
         return {member: node for member, node in raised.items() if member != sender}
-    if report.view != view:  # a member of an older release may have joined, and would apply what the others refuse
+    if report.view != view:  # members of 0.12.0 ignore it, so all do; its sender reports again
         return dict(raised)
     return {**raised, sender: report.node}
 

@@ -1,8 +1,8 @@
 """The states of all tools of a service, as one state of its group.
 
 As a stream, it is the list of their names, and then the chunks of each, up to an empty one. A chunk that could be taken
-for that end follows an escape. The ``optional`` states follow in the same form, where release 0.3.0 no longer reads.
-Whole, for a joiner of an older release, it is a map of their bytes.
+for that end follows an escape. The ``optional`` states follow in the same form, in a list of their own.
+Whole, as ``Service.save`` returns it, it is a map of their bytes.
 
 Spec: StateStream.
 Paper: Birman and Joseph 1987, section 3.8.
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 END, ESCAPE = b"", b"\\"
 _SPECIAL: Final = (END, ESCAPE)
 NOT_ADMITTED: Final = "check_joins"
-"""The only state that a joiner gets if it has not passed that check. An older release finds that it lacks the tool."""
+"""The only state that a joiner gets if it has not passed that check."""
 
 
 class AttributeState:
@@ -65,7 +65,7 @@ class ToolStates:
         self.member = member
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
         self.transient: dict[str, TransientState] = {}  # further states, which a joiner gets unless they are empty
-        self.optional: set[str] = set()  # those of them that a joiner of an older release may ignore
+        self.optional: set[str] = set()  # those of them that a joiner without their tool may ignore
         self.logged: dict[str, Replica] = {}  # by the name of a state that is no item: the replica that logs it
         self.prefetch = Prefetch(member)  # copies large items before the join
 
@@ -77,7 +77,7 @@ class ToolStates:
 
     @property
     def replicas_in_use(self) -> dict[str, Replica]:
-        """Those of which a checkpoint is taken. An older release would warn of an optional one, even if it is empty."""
+        """Those of which a checkpoint is taken. An optional one is left out until it is used."""
         unused = {name for name in self.optional if not self.transient[name]}
         return {name: each for name, each in self.replicas.items() if name not in unused}
 

@@ -111,7 +111,7 @@ class GroupWatches:
                 self._forget(watch)
             case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
                 watch.members.append(member)
-                watch.is_gated = False  # the joiner may be of an older release
+                watch.is_gated = False  # the joiner has not said so
             case calls.Happened(id, _, member) if watch := self._by_monitor.get(id):
                 watch.members.remove(member)
                 self._on_gone(watch, member)

@@ -3,9 +3,6 @@
 A process may be a member of several of the services, so each answer names its service, and so does each departure. A
 coordinator's reply or a quorum then ends the call for that service alone.
 
-A member of release 0.2.0 names no service. Its plain answers still count rightly, one for each of its services. But
-if it is in several and replies as a coordinator, nobody knows whose cohorts have stood down, so the call fails.
-
 Spec: CoordinatorCohort (the caller, once for each service).
 Paper: Birman and Joseph 1987, section 3.2.
 """
@@ -29,7 +26,6 @@ class ListCall:
     def __init__(self, to: WatchedDestinations, entry: str, wants: Wants, returns: Any, filters: FilterChain) -> None:
         self.done = asyncio.Event()
         self._name, self._wants = f"{entry!r} of {to.name!r}", wants
-        self._unnamed: Address | None = None  # a coordinator that has not named its service
         of_each: Wants = QUORUM if wants == QUORUM else ALL
         self._parts = {
             name: PendingCall(watch, entry, CallMachine(of_each, returns, to.among(name)), filters)
@@ -41,7 +37,7 @@ class ListCall:
         """Whether there are enough replies, or no more can be expected."""
         parts = self._parts.values()
         has_enough = sum(len(part.machine.replies) for part in parts) == self._wants
-        return has_enough or self._unnamed is not None or all(part.is_over for part in parts)
+        return has_enough or all(part.is_over for part in parts)
 
     def delivered(self) -> None:
         """Note that the request has been delivered."""
@@ -55,8 +51,6 @@ class ListCall:
         parts = [part for name, part in self._parts.items() if answer.service in ("", name)]
         if not self.is_over and (part := next((x for x in parts if member in (x.machine.awaited or ())), None)):
             part.answered(sender, answer)
-            if answer.is_last and sum(member in each.machine.replies.members for each in parts) > 1:
-                self._unnamed = member
             self._wake_if_over()
 
     def member_gone(self, watch: GroupWatch, member: Address) -> None:
@@ -78,9 +72,7 @@ class ListCall:
             replies.skipped += own.skipped
             replies.failed += own.failed
             replies.errors = own.errors | replies.errors
-        if self._unnamed and len(replies) != self._wants:
-            replies.errors[self._unnamed] = "its release does not say for which service it has acted: upgrade it"
-        elif self._wants == QUORUM:
+        if self._wants == QUORUM:
             try:
                 for part in self._parts.values():
                     part.result()

@@ -297,7 +297,7 @@ def write(machine):
 
 
 def cover(machine):
-    machine.begin_raise(ABC, "abc", True)
+    machine.begin_raise(ABC, "abc")
     machine.cover(ABC)
 
 
@@ -310,7 +310,7 @@ def test_opening_a_log_forgets_the_last_membership():
     cover(machine)
     write(machine)
     machine.acknowledge(*machine.log.reach)
-    machine.begin_raise(ABC, "abc", True)
+    machine.begin_raise(ABC, "abc")
     assert machine.replied == LOG.updates
     machine.open(OLD)
     assert (machine.phase, machine.log, machine.replica) == ("waiting", OLD, EMPTY)
@@ -368,7 +368,7 @@ def test_the_state_so_far_is_the_first_update_of_a_new_log():
 
 
 def test_the_watermark_is_raised_only_when_every_member_has_logged_the_view():
-    assert [serving().may_raise(ABC, logged, True) for logged in ("abc", "ab", "bc")] == [True, False, False]
+    assert [serving().may_raise(ABC, logged) for logged in ("abc", "ab", "bc")] == [True, False, False]
 
 
 def test_an_update_is_acknowledged_when_it_is_written_and_its_view_is_covered():
@@ -394,7 +394,7 @@ def test_a_reply_also_waits_until_the_log_records_that_its_view_is_covered():
 @pytest.mark.parametrize("change", [lambda machine: machine.install(7, "ab", ABC), DurabilityMachine.relist])
 def test_a_raise_covers_nothing_after_a_change_of_the_view_or_the_list(change):
     machine = serving()
-    machine.begin_raise(ABC, "abc", True)
+    machine.begin_raise(ABC, "abc")
     change(machine)
     assert not machine.raising
 
@@ -407,6 +407,6 @@ def test_a_log_keeps_its_covered_view_only_within_its_start():
 
 def test_the_era_of_a_forced_quorum_is_claimed_with_the_first_raise():
     machine, forced = serving(), evolve(ABC, era=7)
-    assert [machine.needs_era(forced, know_eras) for know_eras in (True, False)] == [True, False]
+    assert machine.needs_era(forced)
     machine.begin_era(7, "y")
-    assert machine.begin_raise(forced, "abc", True) == [RaiseStarts(7), RaiseView(position(machine.replica))]
+    assert machine.begin_raise(forced, "abc") == [RaiseStarts(7), RaiseView(position(machine.replica))]

@@ -54,7 +54,7 @@ async def test_a_name_that_no_group_can_have_is_refused(live: Live) -> None:
         await tools.watching(*await live.start(), 5, present=True).__aenter__()
 
 
-def test_an_added_node_joins_once_and_recovers_afterwards(caplog) -> None:
+def test_an_added_node_joins_once_and_recovers_afterwards() -> None:
     """Also one that does not vote, and so never changes its role."""
     events = []
 
@@ -75,4 +75,3 @@ def test_an_added_node_joins_once_and_recovers_afterwards(caplog) -> None:
 
     simulate(main, nodes=2, faults=grow, directories=True, seconds=8)
     assert events == [(kind, number) for number in (3, 4) for kind in ("SiteJoined", "SiteFailed", "SiteRecovered")]
-    assert "behavior has changed" not in caplog.text

@@ -110,18 +110,7 @@ async def test_a_joiner_does_not_adopt_a_copy_from_before_the_era(live: Live) ->
 
 @cluster_test(worlds=ONE_WORLD)
 async def test_tokens_skip_to_the_era_also_for_those_who_wait(live: Live) -> None:
-    await check_tokens(live, has_older_member=False)
-
-
-@cluster_test(worlds=ONE_WORLD)
-async def test_no_member_skips_tokens_unless_all_can(live: Live) -> None:
-    await check_tokens(live, has_older_member=True)
-
-
-async def check_tokens(live: Live, *, has_older_member: bool) -> None:
     (a, b), client = await services(live, tools.Semaphores, 2)
-    if has_older_member:
-        del b._member.entries.required[fencing.SKIP]
 
     async def token_of(locks: tools.Semaphores) -> int:
         async with locks.hold("x") as token:
@@ -135,7 +124,7 @@ async def check_tokens(live: Live, *, has_older_member: bool) -> None:
             live.patch.setattr(module, "era_of", lambda process: ERA)
         async with tools.Election(client.node, "e").lead() as token:
             assert token > (begun := (EPOCH_SECONDS + ERA) * 10**6)
-    assert [token > begun for token in set(await waiting)] == [not has_older_member] * 3
+    assert [token > begun for token in set(await waiting)] == [True] * 3
     assert a.tool._replica.machine.tokens == b.tool._replica.machine.tokens
 
 

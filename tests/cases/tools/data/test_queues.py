@@ -11,7 +11,6 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.testing import simulate
-from vsync.tools.members.upgrades import Upgrade
 
 
 def build(service: tools.Service) -> tools.Queue:
@@ -212,22 +211,13 @@ def test_a_job_is_given_back_before_the_only_member_leaves() -> None:
 
 @cluster_test(1, worlds=("virtual",))
 async def test_a_put_that_remembers_nothing_forgets_the_last_job_of_its_key(live: Live) -> None:
-    """While a member of release 0.7.0 is there, all members drop the put as that one does."""
-
-    def build_older(service: tools.Service) -> tools.Queue:
-        queue = build(service)
-        del service._member.entries.required[Upgrade.AFTER_0_7.value]
-        return queue
 
     async def runs(body: str, **options) -> bool:
         return (await queue.put(body, key="k", **options)).added and bool(await finish(queue))
 
-    (older,), client = await services(live, build_older, 1)
-    queue, newer = build(client), serving(await client.node.spawn().__aenter__(), build)
-    await until(lambda: len(newer.members) == 2)
-    assert [await runs("a"), await runs("a", remember=0)] == [True, False]
-    older.task.cancel()
-    await until(lambda: len(newer.members) == 1)
+    _, client = await services(live, build, 1)
+    queue = build(client)
+    assert await runs("a")
     assert all([await runs("a", remember=0), await runs("a"), await runs("b", remember=0), await runs("a")])
     assert not await runs("a")
 

@@ -196,16 +196,6 @@ async def test_a_forced_quorum_begins_one_era_with_a_checkpoint_before_the_next_
         assert (world.replied, world.watermarks[STARTS + "s"]) == ([b"3"], 90)
 
 
-@pytest.mark.parametrize("answers", [replies({A: WRITTEN, B: True}), replies({A: WRITTEN}, skipped=[B])])
-@scripted
-async def test_no_era_begins_beside_a_member_of_an_older_release(world, answers):
-    world.status["era"], world.first_view = 90, (B, A)
-    world.answers[LOGGED] = lambda body: answers
-    await world.start()
-    await update_in_a_new_view(world, B, A)
-    assert (world.calls["era"], world.replied) == ([], [b"3"])
-
-
 @pytest.mark.parametrize(("era", "failed"), [(90, [C]), (0, [])])
 @scripted
 async def test_no_era_begins_before_all_members_have_answered_or_without_a_forced_quorum(world, era, failed):

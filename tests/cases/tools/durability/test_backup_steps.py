@@ -201,14 +201,11 @@ async def test_only_an_empty_file_or_a_backup_of_the_same_services_is_replaced(w
     assert operator.path.read_bytes().startswith(earlier + HEADER)
 
 
-@pytest.mark.parametrize(
-    ("status", "reason"), [({}, "an older release"), ({"watermarks": {}, "sites": {}, "waits_for": "b"}, "waits for b")]
-)
 @scripted
-async def test_a_node_that_cannot_make_a_backup_says_so(world, monkeypatch, status, reason):
-    world.answers["status"] = lambda: status
+async def test_a_node_that_cannot_make_a_backup_says_so(world, monkeypatch):
+    world.answers["status"] = lambda: {"sites": {}, "waits_for": "b"}
     monkeypatch.setattr(backups, "status_of", lambda address, network: world.call("status"))
-    with pytest.raises(InputError, match=reason):
+    with pytest.raises(InputError, match="waits for b"):
         await tools.backup("127.0.0.1:7001", world.path, keys=())
 
 

@@ -92,18 +92,6 @@ async def test_a_slow_member_asks_again_if_its_last_membership_has_ended_while_i
     assert len(world.calls[VOUCH]) == 2
 
 
-@scripted
-async def test_a_member_whose_disk_hangs_leaves_beside_members_of_an_older_release(world):
-    await world.start()
-    world.answers[VOUCH] = failing(CallFailed("", replies({}, errors={B: "unknown", C: "unknown"})), 100)
-    world.hold("disk")
-    world.update(b"")
-    await world.settle(9)
-    assert not world.calls["exclude"]
-    await world.settle(2)
-    assert world.calls["exclude"]
-
-
 @pytest.mark.parametrize(("prefers_availability", "needed"), [(False, 2), (True, 1)])
 @scripted
 async def test_a_member_whose_disk_hangs_leaves_only_if_enough_vouch_for_an_update(world, prefers_availability, needed):
@@ -330,18 +318,17 @@ async def test_a_member_that_wants_to_return_goes_by_all_that_the_others_answer(
 
 @scripted
 async def test_strikes_without_a_cause_keep_nobody_out(world):
-    """Members of 0.4.0 forget only the cause."""
     standings(world, "", "", strikes=9)
     await world.start()
     assert world.is_serving
 
 
 @pytest.mark.parametrize(
-    ("members", "seconds", "joins"), [("silent", 0.2, False), ("silent", 0, True), ("older", 0.2, True)]
+    ("members", "seconds", "joins"), [("silent", 0.2, False), ("silent", 0, True), ("unlogged", 0.2, True)]
 )
 @scripted
 async def test_a_slow_member_does_not_get_in_because_the_others_are_too_busy_to_answer(world, members, seconds, joins):
-    """Those of an older release never answer, and may be just as slow."""
+    """Those without Recovery never answer, and may be just as slow."""
     world.running_at, world.disk.seconds = [B, C], seconds
     if members == "silent":
         world.hold(STANDING)

@@ -18,7 +18,6 @@ from vsync.node.values.events import NO_SPACE_FOR
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability import log_space
 from vsync.tools.durability.log_space import HAS_ROOM, KNOWS_ALARMS, REPORT, LogSpace
-from vsync.tools.rpc.replies import Unanswered
 
 MIB = 1 << 20
 
@@ -238,12 +237,10 @@ async def test_no_checkpoint_is_asked_for_beside_another_copy_or_sooner_than_twi
     assert bool(world.calls["compact"]) == (obstacle == "pause")
 
 
-@pytest.mark.parametrize("case", ["alarm", "older release", "backup has ended"])
+@pytest.mark.parametrize("case", ["alarm", "backup has ended"])
 @watched
 async def test_a_full_disk_gets_a_checkpoint_a_second_after_each_deletion(world, case):
     world.budget = FULL
-    if case == "older release":
-        world.answers[KNOWS_ALARMS] = failing(Unanswered(""))
     await begin(world)
     await world.settle(3)
     assert not world.calls["compact"]
@@ -306,26 +303,21 @@ async def test_the_alarm_is_raised_before_the_member_serves_and_ends_with_room_t
     assert (alarms(world), len(world.warnings("only deletions"))) == ([True], 1)
     world.space.backups.clear()
     world.install(A, B, C)
-    world.answers[KNOWS_ALARMS] = failing(Unanswered(""))
     await look(world)
     assert (alarms(world), world.shown, len(world.calls["info"])) == ([True, False], [], 1)
 
 
 @watched
-async def test_no_alarm_is_raised_in_a_view_with_a_member_of_an_older_release(world):
-    """The members are asked once in each view. A backup does not delay the alarm."""
+async def test_a_backup_does_not_delay_the_alarm(world):
     await begin(world)
-    await look(world, FULL)
-    await look(world, AMPLE)
-    world.install(A, B, C)
-    world.answers[KNOWS_ALARMS] = failing(Unanswered(""))
     await world.space.lend("file")
-    for _ in range(2):
-        await look(world, FULL)
-    assert (alarms(world), len(world.warnings("upgraded"))) == ([True, False], 1)
-    world.install(A, B)
-    await look(world)
-    assert alarms(world) == [True, False, True]
+    await look(world, FULL)
+    assert alarms(world) == [True]
+
+
+@watched
+async def test_a_member_tells_one_of_the_last_release_that_it_knows_alarms(world):
+    await begin(world)
     assert (world.entries[KNOWS_ALARMS](request := Request()), request.rank) == (True, 0)
 
 

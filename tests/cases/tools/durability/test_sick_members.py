@@ -13,7 +13,6 @@ from vsync.cli.cluster.status import _rows
 from vsync.node.durability.sickness import MEMORY_SECONDS
 from vsync.node.host.metrics import open_metrics
 from vsync.testing import block, simulate
-from vsync.tools.durability import health
 
 SICK = "127.0.0.1:7003"
 
@@ -237,26 +236,6 @@ def test_of_two_members_one_leaves_only_when_its_disk_hangs():
         assert scene.members == [2]
 
     play(faults, nodes=2)
-
-
-def test_a_hung_member_leaves_although_the_others_cannot_vouch(monkeypatch):
-    """An older release lacks the entries."""
-    add_entry = tools.members.member.Member.add_entry
-
-    def add_known_entry(member, name, *rest):
-        if member.service.node.number == 3 or name not in (health.VOUCH, health.SICK, health.STANDING):
-            add_entry(member, name, *rest)
-
-    async def faults(cluster, scene):
-        cluster.hang_disk(3)
-        await asyncio.sleep(11)
-        assert scene.members == [1, 2]
-        cluster.repair_disk(3)
-        await asyncio.sleep(1)
-        assert scene.members == [1, 2, 3]
-
-    monkeypatch.setattr(tools.members.member.Member, "add_entry", add_known_entry)
-    play(faults)
 
 
 def test_disk_seconds_max_wins():

@@ -23,7 +23,6 @@ from vsync.node.storage.headroom import reserve_of
 from vsync.testing import simulate
 from vsync.tools.data.hosted import Signals
 from vsync.tools.data.map_data import MapData, Put
-from vsync.tools.durability import log_space
 from vsync.tools.durability.log_reuse import Tail
 from vsync.tools.durability.retained import load_item
 from vsync.tools.logs.log import CHANGES, CHUNKS, Batch, LogFile, Mark
@@ -248,23 +247,6 @@ def test_a_small_service_leaves_a_large_one_on_its_disk_the_room_to_compact() ->
 
 async def _space(path):
     return disk_space(path)
-
-
-def test_no_alarm_is_raised_while_a_member_knows_none(caplog) -> None:
-    """It would apply what the others refuse. The alarm comes when it has left."""
-
-    async def scenario(world) -> None:
-        for entry in (log_space.KNOWS_ALARMS, log_space.HAS_ROOM, "vsync." + log_space.REPORT):
-            del world.members[3]._member.entries.required[entry]
-        world.cluster.fill_disk(2, free=MIB * 3 // 4)
-        await until(lambda: "until all members are upgraded" in caplog.text)
-        await world.members[1].table.put("key", b"")
-        await world.crash(3)
-        await asyncio.sleep(5)
-        with pytest.raises(tools.NoSpace):
-            await world.members[1].table.put("key", b"")
-
-    run(scenario)
 
 
 def test_a_member_whose_disk_something_else_has_filled_leaves_unless_it_is_needed() -> None:

@@ -9,7 +9,6 @@ import vsync
 from vsync import tools
 from vsync.node.values.events import PRESENCE, TIMED_OUT
 from vsync.testing import Cluster, block, simulate
-from vsync.tools.members.results import RESULTS
 
 FROZEN_AT = 1.5
 
@@ -111,8 +110,8 @@ def test_a_session_survives_pauses_that_are_each_shorter_than_its_timeout() -> N
 
 
 @pytest.mark.parametrize("timeout", [None, 3])
-def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout, caplog) -> None:
-    """The worker is a member, too, and keeps its keys and its membership. It is warned that this has changed."""
+def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout) -> None:
+    """The worker is a member, too, and keeps its keys and its membership."""
     outcomes = []
 
     async def main(node: vsync.Node) -> None:
@@ -130,7 +129,6 @@ def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout, 
 
     simulate(main, nodes=2, daemons=True, seconds=15)
     assert outcomes == [((0, 0, 0), 1)]
-    assert caplog.text.count("outlasted a freeze") == 1
 
 
 @pytest.mark.parametrize(
@@ -153,31 +151,6 @@ def test_a_freeze_that_ends_as_it_did_in_0_4_0_causes_no_warning(daemons, expire
 
     simulate(main, nodes=1, daemons=daemons)
     assert "outlasted a freeze" not in caplog.text
-
-
-@pytest.mark.parametrize(
-    ("daemons", "expires", "seconds", "item", "warns"),
-    [
-        (True, None, 1.2, "map m", True),
-        (False, None, 1.2, "map m", False),
-        (True, False, 1.2, "map m", False),
-        (True, None, 0.5, "map m", False),
-        (True, None, 1.2, RESULTS, False),
-    ],
-)
-def test_only_a_freeze_that_the_default_lets_a_holder_outlast_warns(daemons, expires, seconds, item, warns, caplog):
-    """The results of a session's calls are nothing that others could take over."""
-
-    async def main(node: vsync.Node) -> None:
-        async with tools.Session(node, timeout=1, expire_if_frozen=expires) as session:
-            for service, held in (("s", RESULTS), ("t", item)):
-                session._keeper.add_holding(service, held, lambda caller, name: asyncio.sleep(0))
-            await asyncio.sleep(0.02)
-            block(seconds)
-            await asyncio.sleep(0.2)
-
-    simulate(main, nodes=1, daemons=daemons)
-    assert ("outlasted a freeze" in caplog.text) == warns
 
 
 def test_a_worker_that_was_frozen_while_it_waited_gets_its_job() -> None:

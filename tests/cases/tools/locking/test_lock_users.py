@@ -13,7 +13,6 @@ from vsync import tools
 from vsync.node.host.log import Log
 from vsync.testing import simulate
 from vsync.tools.locking import stores
-from vsync.tools.locking.attachments import ATTACH
 from vsync.tools.members.upgrades import CONFIRM, Upgrade
 
 ONE_WORLD = ("virtual",)
@@ -318,20 +317,15 @@ async def test_a_reader_of_ten_keys_does_not_starve_among_writers(live: Live) ->
 
 
 @cluster_test(worlds=ONE_WORLD)
-async def test_nobody_attaches_unless_all_members_agree(live: Live) -> None:
-    """One member lacks the entry, as one of 0.1.0-2 does. Then a filter refuses the client."""
+async def test_no_client_attaches_unless_all_members_agree(live: Live) -> None:
+    """The filter of one member refuses the client, and then those of both."""
     (a, b), client = await services(live, lambda s: (tools.Semaphores(s), tools.Store(s, "x")), 2)
-    kind = b._member.entries.required.pop(ATTACH)
+    b.filter(lambda request: request.sender in request.members)
     for call in (tools.Semaphores(client).acquire("door"), tools.Store(client, "x").snapshot()):
-        with pytest.raises(tools.EntryFailed, match="finish their upgrade"):
+        with pytest.raises(tools.EntryFailed, match="filter"):
             await call
-    async with a.tool[1].transaction() as transaction:
-        with pytest.raises(tools.EntryFailed, match="finish their upgrade"):
-            await transaction.scan()
     assert not a._member.states.transient["attachments"]
-    b._member.entries.required[ATTACH] = kind
-    for member in (a, b):
-        member.filter(lambda request: request.sender in request.members)
+    a.filter(lambda request: request.sender in request.members)
     with pytest.raises(tools.EntryFailed, match="filter"):
         await tools.Semaphores(client).acquire("door")
     assert not await b.tool[0].revoke("door", 1)

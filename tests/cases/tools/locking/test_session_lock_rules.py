@@ -260,11 +260,6 @@ def test_a_start_spreads_the_mark_and_has_a_grace_period_only_if_that_has_a_time
     assert values == [0, *raised]
 
 
-def test_an_old_daemon_cannot_cover_a_lock() -> None:
-    with pytest.raises(vsync.Refused, match="too old"):
-        asyncio.run(grace_period.cover(SimpleNamespace(line=SimpleNamespace(version=1)), "s", 1))
-
-
 @cluster_test(1, worlds=("virtual",))
 async def test_an_observer_learns_at_the_end_of_the_grace_period_that_the_holder_is_gone(live: Live) -> None:
     """No request for that lock comes that would wake it."""

@@ -8,7 +8,7 @@ import itertools
 import pytest
 
 import vsync
-from support.node_clusters import Live, cluster_test, until
+from support.node_clusters import Live, cluster_test
 from support.services import services, serving
 from vsync import tools
 from vsync.tools.members import results
@@ -151,19 +151,3 @@ async def test_outside_a_session_an_exclusion_is_no_reason_to_retry(live: Live) 
             exclude(client.node)
             await transaction.get("k")
     assert not isinstance(raised.value, tools.Deadlock)
-
-
-@one_node
-async def test_beside_an_older_member_a_commit_in_doubt_is_not_called_aborted(live: Live) -> None:
-    def as_last_release(service: tools.Service) -> tools.Store:
-        store = build(service)
-        del service._member.entries.required[results.OPEN]
-        return store
-
-    (a,), client = await services(live, as_last_release, 1)
-    async with tools.Session(client.node):
-        await increment(build(client))
-        live.patch.setattr(a._member.replies, "add", lambda request, reply: exclude(client.node))
-        with pytest.raises(vsync.Excluded):
-            await increment(build(client))
-    await until(lambda: a.tool._table.data.values == {"k": b"\x02"})

@@ -11,7 +11,6 @@ from support.services import services
 from vsync import Excluded, tools
 from vsync.node.values.bodies import BODY_BYTES_MAX
 from vsync.testing import ReplicasDiffer, simulate
-from vsync.tools.members.divergence import OUTCOME
 
 
 def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
@@ -348,10 +347,10 @@ def test_data_without_a_checkpoint_is_reported_as_it_grows(caplog, monkeypatch):
 
 
 @pytest.mark.parametrize("result", [lambda: bytes(BODY_BYTES_MAX + 1), object], ids=["too large", "not encodable"])
-@pytest.mark.parametrize(("quorum", "third"), [(1, "alike"), (0, "alike"), (0, "raises"), (0, "of 0.8.0")])
+@pytest.mark.parametrize(("quorum", "third"), [(1, "alike"), (0, "alike"), (0, "raises")])
 @cluster_test(worlds=("virtual",))
 async def test_an_update_whose_result_cannot_be_sent_has_succeeded(live: Live, result, quorum: int, third: str) -> None:
-    """Only a member whose handler has raised is excluded. One of 0.8.0 doubts itself, and must get no reply."""
+    """Only a member whose handler has raised is excluded."""
 
     def build(service: tools.Service) -> None:
         @service.entry(requires="abcast", updates=True, quorum=quorum)
@@ -361,15 +360,7 @@ async def test_an_update_whose_result_cannot_be_sent_has_succeeded(live: Live, r
             return result()
 
     members, client = await services(live, build)
-    answers = []
-    if third == "of 0.8.0":  # it asks as that release does, and would leave on any reply
-        members[2]._member.entries._on_unsent = lambda request: answers.append(asyncio.create_task(ask(request)))
-
-    async def ask(request: tools.Request) -> None:
-        with pytest.raises(tools.CallFailed):
-            await members[2].call(OUTCOME, (request.id, members[2].group.view.number, (0, 0)))
-
     with pytest.raises(tools.EntryFailed):
         await client.call("take")
-    await asyncio.gather(asyncio.sleep(1), *answers)
+    await asyncio.sleep(1)
     assert [each.is_open for each in members] == [True, True, third != "raises"]

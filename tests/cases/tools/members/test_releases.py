@@ -54,7 +54,7 @@ async def test_a_new_change_is_applied_by_all_members_or_by_none(live: Live) -> 
     await until(lambda: old.is_open)
     with pytest.raises(tools.EntryFailed, match="support"):
         await tools.Item(client, "map m").update(DeletePrefix(""))
-    with pytest.raises(vsync.Refused, match="finish the upgrade"):
+    with pytest.raises(vsync.Refused, match="upgrade or stop that member"):
         await map.delete_prefix("")
     old.stop()
     await old.task
@@ -71,18 +71,14 @@ async def test_a_new_change_is_applied_by_all_members_or_by_none(live: Live) -> 
 
 
 @cluster_test(worlds=("virtual",))
-async def test_a_queue_with_an_older_member_keeps_the_older_rules_and_format(live: Live) -> None:
-    """A cancelled job has failed an attempt, and a key is forgotten with its job."""
-    (new, old), client = await services(live, lambda service: tools.Queue(service, "q", str), 2)
+async def test_a_call_that_an_older_member_lacks_is_refused_and_nothing_is_sent_in_its_place(live: Live) -> None:
+    """The application at a daemon may have any release."""
+    (_, old), client = await services(live, lambda service: tools.Queue(service, "q", str), 2)
     as_released(old)
     queue = tools.Queue(client, "q", str)
-    id = await queue.put("job", key="k")
-    with pytest.raises(TimeoutError):
-        async with asyncio.timeout(1), queue.take():
-            await asyncio.Event().wait()
-    async with queue.take() as job:
-        assert (job, b"vsync queue 1" in new.save()) == (("job", id, 2), True)
-    assert await queue.put("job", key="k") > id
-    for call in (queue.put("later", delay=1), queue.retry(id)):
-        with pytest.raises(vsync.Refused, match="finish the upgrade"):
+    id = await queue.put("plain")
+    calls = queue.put("job", key="k"), queue.put("later", delay=1), queue.retry(id), queue.take().__aenter__()
+    for call in calls:
+        with pytest.raises(vsync.Refused, match="upgrade or stop that member"):
             await call
+    assert await queue.counts() == (1, 0, 0)

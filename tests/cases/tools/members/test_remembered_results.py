@@ -9,7 +9,7 @@ import pytest
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, cluster_test, until
-from support.services import as_released, logged_services, services, serving
+from support.services import logged_services, services, serving
 from vsync import tools
 from vsync.tools.members import results
 from vsync.tools.members.session_calls import as_process, calls_of, repeated
@@ -52,8 +52,8 @@ def notes(client: tools.Client) -> tools.Item:
     return tools.Replicated(client, "n", Notes) if isinstance(client, tools.Service) else tools.Item(client, "n")
 
 
-def of_release_0_3(service: tools.Service) -> tools.Item:
-    """That release neither serves the requests of sessions, nor passes their results on to a joiner."""
+def without_results(service: tools.Service) -> tools.Item:
+    """A member that neither serves the requests of sessions, nor passes their results on to a joiner."""
     item, member = notes(service), service._member
     for entry in (results.OPEN, results.WRITE, results.CHECK, results.FORGET, results.COMPARE):
         del member.entries.required[entry]
@@ -86,7 +86,7 @@ async def test_replicas_stay_equal_if_an_older_member_has_given_one_of_them_its_
     with contextlib.suppress(tools.LockLost):
         async with tools.Session(client.node):
             await notes(client).update("before")
-            old, knowing = await join(client.node, of_release_0_3), await join(client.node)
+            old, knowing = await join(client.node, without_results), await join(client.node)
             await leave(first)
             ignorant = await join(client.node)
             await leave(old)
@@ -107,7 +107,7 @@ async def test_replicas_stay_equal_if_that_one_is_a_successor_without_a_rank_yet
     with contextlib.suppress(tools.LockLost):
         async with tools.Session(client.node):
             await notes(client).update("before")
-            old = await join(client.node, lambda service: migrating(service, of_release_0_3))
+            old = await join(client.node, lambda service: migrating(service, without_results))
             knowing = await join(client.node, migrating)
             await leave(first)
             asyncio.gather(successor.migration.replacing(knowing.me).__aenter__(), return_exceptions=True)
@@ -379,47 +379,6 @@ async def test_a_write_in_a_session_uses_the_multicast_that_its_item_requires(li
         before = (live.folder / "1.jsonl").read_text().count("gbcast")
         await notes(client).update("b")
         assert (live.folder / "1.jsonl").read_text().count("gbcast") > before
-
-
-@one_node
-async def test_a_session_survives_an_exclusion_beside_a_member_that_has_none_of_its_results(live: Live) -> None:
-    """That release would not wait for a session that held something there."""
-    _, client = await services(live, notes, 1)
-    seen = []
-    with contextlib.suppress(tools.LockLost):
-        async with tools.Session(client.node, timeout=2):
-            await notes(client).update("a")
-            await join(client.node, lambda service: (of_release_0_3(service), as_released(service)))
-            await notes(client).update("b")
-            await asyncio.sleep(0.3)
-            exclude(client.node)
-            seen = await notes(client).read()
-    assert seen == ["a", "b"]
-
-
-@one_node
-async def test_a_write_that_was_held_up_while_an_older_member_came_and_went_does_not_end_the_session(live: Live):
-    """The session has been opened again since, so the members would refuse its number."""
-    (member,), client = await services(live, notes, 1)
-    process, is_back = await client.node.spawn().__aenter__(), asyncio.Event()
-    running = process._running
-
-    async def rejoining():
-        await is_back.wait()
-        return await running()
-
-    with contextlib.suppress(tools.LockLost):
-        async with tools.Session(client.node):
-            await notes(client).update("a")
-            live.patch.setattr(process, "_running", rejoining)
-            late = asyncio.create_task(notes(tools.Client(process, "s")).update("late"))
-            old = await join(client.node, of_release_0_3)
-            await notes(client).read()
-            await leave(old)
-            await notes(client).update("b")
-            is_back.set()
-            await late
-    assert member.tool.data.notes == ["a", "b", "late"]
 
 
 async def attempts_after(client: tools.Client, fail) -> int:

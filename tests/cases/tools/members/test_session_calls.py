@@ -65,8 +65,8 @@ async def member(live: Live, make=build, **named) -> tools.Service:
     return service
 
 
-def as_last_release(service: tools.Service) -> tools.Item:
-    """A member without the memory, as one of release 0.3.0 is."""
+def without_results(service: tools.Service) -> tools.Item:
+    """A member without the memory."""
     item, own = build(service), service._member
     for entry in (results.OPEN, results.WRITE, results.CHECK, results.FORGET, results.COMPARE):
         del own.entries.required[entry]
@@ -271,30 +271,19 @@ async def test_a_refusal_is_an_outcome_and_a_full_disk_refuses_no_repetition(liv
 
 
 @one_node
-async def test_beside_an_older_member_a_write_fails_as_outside_a_session(live: Live) -> None:
-    """That member may join at any time, and give a joiner its state. Once it has left, writes are repeated again."""
+async def test_beside_an_older_member_a_write_is_refused_and_the_session_continues(live: Live) -> None:
+    """It is not sent without its number, since it could then not be repeated."""
     (a,), client = await services(live, build, 1)
     item = build(client)
-
-    async def write_and_fail() -> int:
-        AFTER_UPDATE.append(lambda: exclude(client.node))
-        return await item.update(1)
-
     async with tools.Session(client.node):
-        assert await write_and_fail() == 1
-        old, with_memory = await member(live, as_last_release), await member(live)
-        assert await item.update(1) == 2
-        with pytest.raises(vsync.Excluded, match="excluded"):
-            await write_and_fail()
-        await client.node.acknowledge_exclusion()
-        a.stop()
-        await asyncio.sleep(0.1)
-        without_memory = await member(live)
-        assert (bool(memory(with_memory)), memory(without_memory)) == (True, {})
+        assert await item.update(1) == 1
+        old = await member(live, without_results)
+        with pytest.raises(vsync.Refused, match="upgrade or stop that member"):
+            await item.update(1)
+        assert a.tool.data.value == 1
         old.stop()
         await asyncio.sleep(0.1)
-        assert await write_and_fail() == 4
-        assert list(memory(with_memory).values()) == list(memory(without_memory).values()) == [[3]]
+        assert await item.update(1) == 2
 
 
 @one_node
@@ -304,7 +293,7 @@ async def test_a_write_in_doubt_is_not_repeated_if_an_older_member_has_joined(li
         await build(client).update(1)
         live.patch.setattr(a._member.replies, "send", lambda held: None)
         writing = asyncio.create_task(build(client).update(1))
-        old = await member(live, as_last_release)
+        old = await member(live, without_results)
         a.node.abort()
         with pytest.raises(tools.Unanswered):
             await writing

@@ -243,7 +243,7 @@ async def test_a_program_that_nothing_restarts_is_warned_that_its_lost_keys_rais
     build(again := tools.Service(live.nodes[1], "s"))
     async with again:
         await asyncio.sleep(0.3)
-    assert "the loss of keys with ephemeral=True is only logged" in live.caplog.text
+    assert "the ephemeral keys in the map m are lost" in live.caplog.text
     node.abort()
 
 
@@ -309,7 +309,7 @@ async def test_closing_finishes_work_then_interrupts_blocks_then_releases(live: 
 
 @one_node
 async def test_a_holder_keeps_looking_at_all_its_services(live: Live) -> None:
-    """It notices an upgrade, and that a service has begun again without its keys. It reports that once."""
+    """It notices that a service has begun again without its keys. It reports that once."""
     await services(live, build, 1)
     node, session = await holder(live)
     losses = []
@@ -317,9 +317,6 @@ async def test_a_holder_keeps_looking_at_all_its_services(live: Live) -> None:
     build(second := tools.Service(live.nodes[1], "t"))
     async with second:
         await session.use("t", "item", None)
-        session._with_older_members.add("t")
-        await asyncio.sleep(0.2)
-        assert not session._with_older_members
         session.unlogged.groups["t"] = "an earlier group"
         await asyncio.sleep(0.2)
         assert losses == ["all members of 't' have failed, and it had no log"]

@@ -22,7 +22,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("kind", CALLS)
-def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path, caplog):
+def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
     """The earlier call was made in another session. A replay waits, too."""
     call, expected = CALLS[kind]
 
@@ -49,5 +49,4 @@ def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path, caplog)
 
     options = {"daemons": True, "directories": True, "journal": tmp_path / "n.journal", "seconds": 6}
     assert simulate(main, nodes=2, faults=restart, **options).results[2] == expected
-    assert caplog.text.count("where an earlier release raised Unanswered") == 1
     assert replay(main, tmp_path / "n.2.journal") == expected

@@ -8,10 +8,10 @@ import pytest
 
 import vsync
 from support.node_clusters import Live, cluster_test, until
-from support.services import VIRTUAL, as_released, services, serving
+from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.testing import Cluster, simulate
-from vsync.tools.members import lineage, presence
+from vsync.tools.members import presence
 
 
 def build(service: tools.Client) -> tuple[tools.Map, tools.Queue]:
@@ -98,25 +98,6 @@ async def test_a_holder_that_is_back_without_a_renewal_still_counts(live: Live) 
     await interrupt(live, 2)
     assert await anext(a.tool[0].watch(after=1)) == ("k", None, 2)
     assert holder.done()
-
-
-@cluster_test(worlds=("virtual",))
-async def test_a_member_of_the_last_release_leaves_a_session_no_timeout(live: Live) -> None:
-    """It would not wait for the holder. Once it has left, the session has its timeout."""
-    (old, new), client = await services(live, build, 2)
-    as_released(old)
-    holder = holding(client.node, events := [], 10)
-    await until(lambda: events)
-    await interrupt(live, 2)
-    assert holder.done()
-    await client.node.acknowledge_exclusion()
-    holder = holding(client.node, events := [], 10)
-    await until(lambda: events)
-    old.stop()
-    await asyncio.sleep(1)
-    await interrupt(live, 2)
-    await asyncio.sleep(11)
-    assert (holder.done(), await new.tool[0].get("k")) == (False, 1)
 
 
 @cluster_test(2, worlds=("virtual",))
@@ -221,10 +202,7 @@ def test_the_keys_of_a_run_end_after_the_application_has_restarted() -> None:
 
 @cluster_test(1, worlds=("virtual",))
 async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs_and_keys(live: Live) -> None:
-    """A worker without a session of its own has the only copy of its job, and continues. So does one that waits.
-
-    That worker is told by a warning. So is the owner of keys that vsync.run does not restart.
-    """
+    """A worker without a session of its own has the only copy of its job, and continues. So does one that waits."""
     (old,), client = await services(live, build, 1)
     (map, queue), jobs = build(client), []
 
@@ -248,8 +226,6 @@ async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs
     assert [each.done() and type(each.exception()) for each in workers] == [False, tools.LockLost, tools.LockLost]
     workers[0].cancel()
     assert await map.get("k") is None
-    keys, job = (each.fields["change"] for each in live.caplog.records if each.event == "behavior has changed")
-    assert ("ephemeral=True" in keys, "a job that its queue has lost" in job) == (True, True)
     await new.tool[1].put("next")
     await asyncio.sleep(1)
     assert (jobs[3:], waiting.done()) == (["next"], False)
@@ -265,7 +241,7 @@ async def let_a_member_come_and_go(live: Live, make=build) -> None:
 
 @cluster_test(1, worlds=("virtual",), seconds=60)
 async def test_keys_are_lost_when_the_members_name_another_state(live: Live) -> None:
-    """A member of an older release names none. A session that holds only locks reclaims them, so it continues."""
+    """A session that holds only locks reclaims them, so it continues."""
 
     def with_locks(client: tools.Client) -> tuple:
         return build(client)[0], tools.Semaphores(client)
@@ -277,9 +253,6 @@ async def test_keys_are_lost_when_the_members_name_another_state(live: Live) -> 
             async with tools.Session(client.node, timeout=3) as of_key:
                 await map.put("k", 1, ephemeral=of_key)
                 await let_a_member_come_and_go(live, with_locks)
-                entry = a._member.entries.required.pop(lineage.LINEAGE)
-                await let_a_member_come_and_go(live, with_locks)
-                a._member.entries.required[lineage.LINEAGE] = entry
                 a.group._membership.lineage = "another"
                 await let_a_member_come_and_go(live, with_locks)
         assert a.group._membership.lineage == "another"

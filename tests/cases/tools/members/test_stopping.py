@@ -19,7 +19,6 @@ from vsync.testing import simulate
 from vsync.tools import Request, Service
 from vsync.tools.locking.session_entries import HOLDER
 from vsync.tools.locking.session_permits import next_holder
-from vsync.tools.members.upgrades import Upgrade
 
 
 async def sleep(request: Request[float]) -> int:
@@ -310,27 +309,12 @@ async def test_steady_own_calls_are_served_until_serve_returns(live: Live) -> No
         is_over = True
 
 
-@cluster_test(2, worlds=VIRTUAL)
-async def test_an_external_action_is_not_left_to_a_cohort_of_0_7_0(live: Live) -> None:
-    """The other member poses as one: it cannot confirm the upgrade."""
-    one, two = await live.start()
-    new, old = Service(one, "s"), Service(two, "s")
-    for each in (new, old):
-        tools.external(each)(sleep)
-    del old._member.entries.required[Upgrade.AFTER_0_7.value]
-    async with new, old, one.spawn() as process:
-        new.stop()
-        await new.serve()
-        assert await tools.Client(process, "s").call("sleep", 0) == new.rank
-
-
 @cluster_test(worlds=VIRTUAL)
-async def test_load_does_not_keep_a_member_beside_a_cohort_of_0_7_0(live: Live) -> None:
+async def test_load_on_an_external_action_does_not_keep_a_member(live: Live) -> None:
     """Nor does it cut off an action, whose outcome would then be unknown."""
 
     def build(service: Service) -> None:
         tools.external(service)(sleep)
-        del service._member.entries.required[Upgrade.AFTER_0_7.value]
 
     (*_, c), client = await services(live, build)
     asyncio.get_running_loop().call_later(1, c.stop)

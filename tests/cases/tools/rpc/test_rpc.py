@@ -11,7 +11,6 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import EntryFailed, Request, Service, Unanswered
-from vsync.tools.rpc.envelopes import LISTS
 from vsync.types import Address
 
 
@@ -208,7 +207,7 @@ async def stock_and_billing(live: Live, block: contextlib.AsyncExitStack, build,
 
 @cluster_test(worlds=("virtual",))
 async def test_an_update_of_a_whole_service_reaches_a_process_that_is_also_listed_singly(live: Live) -> None:
-    """It refuses only for the other service. One of an older release would refuse both, so nothing is sent."""
+    """It refuses only for the other service."""
     updated = []
 
     def build(service: Service) -> None:
@@ -220,10 +219,6 @@ async def test_an_update_of_a_whole_service_reaches_a_process_that_is_also_liste
         with pytest.raises(EntryFailed, match="call all members"):
             await listed.ask("add")
         assert updated == ["stock"] * 3
-        del second._member.entries.required[LISTS]
-        with pytest.raises(vsync.Refused, match="cannot tell apart"):
-            await listed.ask("add")
-        assert len(updated) == 3
 
 
 @cluster_test(worlds=("virtual",))
@@ -251,9 +246,6 @@ async def test_each_listed_service_has_its_own_coordinator_and_quorum(live: Live
             with pytest.raises(EntryFailed, match="declined") as failure:
                 await both.ask(entry, "billing", wants=wants)
             assert set(failure.value.replies.bodies) == {"stock"}
-        live.patch.setattr(Request, "_service", property(lambda self: "", lambda self, name: None), raising=False)
-        with pytest.raises(EntryFailed, match="does not say for which service"):  # as release 0.2.0 answers
-            await both.ask("order")
 
 
 @cluster_test(worlds=("virtual",))

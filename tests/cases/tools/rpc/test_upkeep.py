@@ -76,7 +76,7 @@ async def test_a_refused_client_takes_nothing_new_and_gives_back_what_it_holds(l
 
 @virtual
 async def test_a_client_that_takes_a_refused_lock_for_granted_neither_reads_nor_commits(live: Live) -> None:
-    """One of release 0.7.0 does that. Meanwhile the filter admits it again, and the only member is replaced."""
+    """As at members of 0.12.0. Meanwhile the filter admits it again, and the only member is replaced."""
     live.patch.setattr("vsync.tools.locking.transactions.FILTERED", object())
     (a,), client = await services(live, shop, 1)
     store, block = tools.Store(client, "t"), contextlib.AsyncExitStack()

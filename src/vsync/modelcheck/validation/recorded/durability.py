@@ -29,7 +29,7 @@ from vsync.modelcheck.validation.recorded.writing import (
 _Numbered = tuple[int, Line]
 _Convert = Callable[[Any], object]
 _MISTAKES: Final = (KeyError, TypeError, ValueError, AttributeError)
-_RENAMED: Final = {"listing": "list", "had_logs": "hadLogs", "know_eras": "knowEras"}
+_RENAMED: Final = {"listing": "list", "had_logs": "hadLogs"}
 """The arguments whose names in the specification differ."""
 
 
@@ -86,7 +86,7 @@ class _Service:
             "Relist": {},
             "BeginWrite": {},
             "EndWrite": {},
-            "Raise": {"listing": self._listing, "logged": self.nodes.set, "know_eras": truth},
+            "Raise": {"listing": self._listing, "logged": self.nodes.set},
             "Cover": {"listing": self._listing},
             "Acknowledge": counts,
             "Remove": {"m": self.nodes, "copies": self._copies},
@@ -100,8 +100,12 @@ class _Service:
         if name not in self._arguments:
             raise ValueError(line["action"])
         fields = {"action": f'"Durability!{name}"', "n": self.nodes(line["node"])}
+        arguments = line["arguments"]
+        if name == "Raise" and not arguments.get("know_eras", True):
+            # In a trace up to 0.12.0, a group with a member that knew no eras covered its view without beginning one.
+            arguments = {**arguments, "listing": {**arguments["listing"], "era": 0}}
         for argument, convert in self._arguments[name].items():
-            fields[_RENAMED.get(argument, argument)] = convert(line["arguments"][argument])
+            fields[_RENAMED.get(argument, argument)] = convert(arguments[argument])
         if name not in ("Remove", "Promote"):
             marks = dict.fromkeys(("log", "replica", "writing"), self._mark)
             positions = dict.fromkeys(("surveyed", "raising", "covered"), _position)

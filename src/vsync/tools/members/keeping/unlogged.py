@@ -36,9 +36,8 @@ class UnloggedServices:
         is_lost = False
         if LOGGED not in watch.entries:
             lineage = await lineage_of(caller, watch)
-            if lineage:
-                is_lost = service in self.groups and self._lineages.get(service, lineage) != lineage
-                self._lineages[service] = lineage
+            is_lost = service in self.groups and self._lineages.get(service, lineage) != lineage
+            self._lineages[service] = lineage
         return is_lost
 
 
