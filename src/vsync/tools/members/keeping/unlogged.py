@@ -10,10 +10,11 @@ log is asked whether it still has keys or jobs of the session.
 
 from __future__ import annotations
 
+from vsync.messages import Primitive
 from vsync.tools.members.keeping.renewal import Expired, renew_at
 from vsync.tools.members.lineage import lineage_of
 from vsync.tools.rpc.caller import Caller
-from vsync.tools.rpc.envelopes import LOGGED
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed
 
@@ -45,7 +46,14 @@ async def _has_recovered(caller: Caller, watch: GroupWatch, session: str) -> boo
     """Locks and results prove nothing, since the session may have got them from the new group."""
     try:
         with caller.repeating():
-            items = await renew_at(caller, watch.name, session) if await caller.has_log(watch) else None
+            items = await renew_at(caller, watch.name, session) if await _has_log(caller, watch) else None
     except (EntryFailed, Expired):
         return False
     return any(item.startswith(("map ", "queue ")) for item in items or ())
+
+
+async def _has_log(caller: Caller, watch: GroupWatch) -> bool:
+    """Ask whether a service has a log now; ``watch.entries`` may be older than that. Raises as ``ask`` does."""
+    (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
+    watch.entries |= reply.body
+    return LOGGED in watch.entries
