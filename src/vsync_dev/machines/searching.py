@@ -202,7 +202,7 @@ def _time_limit() -> Iterator[Callable[[], object]]:
 @contextlib.contextmanager
 def _shrinking_ends_after(seconds: float) -> Iterator[None]:
     """Lower Hypothesis's own limit, and drop its warning, which would speak of five minutes."""
-    usual, engine.MAX_SHRINKING_SECONDS = engine.MAX_SHRINKING_SECONDS, seconds
+    usual, engine.MAX_SHRINKING_SECONDS = engine.MAX_SHRINKING_SECONDS, seconds  # type: ignore[assignment]
     try:
         with with_reporter(lambda output: None):
             yield

@@ -105,7 +105,9 @@ def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) 
     for name, text in HISTOGRAMS.items():
         buckets = zip((*map(str, BUCKETS), "+Inf"), accumulate(latencies[name].counts), strict=True)
         families.append(HistogramMetricFamily(f"vsync_{name}", text, [*buckets], latencies[name].sum))
-    return generate_latest(SimpleNamespace(collect=lambda: families)).decode()
+    registry = SimpleNamespace(collect=lambda: families)
+    body: bytes = generate_latest(registry)  # type: ignore[no-untyped-call]
+    return body.decode()
 
 
 def _gauge(figure: int | Sized | None) -> float:
