@@ -10,7 +10,6 @@ its grade) and `ignored` (objects with `entry` and `reason`).
 import argparse
 import importlib.util
 import os
-import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+import attrs
 from rich.text import Text
 
 from vsync.cli.layout import command, counted, visible
@@ -46,20 +46,23 @@ from vsync.learn.course.report_files import (
     check_report_folder,
     evidence_folder,
     heading,
-    remove_evidence,
+    publish,
 )
+from vsync.learn.course.sandbox import sandbox_for
 from vsync.learn.course.spreadsheet import as_csv, has_other_content
 from vsync.learn.course.stages import Assignment, Budget
 from vsync.learn.course.submissions import Program, Submission
 from vsync.locate import how_to_install
-from vsync.whole_files import whole_file, write_whole
+from vsync.outputs import check_report
+from vsync.whole_files import write_files
 
 DESCRIPTION = (
     "Run the staged tests of an assignment, and give points for each stage that passes. The first failure is shown; "
     "the report has all.\n\n"
     "With --csv, grade a class: each folder, archive or source file in FOLDER is one student's submission. "
     "FOLDER may also be the archive that a learning platform exports. "
-    "Submissions are not sandboxed: they run with your permissions."
+    "Each runs in a sandbox, without your files and variables, which needs Linux with bubblewrap. "
+    "Without --csv, the program runs with your permissions."
 )
 EXAMPLES = (
     "vsync grade causal",
@@ -69,7 +72,7 @@ EXAMPLES = (
 EXIT_CODES = {
     0: "all stages pass; with --csv, all submissions were graded",
     1: "a stage or the build fails, or there is no program",
-    2: "invalid input, Go or Node.js is missing, or Ctrl-C",
+    2: "invalid input, a language or the sandbox is missing, the disk is full, or Ctrl-C",
 }
 SECONDS: Final = 120
 MEMORY_MIB: Final = 2048
@@ -88,6 +91,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--seed", type=at_least(0), default=0, metavar="N", help="determines the random runs (default: 0)")
     add("--csv", type=Path, metavar="FILE", help="grade all submissions in FOLDER, and write their points")
     add("--cores", type=positive, metavar="N", help="with --csv: how many are graded at once (default: all cores)")
+    add("--unconfined", action="store_true", help="with --csv: run the submissions without a sandbox, as you")
     seconds = f"real time for the build, and for each stage (default: {SECONDS})"
     add("--time-limit", type=positive, default=SECONDS, metavar="SECONDS", help=seconds)
     memory = f"resident memory of a test with all its nodes (default: {MEMORY_MIB})"
@@ -105,7 +109,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         exam = Exam(
             assignment=assignment,
             worker=WORKER,
-            scratch=Path(scratch),
+            scratch=Path(scratch).resolve(),
             seed=arguments.seed,
             seconds=arguments.time_limit,
             memory_mib=arguments.memory_limit,
@@ -115,6 +119,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             folder = unpack_class(source, exam.scratch / "class") if is_archive(source) else source
             roster = read_class(folder, assignment.kind, arguments.output, arguments.csv)
             check_class_output(arguments.output, folder, roster.submissions)
+            if not arguments.unconfined:
+                entries = [path for each in roster.submissions.values() for path in entries_of(each)]
+                private = [source, *entries, arguments.csv, arguments.output]
+                exam = attrs.evolve(exam, sandbox=sandbox_for(WORKER, private))
             terminal.show(*map(Text, _how_read(roster)))
             fields |= _roster_as_json(roster)
             grades, is_good = _grade_class(exam, roster.submissions, arguments, terminal), True
@@ -127,6 +135,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, source: Path) -> None:
     refuse_alone(arguments, "--csv", ["--cores"], why="the stages of one submission are tested in turn")
+    refuse_alone(arguments, "--csv", ["--unconfined"], why="only the submissions of a class run in a sandbox")
     refuse_beside(arguments, "--csv", ["--stage"], why="a class is graded on all stages")
     if os.name != "posix":
         raise EngineError("vsync grade needs Linux or macOS. On Windows, run it in WSL")
@@ -140,6 +149,8 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
         raise InputError(f"{arguments.csv}: cannot write the grades there: name a file in a folder that exists")
     if arguments.csv and may_be_handed_in(arguments.csv, source) and has_other_content(arguments.csv):
         raise InputError(f"the grades would overwrite {arguments.csv}, which may be students' work: name another file")
+    if arguments.csv:
+        check_report(arguments.csv)
     if arguments.output.exists() and not arguments.output.is_dir():
         raise InputError(f"{arguments.output} is not a folder: name another with --output")
 
@@ -147,7 +158,9 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
 def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Grade:
     check_report_folder(folder)
     with terminal.progress("grading", None):
-        grade = _grade_and_report(exam, (readable(source.resolve().name), source, folder))
+        grade = _grade_and_report(exam, folder, (readable(source.resolve().name), source, exam.scratch / "report"))
+    with deferred_signals():
+        publish(exam.assignment, {folder: exam.scratch / "report"}, {})
     if grade.lacks_compiler:
         raise InputError(f"{grade.first_failure}: install it")
     styles = {"passed": "green", "failed": "red", "skipped": "dim"}
@@ -182,15 +195,13 @@ def _grade_class(
     cores = min(arguments.cores or usable_cores(), len(tasks))
     by_name = {}
     with terminal.progress("submissions", len(tasks)) as meter:
-        for grade in results_of(partial(_grade_and_report, exam), tasks, cores=cores):
+        for grade in results_of(partial(_grade_and_report, exam, arguments.output), tasks, cores=cores):
             by_name[grade.name] = grade
             meter.advance(done=f"{grade.name}: {counted(grade.points, 'point')}")
     grades = [by_name[name] for name in found]
-    with deferred_signals(), whole_file(arguments.csv) as partial_file:
-        partial_file.write_bytes(as_csv(exam.assignment, grades, exam.seed))
-        for name in found:
-            remove_evidence(exam.assignment, arguments.output / name)
-        shutil.copytree(reports, arguments.output, dirs_exist_ok=True)
+    with deferred_signals():
+        table = as_csv(exam.assignment, grades, exam.seed)
+        publish(exam.assignment, {arguments.output / name: reports / name for name in found}, {arguments.csv: table})
     complete = sum(not grade.first_failure for grade in grades)
     terminal.show(Text(f"Graded {counted(len(grades), 'submission')}; {complete} with full points."))
     terminal.show(Text(f"The points are in {arguments.csv}, and a report for each student is in {arguments.output}."))
@@ -199,14 +210,14 @@ def _grade_class(
     return grades
 
 
-def _grade_and_report(exam: Exam, task: tuple[str, Submission, Path]) -> Grade:
+def _grade_and_report(exam: Exam, output: Path, task: tuple[str, Submission, Path]) -> Grade:
+    """Grade a submission, and write its report into a scratch folder. The user will find it in `output`."""
     name, source, folder = task
     grade = graded(exam, name, source, folder)
     table = "\n".join(line for _, line in _summary(grade))
-    failures = _failures(grade, folder, _IN_PLACE) if source == Path() else _failures(grade, Path(), _IN_A_COPY)
+    failures = _failures(grade, output, _IN_PLACE) if source == Path() else _failures(grade, Path(), _IN_A_COPY)
     parts = [heading(name, exam.assignment, exam.seed), table, *failures]
-    folder.mkdir(parents=True, exist_ok=True)
-    write_whole(folder / REPORT, visible("\n\n".join(parts)).encode(errors="replace").decode() + "\n")
+    write_files({folder / REPORT: visible("\n\n".join(parts)).encode(errors="replace") + b"\n"})
     return grade
 
 

@@ -17,11 +17,12 @@ from typing import Final
 
 import attrs
 
-from vsync.errors import InputError
+from vsync.errors import EngineError, InputError
 from vsync.learn.course.copies import (
     ARCHIVE_SUFFIX,
     BadSubmission,
     Copier,
+    check_not_of_the_host,
     folders_in,
     is_archive,
     is_copied,
@@ -257,13 +258,14 @@ def unpack_class(archive: Path, target: Path) -> Path:
                 if inner:
                     copiers[inner[0]].make_folder(target.joinpath(*inner))
     except Exception as error:  # each format of compression has errors of its own
+        check_not_of_the_host(error)
         raise InputError(f"{archive} cannot be read ({error}): download it again, or extract it yourself") from None
     return target
 
 
 def looks_like_a_class(source: Path, kind: Kind, reports: Path) -> bool:
     """Return whether a folder or an archive has no program of its own, but several entries that have one."""
-    with tempfile.TemporaryDirectory(prefix="vsync-") as scratch, contextlib.suppress(InputError, OSError):
+    with tempfile.TemporaryDirectory(prefix="vsync-") as scratch, contextlib.suppress(InputError, EngineError, OSError):
         folder = unpack_class(source, Path(scratch, "class")) if is_archive(source) else source
         if any((folder / name).is_file() for name in kind.names):
             return False

@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import re
+import shutil
 import stat
 import tarfile
+import tempfile
 import zipfile
 from collections.abc import Container, Iterator
 from itertools import takewhile
 from pathlib import Path
 from typing import IO, Final
+
+from vsync.errors import EngineError
+from vsync.whole_files import NO_ROOM
 
 BYTES_MAX: Final = 100 << 20
 FILES_MAX: Final = 5_000
@@ -19,10 +25,38 @@ REPORT_FOLDER: Final = "grade-report"
 ARCHIVE_SUFFIX: Final = re.compile(r"\.(zip|tar|tgz|tar(-\d+)?\.(gz|bz2|xz))$")  # Canvas numbers a second upload
 _LEFT_OUT: Final = {"__MACOSX", "__pycache__", "venv", "target", "Thumbs.db", "desktop.ini", REPORT_FOLDER}
 _ZIP_UTF8_FLAG: Final = 1 << 11
+ROOM_BYTES_MIN: Final = 100 << 20
+"""With less free space, a failure may be due to the disk. A build that has filled it deletes its files as it fails."""
+_OF_THE_HOST: Final = (*NO_ROOM, errno.EIO, errno.EROFS, errno.EMFILE, errno.ENFILE, errno.ENOMEM)
 
 
 class BadSubmission(Exception):
     """A submission cannot be run, which is the student's concern and not the teacher's."""
+
+
+def check_not_of_the_host(error: Exception) -> None:
+    """Raise EngineError if copying has failed because of this host, which must cost no student a point."""
+    if isinstance(error, OSError) and error.errno in _OF_THE_HOST:
+        raise _host_error(str(error.strerror)) from error
+
+
+def check_room(scratch: Path, name: str) -> None:
+    """Raise EngineError if the disk is so full that this may be why the submission of this name has failed."""
+    free = shutil.disk_usage(scratch).free
+    if free < ROOM_BYTES_MIN:
+        raise _host_error(f"only {free >> 20} MiB were free when {name} failed, and {ROOM_BYTES_MIN >> 20} are needed")
+    try:  # the free space says nothing of a quota, or of the number of files
+        with tempfile.TemporaryFile(dir=scratch) as probe:
+            probe.write(bytes(1 << 20))
+    except OSError as error:
+        raise _host_error(f"{error.strerror}, when {name} failed") from error
+
+
+def _host_error(cause: str) -> EngineError:
+    return EngineError(
+        f"cannot grade in {tempfile.gettempdir()} ({cause}), so no grades or reports were written: "
+        "free some space there, or set TMPDIR to another folder"
+    )
 
 
 class Copier:

@@ -1,12 +1,14 @@
 """Grades one submission: builds it, and has a worker process test each stage within limits of time and memory.
 
 The worker reads a `Task` from each line of its input, and answers with a line that has the `StageResult`. A worker that
-exceeds a limit is killed with all that it has started, and the next stage gets a new one.
+exceeds a limit is killed with all that it has started, and the next stage gets a new one. In a class, each
+worker runs in a `sandbox`.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 import time
 from collections.abc import Sequence
@@ -18,8 +20,10 @@ import msgspec
 
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour, shown
-from vsync.learn.course.copies import BadSubmission, readable
-from vsync.learn.course.report_files import evidence_folder, remove_evidence
+from vsync.learn.course.copies import BadSubmission, check_room, readable
+from vsync.learn.course.go_cache import give_go_cache
+from vsync.learn.course.report_files import collect_evidence, evidence_folder
+from vsync.learn.course.sandbox import Sandbox
 from vsync.learn.course.stages import PASSED, Assignment, StageResult
 from vsync.learn.course.submissions import MissingCompiler, Program, Submission, made_runnable, program_of, unpack
 
@@ -28,6 +32,8 @@ BUILD: Final = 0
 OUTPUT_LINES: Final = 30
 WRAP_UP_SECONDS: Final = 10
 _WORKER: Final = "worker"
+_NOT_FOUND: Final = re.compile(r"line \d+: (?:exec: )?([\w.+-]+): (?:command )?not found")
+"""What bash says of a missing command. A sandbox has no other language than English."""
 
 
 class Task(msgspec.Struct, frozen=True):
@@ -67,11 +73,12 @@ class Exam:
     Attributes:
         assignment: What they solve.
         worker: The command that starts a worker.
-        scratch: A folder for the copies.
+        scratch: A folder for the copies. Its path has no links.
         seed: It determines the random runs.
         seconds: The limit for the build and for each stage, in real time.
         memory_mib: The limit for the worker together with all nodes.
         only: The stages to test, whether or not those before them pass. By default, all.
+        sandbox: What confines the workers, if anything.
     """
 
     assignment: Assignment
@@ -81,6 +88,7 @@ class Exam:
     seconds: float
     memory_mib: int
     only: tuple[int, ...] = ()
+    sandbox: Sandbox | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -118,28 +126,28 @@ class Grade:
 
 
 def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
-    """Grade a submission, and write the files of each failing run into a folder `stage-N` of `report`."""
+    """Grade a submission, and write the files of each failing run into a folder `stage-N` of the new `report`.
+
+    Raises EngineError if a full disk may have cost it points.
+    """
     began, assignment = time.monotonic(), exam.assignment
     numbers = exam.only or range(1, len(assignment.stages) + 1)
     results: dict[int, StageResult] = {}
     problem = program = copy = None
     lacks_compiler = False
-    remove_evidence(assignment, report)
-    with tempfile.TemporaryDirectory(dir=exam.scratch, ignore_cleanup_errors=True) as scratch:
+    with tempfile.TemporaryDirectory(dir=exam.scratch, ignore_cleanup_errors=True) as folder:
+        scratch = Path(folder)
         try:
-            copy = unpack(source, Path(scratch, "copy"), assignment.kind)
+            copy = unpack(source, scratch / "copy", assignment.kind)
             program = None if assignment.is_in_python else program_of(copy.main)
+            results = _tested(exam, name, made_runnable(copy.main, assignment.kind), numbers, scratch)
         except BadSubmission as error:
             problem = StageResult("failed", readable(str(error)))
             lacks_compiler = isinstance(error, MissingCompiler)
         else:
-            main = made_runnable(copy.main, assignment.kind)
-            build, run = program_of(main) if program else ((), (main.name,))
-            with Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(main.parent)) as workers:
-                if build and (built := _carry_out(workers, exam, BUILD, build, report)) != PASSED:
-                    problem = built
-                for number in () if problem else numbers:
-                    results[number] = _skipped(exam, number, results) or _carry_out(workers, exam, number, run, report)
+            problem = results.pop(BUILD, None)
+            for number in results:
+                collect_evidence(evidence_folder(scratch, number), evidence_folder(report, number))
     stages = {number: results.get(number, StageResult("skipped", "there is no program to test")) for number in numbers}
     seconds = time.monotonic() - began
     return Grade(
@@ -155,14 +163,48 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
     )
 
 
+def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: Path) -> dict[int, StageResult]:
+    """Return the result of each stage, or only that of a build that fails. Raises MissingCompiler."""
+    build, run = ((), (main.name,)) if exam.assignment.is_in_python else program_of(main)
+    if exam.sandbox is None:
+        workers = Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(main.parent))
+    else:
+        workers = Processes(exam.sandbox.command(exam.worker, scratch, main.parent), exam.memory_mib)
+        _check_commands(exam.sandbox, [word for word in (*build[:1], run[0]) if word in ("go", "node")])
+        if any(main.parent.rglob("*.go")):
+            give_go_cache(exam.sandbox, exam.scratch, scratch)
+
+    def result_of(number: int, command: Sequence[str]) -> StageResult:
+        result = _carry_out(workers, exam, number, command, scratch)
+        if result != PASSED:
+            check_room(exam.scratch, name)
+            if exam.sandbox:
+                _check_commands(exam.sandbox, _NOT_FOUND.findall(result.details)[:1])
+        return result
+
+    results: dict[int, StageResult] = {}
+    with workers:
+        if build and (built := result_of(BUILD, build)) != PASSED:
+            return {BUILD: built}
+        for number in numbers:
+            results[number] = _skipped(exam, number, results) or result_of(number, run)
+    return results
+
+
+def _check_commands(sandbox: Sandbox, commands: Sequence[str]) -> None:
+    """Raise MissingCompiler if a program needs a command that only the sandbox lacks: it is not the student's fault."""
+    for command in filter(sandbox.lacks, commands):
+        raise MissingCompiler(f"the program needs {command}, which the sandbox has only if it is installed in /usr")
+
+
 def _skipped(exam: Exam, number: int, results: dict[int, StageResult]) -> StageResult | None:
     needed = () if exam.only else exam.assignment.stages[number - 1].after
     missing = [str(earlier) for earlier in needed if results[earlier].status != "passed"]
     return StageResult("skipped", f"needs stage {' and '.join(missing)}") if missing else None
 
 
-def _carry_out(workers: Processes, exam: Exam, number: int, command: Sequence[str], report: Path) -> StageResult:
-    words, evidence = tuple(map(os.fsencode, command)), os.fsencode(evidence_folder(report, number).absolute())
+def _carry_out(workers: Processes, exam: Exam, number: int, command: Sequence[str], scratch: Path) -> StageResult:
+    words, evidence = tuple(map(os.fsencode, command)), os.fsencode(evidence_folder(scratch, number))
     workers.start([_WORKER])
     worker, deadline = workers.running[_WORKER], time.monotonic() + exam.seconds
     task = Task(exam.assignment.name, number, words, exam.seed, deadline, exam.memory_mib, evidence)

@@ -7,22 +7,26 @@ from __future__ import annotations
 
 import contextlib
 import os
-import re
+import shutil
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from vsync.conform.evidence import PICTURE, STEPS, TRACE
+from vsync.conform.evidence import PICTURE, STEPS, TRACE, has_saved_run
 from vsync.errors import InputError
 from vsync.learn.course.class_folders import entries_of
 from vsync.learn.course.copies import REPORT_FOLDER, regular_files
 from vsync.learn.course.stages import Assignment
 from vsync.learn.course.submissions import Submission
+from vsync.outputs import beginning_with, check_unnamed
+from vsync.whole_files import write_files
 
 REPORT: Final = "report.txt"
 CALLS: Final = "calls.txt"
 OUTPUT: Final = "output.txt"
 _EVIDENCE: Final = (TRACE, PICTURE, STEPS, CALLS, OUTPUT, "n[0-9]*.stderr")
-_HEADING: Final = re.compile(rb": \w+, with the seed \d+\r?\n")
+_is_report: Final = beginning_with(rb"(?s).*: \w+, with the seed \d+\r?\n")
+_REMEDY: Final = "vsync has not written it, so name another folder with --output"
 
 
 def heading(name: str, assignment: Assignment, seed: int) -> str:
@@ -42,26 +46,49 @@ def evidence_in(folder: Path) -> list[Path]:
     return sorted(path for pattern in _EVIDENCE for path in folder.glob(pattern))
 
 
-def remove_evidence(assignment: Assignment, report: Path) -> None:
-    """Remove the failing runs of an earlier grading."""
-    for number in range(1, len(assignment.stages) + 1):
-        folder = evidence_folder(report, number)
+def collect_evidence(source: Path, target: Path) -> None:
+    """Copy the files of a failing run out of a folder that a submission could write. Its processes must have ended.
+
+    Links are left out, since they could bring the teacher's files into a student's report. `source` has none of ours.
+    """
+    if os.path.realpath(source) != str(source) or not os.access(source, os.R_OK | os.X_OK):
+        return
+    for path in source.iterdir() if source.is_dir() else ():
+        is_plain = not path.is_symlink() and path.is_file() and os.access(path, os.R_OK)
+        if is_plain and any(map(path.match, _EVIDENCE)):
+            target.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(path, target / path.name)
+
+
+def publish(assignment: Assignment, reports: Mapping[Path, Path], others: Mapping[Path, bytes]) -> None:
+    """Write the new reports and the `others`, all or none, and then remove the failing runs of an earlier grading.
+
+    `reports` has for each folder of a report the scratch folder with its new files. Raises InputError if a file cannot
+    be written, or would replace one that the grader has not written.
+    """
+    files = {folder / path.relative_to(new): path for folder, new in reports.items() for path in regular_files(new)}
+    stages = [evidence_folder(folder, n + 1) for folder in reports for n in range(len(assignment.stages))]
+    earlier = [path for stage in stages for path in evidence_in(stage)]
+    check_unnamed(sorted({*files, *earlier}), _is_ours, _REMEDY)  # beside the new report, any run would pass for ours
+    stale = [path for path in earlier if path not in files]
+    write_files({**files, **others}, delete=stale)
+    for stage in {path.parent for path in stale}:
         with contextlib.suppress(OSError):  # a folder with other files stays
-            if files := evidence_in(folder):
-                for path in files:
-                    path.unlink()
-                folder.rmdir()
+            stage.rmdir()
+
+
+def _is_ours(path: Path) -> bool:
+    """Whether this is a report, or a file of a failing run: one with our trace, or in the folder of our report."""
+    if path.name == REPORT:
+        return _is_report(path)
+    return has_saved_run(path.parent) or _is_report(path.parent.parent / REPORT)
 
 
 def check_report_folder(folder: Path) -> None:
     """Raise InputError if a report in this folder would replace a file that the grader has not written."""
     if folder.exists() and not folder.is_dir():
         raise InputError(f"{folder} is not a folder: name another with --output")
-    if (folder / REPORT).exists() and not _is_report(folder / REPORT):
-        raise InputError(
-            f"the report would overwrite {folder / REPORT}, which vsync has not written: "
-            "name another folder with --output"
-        )
+    check_unnamed([folder / REPORT], _is_report, _REMEDY)
 
 
 def check_class_output(output: Path, class_folder: Path, submissions: dict[str, Submission]) -> None:
@@ -80,10 +107,6 @@ def check_class_output(output: Path, class_folder: Path, submissions: dict[str, 
             )
     for folder in reports:
         check_report_folder(folder)
-
-
-def _is_report(path: Path) -> bool:
-    return path.is_file() and bool(_HEADING.search(path.read_bytes()))
 
 
 def _has_other_files(output: Path) -> bool:

@@ -15,6 +15,11 @@ from vsync.learn.course.stages import Assignment
 
 _MONTHS: Final = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 _CONVERTED: Final = re.compile(rf"(true|false|({_MONTHS})[a-z]*[-/., ]*\d[-/., \d]*)\s*", re.IGNORECASE)
+_INNER_SIGN: Final = re.compile(r"(?<=\W)(?!(?<=\w ). )(?=[=+\-@\uff1d\uff0b\uff0d\uff20])")
+"""The place before a sign that would start a formula if the character before it were the separator.
+
+A sign that stands alone after a word, as in "Week 1 - Ada", would be a cell by itself, and so starts nothing.
+"""
 
 
 def as_csv(assignment: Assignment, grades: Sequence[Grade], seed: int) -> bytes:
@@ -41,9 +46,13 @@ def has_other_content(path: Path) -> bool:
 def as_text(cell: str) -> str:
     """Put an apostrophe before what a spreadsheet would take for a formula, a number, a date or a truth value.
 
+    Where a spreadsheet splits the rows at another character, as Excel does at semicolons in much of Europe, it ignores
+    our quotes. So a sign inside the text gets an apostrophe too.
+
     A student number stays as it is, since a grade book matches rows by it.
     """
     if cell.isascii() and cell.isdigit():
         return cell
     cell = "".join(character if character.isprintable() else " " for character in readable(cell))
+    cell = _INNER_SIGN.sub("'", cell)
     return f"'{cell}" if cell and (not cell[0].isalpha() or _CONVERTED.fullmatch(cell)) else cell

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 import attrs
 
-from vsync.learn.course.copies import BadSubmission, Copier, is_archive, members
+from vsync.learn.course.copies import BadSubmission, Copier, check_not_of_the_host, is_archive, members
 
 STORE_FILE: Final = "store.py"
 SCRIPT: Final = "run.sh"
@@ -99,7 +99,7 @@ class Copy:
 
 
 def unpack(source: Submission, target: Path, kind: Kind) -> Copy:
-    """Copy a submission, and choose its program. Raises BadSubmission."""
+    """Copy a submission, and choose its program. Raises BadSubmission, or EngineError if the disk is full."""
     copier = Copier()
     try:
         _copy(source, target, copier)
@@ -108,6 +108,7 @@ def unpack(source: Submission, target: Path, kind: Kind) -> Copy:
     except BadSubmission:
         raise
     except Exception as error:  # whatever a damaged archive raises, the other students must get their grades
+        check_not_of_the_host(error)
         raise BadSubmission(f"the submission cannot be read: {getattr(error, 'strerror', None) or error}") from None
     origin = copier.origins[target / place]
     return Copy(main=target / place, origin=origin, folder=place.parent if origin == str(place) else None)

@@ -14,15 +14,17 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine, is_running, needs_proc
+from support.programs import require_program
 from vsync.conform import protocol
 from vsync.conform.moves import Multicast, Scenario
 from vsync.learn.course import copies
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.class_folders import looks_like_a_class, read_class, unpack_class
 from vsync.learn.course.fixed_runs import first_fixed_failure
+from vsync.learn.course.grading import Grade
 from vsync.learn.course.handouts import files_for
-from vsync.learn.course.spreadsheet import as_text
-from vsync.learn.course.stages import Extreme
+from vsync.learn.course.spreadsheet import as_csv, as_text
+from vsync.learn.course.stages import Extreme, StageResult
 from vsync.learn.course.submissions import NODE, BadSubmission, made_runnable, program_of, unpack
 
 BEST_EFFORT = """
@@ -66,6 +68,7 @@ def write_zip(path, files):
 
 
 def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
+    require_program("bwrap")
     write_zip("class/Zoë, 李.zip", {"work/node.py": BEST_EFFORT, "__MACOSX/work/._node.py": ""})
     write("class/=1+1.py", "while True: print('x' * 1000)")
     write("class/007/run.sh", "./missing\r\n")
@@ -163,7 +166,7 @@ def test_names_that_are_not_utf8_are_graded(vsync):
     """That holds for a student, for a file, and for the folder of the reports. No two students get one name."""
     write("class/caf\udce9/\udcfcbung/node.py")
     write("class/café/r\udce9sum\udce9.txt")
-    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", "1", "--json") == 0
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--unconfined", "--cores", "1", "--json") == 0
     assert [grade["name"] for grade in vsync.json["grades"]] == ["café", "café (2)"]
     assert "résumé.txt" in vsync.json["grades"][0]["problem"]
     assert vsync("grade", "causal", "class/caf\udce9", "-o", "\udce9") == 1
@@ -319,7 +322,7 @@ def test_programs_that_are_only_named_as_canvas_would_are_graded_apart(names, ar
 def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda command: None)
     write_zip("class.zip", {"ada.py": "raise SystemExit(7)", "zoe.go": "package main"})
-    assert vsync("grade", "causal", "class.zip", "--csv", "grades.csv", "--cores", "1") == 2
+    assert vsync("grade", "causal", "class.zip", "--csv", "grades.csv", "--cores", "1", "--unconfined") == 2
     assert "zoe (the program needs Go" in " ".join(vsync.err.split())
     ada, zoe = Path("grades.csv").read_text().splitlines()[1:]
     assert ("exited with code 7" in ada, "needs Go" in zoe) == (True, True)
@@ -364,12 +367,27 @@ def test_an_unusable_submission_is_told_why(make, error, tmp_path, monkeypatch):
 
 
 def test_names_stay_text_in_a_spreadsheet():
-    converted = ["=1+1", "+1", "-1", "@A1", "1.5", "1e5", "3-4", "TRUE", "March 1", " =1"]
+    converted = ["=1+1", "+1", "-1", "@A1", "1.5", "1e5", "3-4", "TRUE", "March 1"]
     assert [*map(as_text, converted)] == [f"'{name}" for name in converted]
-    assert as_text("\t=1\r\n") == "' =1  "
+    assert as_text("\t=1\r\n") == "' '=1  "
     assert as_text("J\udcfcrgen") == "Jürgen"
-    kept = ["Ada", "May", "Zoë", "李", "O'Neil", "s123", ""]
+    kept = ["Ada", "May", "Zoë", "李", "O'Neil", "s123", "Anne-Marie", "ada@example.org", "Week 1 - Ada", ""]
     assert [*map(as_text, kept)] == kept
+
+
+@pytest.mark.parametrize("separator", ";,\t |:")
+@pytest.mark.parametrize("quoting", [csv.QUOTE_MINIMAL, csv.QUOTE_NONE])
+def test_no_text_of_a_student_starts_a_formula_whichever_separator_is_taken(separator, quoting):
+    """That holds for a name and for a failure, also if the spreadsheet trims spaces and quotes."""
+    befores = ["", "a;", "a; ", 'a;"', 'a","', "a ", "a\t", "a\n", "a|", "a:", "a =;"]
+    texts = [f"{before}{sign}{after};" for before in befores for sign in "=+-@" for after in ("1+1", " SUM(A1)")]
+    causal = ASSIGNMENTS["causal"]
+    grades = [
+        Grade(name=text, assignment=causal, stages={}, seconds=0, problem=StageResult("failed", text)) for text in texts
+    ]
+    lines = as_csv(causal, grades, 0).decode("utf-8-sig").splitlines()
+    cells = [cell.strip(' "') for row in csv.reader(lines, delimiter=separator, quoting=quoting) for cell in row]
+    assert [cell for cell in cells if re.match("[=+@-].", cell)] == []
 
 
 def test_a_student_number_is_written_as_it_is():
@@ -382,6 +400,7 @@ def test_a_student_number_is_written_as_it_is():
     [
         (["causal", "nowhere"], "does not exist"),
         (["causal", "--stage", "9"], "stages 1 to 6"),
+        (["causal", "--unconfined"], "requires --csv"),
         (["causal", "--csv", "grades.csv"], "has no submissions"),
         (["causal", "--csv", "nowhere/grades.csv"], "a folder that exists"),
     ],
@@ -423,7 +442,7 @@ def test_a_class_can_be_graded_again_into_the_same_file(file, text, vsync):
     write("class/ada.txt")
     write(file, text)
     for _ in range(2):
-        assert vsync("grade", "causal", "class", "--csv", file, "--cores", "1") == 0
+        assert vsync("grade", "causal", "class", "--csv", file, "--unconfined", "--cores", "1") == 0
 
 
 @pytest.mark.parametrize(
@@ -451,7 +470,7 @@ def test_the_reports_do_not_change_submissions(words, vsync):
 
 def test_grading_again_removes_only_the_files_of_the_grader(vsync):
     """The reports may have a folder of their own inside the class."""
-    words = ("grade", "causal", "class", "--csv", "grades.csv", "-o", "class/out")
+    words = ("grade", "causal", "class", "--csv", "grades.csv", "-o", "class/out", "--unconfined")
     write("class/ada.txt")
     assert vsync(*words) == 0
     for name in ("stage-1/run.jsonl", "stage-1/notes.md", "stage-2/run.jsonl", "stage-2/n1.stderr"):

@@ -179,12 +179,12 @@ def test_of_two_programs_of_one_usual_name_only_the_later_is_taken(later, graded
 
 def test_the_teacher_is_told_how_the_folder_was_read(vsync):
     write(*(f"class/{name}" for name in ("ada_7_1_a.py", "ada_7_2_b.py", "ada_7_3_c.pdf", "bo_8_4_d.pdf", "venv/e")))
-    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1) == 0
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--unconfined", "--cores", 1) == 0
     for words in ("from Canvas", "which file of ada_7", "Ignoring ada_7_3_c.pdf", "Ignoring venv", "3 submissions"):
         assert words in vsync.out
     shutil.rmtree("class")
     write("class/ada.pdf", "class/ada.txt")
-    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", 1, "--json") == 0
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--unconfined", "--cores", 1, "--json") == 0
     assert (vsync.json["platforms"], vsync.json["entries"]) == ([], [{"entry": "ada.pdf", "name": "ada"}])
     assert [each["entry"] for each in vsync.json["ignored"]] == ["ada.txt"]
 
