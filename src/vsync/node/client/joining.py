@@ -105,7 +105,7 @@ async def join(
     await process.wait_for_room()
     if call.group in process.memberships or call.group in process.joining:
         raise Refused(f"cannot join {call.group!r}: this node is a member already, or still in that group's block")
-    call = replace(call, chunks=bool(state and state.has_chunks and process.line.version > 1))
+    call = replace(call, chunks=bool(state and state.has_chunks))
     process.joining[call.group] = bool(state and state.takes_turns)
     try:
         return await _join_until_loaded(

@@ -19,8 +19,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 
 from vsync.node.lifecycle.roster import UNKNOWN, numbers_of
-from vsync.node.values.frames import Hello, Record, Remembered
-from vsync.types import INCARNATION_MAX, Address, NodeList, SiteView
+from vsync.node.values.frames import Hello, Record
+from vsync.types import Address, NodeList, SiteView
 
 Records = Mapping[int, Record]
 """The records of the nodes that count, by node number."""
@@ -32,7 +32,7 @@ def system_name(generation: int, attempt: str) -> str:
 
 
 def generation_of(system: str) -> int:
-    """Return the generation of a system; 0 if there is none, or an older release has named it."""
+    """Return the generation of a system; 0 if there is none, or it is a stored one of 0.1.0."""
     number, dash, _ = system.partition("-")
     return int(number) if dash and number.isdecimal() else 0
 
@@ -161,13 +161,3 @@ def awaited(records: Records) -> set[int]:
 def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
     """Whether one of these nodes has been in a later system.  Spec: Lifecycle!SupersededInv."""
     return any(hello.generation > generation_of(system) for hello in hellos)
-
-
-def dismissal(own: Hello, hellos: Iterable[Hello]) -> Remembered | None:
-    """Return a view that ends a site of a superseded system, if one of these nodes has such a site."""
-    for hello in hellos:
-        if own.incarnation and hello.incarnation and is_superseded(hello.system, [own]):
-            # A release without generations does not know that it is superseded. But it shuts down when it is shown a
-            # later view without it, so this one has the greatest number.
-            return Remembered(hello.system, (), SiteView(id=INCARNATION_MAX, sites=(Address.of_site(own.number),)))
-    return None

@@ -21,8 +21,6 @@ VERSION: Final = 3
 """The newest version of the calls and notices. The earlier ones are also supported."""
 REPLIES_VERSION: Final = 3
 """The version that adds multicasts of the kind "reply"."""
-TIMEOUTS_VERSION: Final = 3
-"""The version that adds the ``timeout`` and ``stand_in`` of a ``Join``."""
 
 Kind = Literal["cbcast", "abcast", "uniform", "gbcast", "reply"]
 

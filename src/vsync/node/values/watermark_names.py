@@ -20,7 +20,7 @@ TOKENS: Final = "tokens"
 #: the number of its starts.
 VIEW, STARTS = "view of ", "starts of "
 
-MIXED: Final = "older release in "
+DOUBTED: Final = "older release in "
 """The prefix of a watermark that has the last value at which another was in doubt.
 
 It is in doubt if the cluster has restarted after the loss of so many disks that a greater value may be lost with them.
@@ -74,7 +74,7 @@ def removals_in(watermarks: Mapping[str, int]) -> list[int]:
 
 def doubts_about(watermarks: Mapping[str, int]) -> dict[str, int]:
     """Return the watermarks that put those of all logged services in doubt, until they are raised again."""
-    return {MIXED + VIEW + name: watermarks.get(VIEW + name, 1) for name in starts_in(watermarks)}
+    return {DOUBTED + VIEW + name: watermarks.get(VIEW + name, 1) for name in starts_in(watermarks)}
 
 
 def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:

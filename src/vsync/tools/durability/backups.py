@@ -30,7 +30,7 @@ from vsync.node.storage.database import StorageError
 from vsync.node.storage.file_locks import private
 from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.events import OWN, T
-from vsync.node.values.watermark_names import MIXED, STARTS, TOKENS, VIEW, logged_services
+from vsync.node.values.watermark_names import DOUBTED, STARTS, TOKENS, VIEW, logged_services
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.logs.file_thread import off_loop
@@ -187,7 +187,7 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
             break
     for name in without:  # otherwise a restored cluster would wait for its log
         watermarks.pop(VIEW + name, None)
-        watermarks.pop(MIXED + VIEW + name, None)
+        watermarks.pop(DOUBTED + VIEW + name, None)
     RecordWriter(file).write(End(list(services), watermarks, answers[TOKENS].clock))
     groups = {name for name in status["groups"] if not name.startswith(OWN)}
     return Contents(services, watermarks, sorted(groups.difference(services, without)))

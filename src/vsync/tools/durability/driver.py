@@ -13,7 +13,7 @@ from vsync.node.client.process import Process
 from vsync.node.durability.holders import Listing
 from vsync.node.durability.machine import DurabilityMachine, Effect, RaiseStarts, RaiseView
 from vsync.node.durability.marks import Known
-from vsync.node.values.watermark_names import ERA, MIXED, STARTS, VIEW
+from vsync.node.values.watermark_names import DOUBTED, ERA, STARTS, VIEW
 from vsync.tools.members.service import Service
 from vsync.types import Address
 
@@ -51,7 +51,7 @@ class MachineDriver:
             return (await process.raise_watermark(prefix + self._name, 0)).value
 
         return Known(
-            view=await read(VIEW), starts=await read(STARTS), doubted=await read(MIXED + VIEW), era=await read(ERA)
+            view=await read(VIEW), starts=await read(STARTS), doubted=await read(DOUBTED + VIEW), era=await read(ERA)
         )
 
     def record(self, effects: Iterable[Effect]) -> None:

@@ -2,10 +2,9 @@
 
 import pytest
 
-from support.lifecycle import ALL, FIRST, SYSTEM, disk, hello, listing, member, record, site, view, votes
+from support.lifecycle import ALL, FIRST, SYSTEM, disk, listing, record, site, view, votes
 from vsync.node.lifecycle.majority_restart import (
     awaited,
-    dismissal,
     founding_list,
     generation_of,
     may_have_forgotten,
@@ -102,13 +101,6 @@ def test_only_the_nodes_of_views_that_may_continue_are_awaited():
 
 def test_a_name_from_an_older_release_has_no_generation():
     assert [*map(generation_of, ("12-a", "12", "a-1", ""))] == [12, 0, 0, 0]
-
-
-def test_a_site_dismisses_the_sites_of_earlier_systems():
-    own, older = member(1, generation=2), member(2, system="1-older")
-    assert (shown := dismissal(own, [member(3), hello(4), older]))
-    assert (shown.system, shown.view.sites) == ("1-older", (site(1),))
-    assert not dismissal(hello(1, generation=2), [older])
 
 
 # -- The stored state -------------------------------------------------------------------------------------

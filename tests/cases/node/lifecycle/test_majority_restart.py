@@ -104,20 +104,6 @@ async def test_a_partitioned_site_has_lost_its_lease_before_the_restart_and_ends
 
 
 @cluster_test(remember=True, worlds=VIRTUAL)
-async def test_a_site_that_knows_no_generations_is_dismissed(live: Live) -> None:
-    """It ends as a site of release 0.1.0-2 does: when it is shown a later view without it."""
-    await running(live)
-    old = live.supervisor(3).machine
-    old.reason_to_end, old.is_stranded = lambda: old.seen.site.ended, lambda: False
-    live.cut(3)
-    live.crash(1, 2)
-    await live.start(1, 2)
-    await settle(live, 1, 2)
-    live.cuts.clear()
-    await settle(live, 1, 2, 3)
-
-
-@cluster_test(remember=True, worlds=VIRTUAL)
 async def test_half_a_view_gives_way_to_a_majority_of_the_nodes_if_it_loses_nothing(live: Live) -> None:
     """Node 1 fails, then node 3, and node 1 is back. While node 2 has a state in memory, it waits for node 3."""
     await running(live, 2, 3)

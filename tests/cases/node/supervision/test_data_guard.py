@@ -93,7 +93,7 @@ def test_a_joiner_that_waits_for_the_state_is_no_copy_of_it(joiner):
     assert "has the state of 's'" in scene.removal(2)
 
 
-def test_a_state_without_logs_is_kept_only_if_its_process_is_of_an_older_release():
+def test_a_state_without_logs_is_kept_only_if_its_process_speaks_protocol_1():
     """Such a process may have logs without raising a watermark. Of a node that is down, nothing is known."""
     scene = Scene({1: None, 2: None, 3: None}, [2], down=[3], logged=())
     assert scene.removal(2) == scene.removal(3) == ""

@@ -13,7 +13,7 @@ from support.scripted_member import A, B, C, Request, failing, replies, scripted
 from vsync import Excluded, Refused, StorageError, tools
 from vsync.errors import InputError
 from vsync.node.values.events import NO_SPACE_FOR
-from vsync.node.values.watermark_names import MIXED, TOKENS, VIEW
+from vsync.node.values.watermark_names import DOUBTED, TOKENS, VIEW
 from vsync.tools.durability import backup_source, backups, health
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order
 from vsync.tools.logs.backup_format import HEADER, BackupReader
@@ -157,7 +157,7 @@ async def test_each_service_that_is_to_be_left_out_must_exist(world, monkeypatch
 @scripted
 async def test_a_service_that_is_left_out_leaves_no_view_for_which_a_restored_cluster_would_wait(world, monkeypatch):
     operator = await operator_of(world, monkeypatch)
-    world.watermarks |= {VIEW + "t": 1, MIXED + VIEW + "t": 1}
+    world.watermarks |= {VIEW + "t": 1, DOUBTED + VIEW + "t": 1}
     contents = await operator.back_up(without=["t"])
     assert not [name for name in contents.watermarks if name.endswith(VIEW + "t")]
 

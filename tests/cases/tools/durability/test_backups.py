@@ -14,7 +14,7 @@ from support.services import serving
 from vsync import Admin, Refused, tools
 from vsync.errors import InputError
 from vsync.node.durability.marks import Mark
-from vsync.node.values.watermark_names import MIXED, STARTS, TOKENS, VIEW
+from vsync.node.values.watermark_names import DOUBTED, STARTS, TOKENS, VIEW
 from vsync.testing.virtual_network import Plug
 from vsync.tools.durability import backup_source, backups
 from vsync.tools.durability.backups import backup_through
@@ -257,7 +257,7 @@ async def test_a_backup_loses_no_service_in_silence(live: Live) -> None:
         await tools.Item(tools.Client(live.nodes[1], "s"), "numbers").update(1)
         assert (await operator(live, 1, path)).unlogged == ["plain"]  # the group of a session is none of the user's
     earlier = path.read_bytes()
-    await (await live.nodes[1]._running()).raise_watermark(MIXED + VIEW + "s", 1)  # a doubt about its view, long past
+    await (await live.nodes[1]._running()).raise_watermark(DOUBTED + VIEW + "s", 1)  # a doubt about its view, long past
     await operator(live, 1, live.folder / "retired", without=["s"])
     live.crash(1)
     restored = await tools.restore(live.folder / "retired", live.folder / "new")
