@@ -128,6 +128,18 @@ def cut(logs: Logs, chance: Random, kept: Mapping[str, range] | None = None) -> 
     return left, (bool(incomplete) and chance.random() < 0.3) or incomplete
 
 
+def trimmed(logs: Logs, chance: Random) -> Logs:
+    """Return the logs without some of their first and last lines: a few, or up to all. Some keep an end whole."""
+    share = chance.choice((1, 1, 0.5, 0.2, 0.05))
+    left: Logs = {}
+    for name, log in logs.items():
+        at_start, at_end = (chance.randint(0, round(len(log) * share)) for _ in range(2))
+        at_start, at_end = (0 if chance.random() < 0.25 else count for count in (at_start, at_end))
+        first, last = sorted((at_start, len(log) - at_end))
+        left[name] = log[first:last]
+    return left
+
+
 def write(path: Path, logs: Logs, incomplete: Collection[str] | bool = (), **header) -> Path:
     """Write the logs as one trace, one after the other."""
     lines = [{"format": "vsync-trace", "version": 1, "incomplete": incomplete or None, **header}]

@@ -8,7 +8,7 @@ Begin reading with `checker`. Its `TraceChecker` passes each event to one small 
 `guarantees/`. When the events end, `survivors/` asks whether the processes that look alive could all still continue.
 `results` defines the outcome for each guarantee, and decides which of several related violations is reported. `unused`
 finds the input that could not be checked, and `verdict` sums all this up, for the command and for Python alike. `live`
-feeds the same checker line by line.
+feeds the same checker line by line, and `simulated` checks the logs of simulated nodes.
 
 `many_files` finds the traces in folders and files, and `runs` decides which logs belong to one run.
 
@@ -16,12 +16,13 @@ A file takes a longer path, which `file_check` directs, because it may be large,
 promises less:
 
 1. `profiles` selects the guarantees that this kind of system promises.
-2. `lacks` finds where logs are missing, begin late or end early, and `gaps` which messages that affects. `normalized`
-   sets aside what cannot be held against the system because of its gaps and its profile.
+2. `lacks` finds where logs are known to be missing, begin late or end early, and `gaps` which messages that affects.
+   `normalized` sets aside what cannot be held against the system because of its gaps and its profile.
 3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
 4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
-5. `gap_notes` says which guarantees the gaps have kept from being checked, and which violations a late start of the
-   logs would explain.
+5. If something is violated, `cut_logs` finds the logs that do not show their start or end, and steps 2 to 4 are
+   repeated with gaps there. A violation counts only if it remains.
+6. `gap_notes` says which guarantees the gaps have kept from being checked.
 
 The second step keeps missing events from being reported as violations. Suppose that p and q both deliver m and then
 install the next view, but the log collector drops q's delivery and marks a gap there. Taken literally, the trace

@@ -1,13 +1,8 @@
 """What the log of each process may lack. The guarantees, custom ones too, and the notes of a report all ask `Lacks`.
 
-The header or a mark may declare a gap, and the end of a file may show that it ends early (`vsync.traces.ends`). Three
-kinds are detected without that:
-
-- A log *ends early*, or is missing: its process is a member of a later view than it has installed, and has not crashed.
-- A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
-  has no view at all, they show the process in two views.
-- All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast. That
-  does not follow if both may be in lines that are known to be missing, or if missing logs explain the whole trace.
+The header or a mark may declare a gap, and the end of a file may show that it ends early (`vsync.traces.ends`). The
+other logs can show that, too: a log ends early, or is missing, if its process is a member of a later view than it has
+installed, and has not crashed. `vsync.check.cut_logs` finds the logs that only *may* begin late or end early.
 
 A minimised trace lacks most events on purpose, so only what its header declares counts.
 """
@@ -15,18 +10,16 @@ A minimised trace lacks most events on purpose, so only what its header declares
 from __future__ import annotations
 
 import enum
-from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import partial
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from math import inf
 from typing import Final
 
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Left, Multicasted
+from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Multicasted
 from vsync.traces.joined import ENDING_EARLY
-from vsync.traces.rotated import LATE_STARTS, has_parts, logs_with_gaps, may_lack_logs
-from vsync.traces.spans import Span, by_view
+from vsync.traces.rotated import has_parts, logs_with_gaps, may_lack_logs
+from vsync.traces.spans import Span
 
 MINIMISED: Final = "minimised"
 """In the configuration of a trace from `vsync explain --minimise`: the violated guarantee."""
@@ -47,7 +40,7 @@ class Lack(enum.Flag):
 
 
 class Lacks:
-    """What the logs of a trace may lack, process by process. Adds a gap to each log that begins late.
+    """What the logs of a trace may lack, process by process.
 
     Args:
         compact: The trace, with the gaps of `note_declared`.
@@ -55,8 +48,6 @@ class Lacks:
         groups: The spans of each group.
         ends: Those of the logs that end early.
         complete: Whether the header or the caller says that the logs are complete.
-        numbered: Whether the system numbered its views itself.
-        unpromised: The guarantees that the system does not give.
 
     Attributes:
         by_process: The processes whose logs may lack something, each with the reasons.
@@ -72,8 +63,6 @@ class Lacks:
         ends: Sequence[EarlyEnd],
         *,
         complete: bool,
-        numbered: bool,
-        unpromised: Collection[str] = (),
     ) -> None:
         self._compact, self._records = compact, header.records or ()
         self.by_process: dict[str, Lack] = {}
@@ -102,9 +91,6 @@ class Lacks:
             return
         for spans in groups:
             self._add(Lack.LOG, _behind_their_views(compact, spans))
-        lacks_more = partial(self._has_unexplained_delivery, groups, unpromised)
-        for spans in groups:
-            self._add(Lack.GAP, _note_late_starts(compact, header, spans, ends, lacks_more, numbered=numbered))
 
     def inherit(self, whole: Lacks) -> None:
         """Adds what is known of the whole trace, of which this is a part. The part may lack the views that show it."""
@@ -166,26 +152,7 @@ class Lacks:
         compact, records = self._compact, self.records_multicasts()
         if records is False or (records is None and not self.has_lost_lines):
             return set()
-        # If all recorded multicasts go to groups, the default one among them, the system is taken to have no lists;
-        # otherwise the messages of a member whose log is missing could never count as lost. But lines that are declared
-        # lost may be just those with the lists.
-        used = {compact.routes[route] for route, by in zip(compact.route, compact.sender, strict=True) if by != NOBODY}
-        uses_default_group = any(route.group == DEFAULT_GROUP for route in used)
-        if uses_default_group and not self.has_lost_lines and not any(route.to for route in used):
-            return set()
         return {m for m in self.excused() if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
-
-    def _has_unexplained_delivery(self, groups: Iterable[list[Span]], unpromised: Collection[str]) -> bool:
-        """Says whether a delivery, in any group or in none, lacks a multicast or a view that the trace should have."""
-        compact = self._compact
-        has_multicasts = compact.kinds[Multicasted.kind] or Multicasted.kind in self._records
-        if has_multicasts and "DeliveryIntegrity" not in unpromised:
-            unsent = (m for m, sender in enumerate(compact.sender) if sender == NOBODY)
-            if not all(map(self.is_excused, unsent)):
-                return True
-        with_views = (each for each in groups if Installed.kind in self._records or any(span.first for span in each))
-        before_views = (span for spans in with_views for span in spans if not span.first and not span.log.gaps)
-        return "InitialViewEvent" not in unpromised and any(span.delivered for span in before_views)
 
     def _add(self, lack: Lack, processes: Iterable[str]) -> None:
         for process in processes:
@@ -206,70 +173,6 @@ def members_without_log(compact: CompactTrace) -> frozenset[str]:
     """Returns the members of views that have no events."""
     views = {change.view for log in compact.logs.values() for change in log.changes if isinstance(change, Installed)}
     return frozenset(name for view in views for name in view.members).difference(compact.logs)
-
-
-def _note_late_starts(
-    compact: CompactTrace,
-    header: Header,
-    spans: list[Span],
-    ends: Collection[EarlyEnd],
-    lacks_more: Callable[[], bool],
-    *,
-    numbered: bool,
-) -> list[str]:
-    """Adds a gap at the beginning of each log that begins late, going by one group; returns their processes.
-
-    `lacks_more` says whether the trace lacks events that the missing logs do not explain.
-    """
-    views = by_view(spans)
-    outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
-    numbers = [*views]
-    member_of: dict[str, list[int]] = defaultdict(list)
-    if outside:
-        for number, own in views.items():
-            for name in own[0].view.members:
-                member_of[name].append(number)
-    late = []
-    for span in outside:
-        its_views = member_of[span.log.name]
-        # The view at which its log seems to begin: the first that it installs, or else the last that names it.
-        shown = span.next.view.id if span.next else max(its_views, default=0)
-        if numbered:
-            has_earlier_view = min(its_views, default=shown) < shown
-        else:  # inferred numbers also order views that no log orders
-            has_earlier_view = not _from_view_on(views, shown).issuperset(its_views)
-        if shown and (has_earlier_view or shown == numbers[0] > 1):
-            late.append(span)
-    if numbers and numbers[0] > 1:
-        first = views[numbers[0]]
-        # The earlier views and the multicast may also be in what rotation has removed, or be those of a member whose
-        # log ends before all of them.
-        lacks_member = not {*first[0].view.members} <= {span.log.name for span in spans}
-        unsent = (m for span in first for m in span.delivered[:1] if compact.sender[m] == NOBODY)
-        senders = {compact.reported_sender[m] for m in unsent}
-        are_removed = may_lack_logs(header) and senders.isdisjoint((None, *compact.logs))
-        is_explained = LATE_STARTS in header.configuration or are_removed or (lacks_member and ends)
-        if senders and not is_explained and (not _lack_only_missing_logs(compact, first) or lacks_more()):
-            late += first
-    for span in late:
-        if 0 not in span.log.gaps:
-            span.log.gaps.insert(0, 0)
-    return [span.log.name for span in late]
-
-
-def _lack_only_missing_logs(compact: CompactTrace, spans: list[Span]) -> bool:
-    """Says whether each message that these spans deliver has its multicast, or is of a member without a log."""
-    unsent = (m for span in spans for m in span.delivered if compact.sender[m] == NOBODY)
-    return {compact.reported_sender[m] for m in unsent} <= members_without_log(compact)
-
-
-def _from_view_on(views: dict[int, list[Span]], first: int) -> set[int]:
-    """Returns the numbers of a view and of those to which processes have moved from there."""
-    reached = {first}
-    for number, spans in views.items():
-        if number in reached:
-            reached.update(span.next.view.id for span in spans if span.next)
-    return reached
 
 
 def _behind_their_views(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:

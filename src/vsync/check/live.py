@@ -11,7 +11,7 @@ import attrs
 from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import Violation
 from vsync.check.results import CheckResult
-from vsync.check.unused import ignored_in_header, unknown_events
+from vsync.check.unused import doubts_of_header, ignored_in_header, unknown_events
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -67,5 +67,9 @@ class LiveChecker:
         result = self._checker.result(complete=self._complete)
         notes = tuple(filter(None, [ignored_in_header(self._reader)]))
         return attrs.evolve(
-            result, notes=notes, unknown=dict(self._reader.unknown), unused=unknown_events(self._reader)
+            result,
+            notes=notes,
+            unknown=dict(self._reader.unknown),
+            unused=unknown_events(self._reader),
+            doubts=doubts_of_header(self._reader.header),
         )

@@ -19,7 +19,7 @@ import attrs
 from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import CheckResult
-from vsync.check.runs import LogFile, Run, folder_of, name_of, runs_among, surveyed, unconnected_note
+from vsync.check.runs import LogFile, Run, doubts_of, folder_of, name_of, runs_among, surveyed
 from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.folders import files_below, matching
@@ -89,7 +89,7 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
     file, result = results[ranks.index(min(ranks))]
     notes = [*result.notes, *(f"{each.file}: {each.ignored}" for each in checked if each.ignored and each.file != file)]
     if len(results) > 1:
-        notes = [f"Of {len(results)} traces, this is the result for {file}.", *notes, unconnected_note(runs)]
+        notes = [f"Of {len(results)} traces, this is the result for {file}.", *notes]
     notes.append(unread_note([name], (path for _, path in files)))
     return attrs.evolve(result, notes=tuple(filter(None, notes)))
 
@@ -194,6 +194,7 @@ def check_runs(
 ) -> list[CheckedTrace]:
     """Check each run, and then call `on_done` once for each of its logs. An unusable one gets its error as result."""
     results: list[CheckedTrace] = []
+    doubts = doubts_of(runs)
     for run in runs:
         first = run[0]
         if len(run) == 1:
@@ -206,6 +207,9 @@ def check_runs(
             if any(each.file == title for each in results):  # a folder may have several runs without names
                 title += f", with {first.name}"
             results.append(attrs.evolve(merged, file=title))
+        if first in doubts and (result := results[-1].check_result):
+            result = attrs.evolve(result, doubts=(*result.doubts, doubts[first]))
+            results[-1] = attrs.evolve(results[-1], check_result=result)
         for _ in run:
             on_done()
     return results

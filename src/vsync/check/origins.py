@@ -8,6 +8,14 @@ TIMES: Final = ("time", "timestamp", "ts")
 SHOWN_MAX: Final = 120
 
 
+def counterexample_note(source: str) -> str:
+    """Returns which formula a counterexample violates, given the `source` in its header; "" for any other trace."""
+    match source.split(", ", 2):
+        case ["TLC" | "Apalache", model, formula] if formula != "None":  # the model could not be evaluated
+            return f"A counterexample of the model {model}: it violates {formula}."
+    return ""
+
+
 def origin_of(fields: Mapping[str, Any]) -> str:
     """Returns the origin and the time of a line of a trace, as far as it has them."""
     time = next((fields[key] for key in TIMES if fields.get(key) is not None), None)

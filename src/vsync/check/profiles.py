@@ -12,7 +12,7 @@ from typing import Final
 import attrs
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.check.results import selected
+from vsync.check.results import NO_NUMBERS, selected
 from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header
@@ -26,10 +26,11 @@ _FIFO = (
     "SenderIntegrity",
     "FIFO",
     "ReliableFIFO",
+    "StrongTotalOrder",
 )
 _SAME_VIEW = (
     *_FIFO, "InitialViewEvent", "TransitionalSet", "SameViewDelivery", "VirtualSynchrony", "Causal", "ReliableCausal",
-    "WeakTotalOrder", "StrongTotalOrder",
+    "WeakTotalOrder",
 )  # fmt: skip
 PROFILES: Final = {
     PRIMARY: tuple(name for name, checker in GUARANTEES.items() if not checker.own and not checker.if_promised),
@@ -40,7 +41,7 @@ PROFILES: Final = {
 """The guarantees of each profile."""
 NEED_NUMBERS: Final = dict.fromkeys(
     ("PrimaryComponentMembership", "AgreementOnSuccessors", "RankByAge", "StateAtJoin", "TransitionalSet"),
-    "the views have no numbers",
+    NO_NUMBERS,
 )
 """The guarantees that cannot be checked with inferred numbers of views, each with that reason."""
 

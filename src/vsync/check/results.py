@@ -42,6 +42,12 @@ MISSING_EVENTS: Final = "no event of this kind is recorded: "
 """How the reason begins if the trace lacks a kind of event that the guarantee needs."""
 BECAUSE_OF_GAP: Final = "what it needs may be in a gap in the "
 """How the reason begins if a gap has kept the guarantee from being checked. The logs follow."""
+NO_NUMBERS: Final = "the views have no numbers"
+"""The reason for a guarantee that cannot be checked with inferred numbers of views."""
+TOO_LONG: Final = "the trace is long, and "
+"""How the reason begins if the prefilter may have missed a violation."""
+SAME_NAMES: Final = "many multicasts have one name"
+"""The reason for a guarantee about messages if their deliveries cannot be told apart."""
 _FOLLOWS_AT_END: Final = {
     "ABCASTOrder": ("WeakTotalOrder",),
     "StrongTotalOrder": ("WeakTotalOrder", "ABCASTOrder"),
@@ -168,6 +174,7 @@ class CheckResult:
         ends_early: The names of the files that may lack their last events.
         unrecorded: If unknown events are allowed: the kinds of events that the trace lacks, and that none of the
             unknown ones is suspected to stand for.
+        doubts: Further reasons for which a trace without a violation is undecided, each with what to do about it.
     """
 
     findings: tuple[Finding, ...]
@@ -184,6 +191,7 @@ class CheckResult:
     required: tuple[str, ...] = ()
     ends_early: tuple[str, ...] = ()
     unrecorded: tuple[str, ...] = ()
+    doubts: tuple[str, ...] = ()
 
     @property
     def accepted(self) -> bool:
@@ -206,10 +214,10 @@ class CheckResult:
 
     @property
     def conflicts(self) -> tuple[Violation, ...]:
-        """The conflicts at the end of the logs, in the order of the file, without those that follow from others.
+        """The violations that missing events would explain, in the order of the file, without consequent ones.
 
-        Each is legal only if a process that looks alive has failed or left, or if its log has a gap. In complete
-        logs, they are also among the `violations`.
+        Each is legal only if the logs lack what its `unless` says: a crash or a leave, a gap, or a start or an end that
+        they do not show. In complete logs, they are also among the `violations`.
         """
         found = [finding.conflict for finding in self.findings if finding.conflict]
         return tuple(sorted((each for each in found if not _weaker_conflict(each, found)), key=lambda v: v.line))

@@ -14,12 +14,15 @@ Logs whose headers name the same run belong together. Those that name none are p
 5. A log without views and deliveries belongs to the run without a name in whose folder it lies.
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
+Runs that are left over, and may yet be one, are undecided: each side of a split brain would pass by itself.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import takewhile
 from pathlib import Path
+from typing import Final
 
 import attrs
 
@@ -30,6 +33,8 @@ from vsync.traces.format import Delivered, Installed, Multicasted, open_trace
 from vsync.traces.groups import MessageKey, key_of
 from vsync.traces.headers import JOINED
 from vsync.traces.rotated import Part, as_declared, part_of
+
+_ONE_OR_SEVERAL: Final = 'pass --merge if they are one, or else check each alone, or give each header its own "run"'
 
 
 @attrs.frozen(kw_only=True, eq=False, slots=False)
@@ -113,17 +118,21 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
     return sorted(runs, key=lambda run: (len(run) > 1, places[run[0]]))
 
 
-def unconnected_note(runs: Sequence[Run]) -> str:
-    """Returns a note on the runs that might also be a single one, or "" if there are none."""
-    active = [run for run in runs if not run[0].stands_alone and any(log.processes for log in run)]
+def doubts_of(runs: Sequence[Run]) -> dict[LogFile, str]:
+    """Returns why runs might also be parts of a single one, by their first logs. Checked apart, they are undecided."""
+    active = [run for run in runs if any(log.groups or log.has_deliveries for log in run) and not run[0].stands_alone]
     unnamed = [run for run in active if not name_of(run)]
+    names = Counter(run[0].run for run in active if len(run) == 1)
+    doubts = {
+        log: f"several logs of the run {log.run} have one process, so they were checked apart: {_ONE_OR_SEVERAL}"
+        for log, *others in active
+        if log.run and not others and names[log.run] > 1
+    }
     for some in (active, unnamed) if len(active) == len(unnamed) + 1 else (unnamed,):
         if len(some) > 1 and _may_be_one_run([log for run in some for log in run]):
-            return (
-                f"No view connects these {len(some)} runs, so they were checked apart. "
-                "If they are one, whose nodes have never met, --merge checks them as one trace."
-            )
-    return ""
+            doubt = f"no view connects {len(some)} runs, as in a split brain: {_ONE_OR_SEVERAL}"
+            return doubts | {run[0]: doubt for run in some}
+    return doubts
 
 
 def name_of(run: Run) -> str | None:

@@ -1,6 +1,6 @@
 """Finds the input that the check of a trace could not use, and describes each cause in a phrase."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from vsync.check.guarantees.properties import GUARANTEES
@@ -8,8 +8,8 @@ from vsync.check.lacks import Lack, Lacks, members_without_log
 from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
-from vsync.traces.format import CHECKED_KINDS, KINDS, TraceReader
-from vsync.traces.headers import ignored_when_joined, release_numbers, unknown_phrases
+from vsync.traces.format import CHECKED_KINDS, KINDS, Header, TraceReader
+from vsync.traces.headers import ignored_when_joined, not_shared, release_numbers, unknown_phrases
 from vsync.traces.rotated import LateStart
 from vsync.version import __version__
 
@@ -19,6 +19,9 @@ MISSING_LOGS: Final = "missing-logs"
 UNKNOWN_EVENTS: Final = "unknown-events"
 CAUSES: Final = (CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
 MISNAMED: Final = "a skipped event is a known one under another name"
+TO_A_LIST: Final = "a missing multicast was to a list of processes"
+IN_A_GAP: Final = "a gap in a log hides events that your guarantee needs"
+IN_A_MISSING_LOG: Final = "a missing log has events that your guarantee needs"
 NAMED_MAX: Final = 3
 
 
@@ -88,19 +91,41 @@ def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
 
     An unknown name may be misspelt, or be that of a later release. `asked` are the guarantees that the caller names.
     """
-    header = reader.header
-    phrases = [*ignored_when_joined(header), *unknown_phrases(reader.unknown_fields)]
-    guarantees = [name for name, each in GUARANTEES.items() if not each.own or name in asked]
-    for field, known in {
-        "guarantees": guarantees,
-        "promises": guarantees,
-        "without": guarantees,
-        "records": KINDS,
-    }.items():
-        phrases += (
-            f'the unknown name {name} in "{field}"' for name in getattr(header, field) or () if name not in known
-        )
+    phrases = [*ignored_when_joined(reader.header), *unknown_phrases(reader.unknown_fields)]
+    phrases += (f'the unknown name {name} in "{field}"' for field, name in _unknown_names(reader.header, asked))
     return f"Ignored in the header: {'; '.join(phrases)}." if phrases else ""
+
+
+def doubts_of_header(header: Header, asked: Collection[str] = ()) -> tuple[str, ...]:
+    """Returns a phrase for each unknown name by which a header asks for a check, unless a later release wrote it."""
+    if release_numbers(header.release) > release_numbers(__version__):
+        return ()
+    return tuple(
+        f'"{field}" in the header has the unknown name {name}: '
+        + (f"pass --require {name}" if ":" in name else "correct it, or remove it")
+        for field, name in _unknown_names(header, asked)
+        if field != "without"
+    )
+
+
+def _unknown_names(header: Header, asked: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yields each field of a header with each name in it that is unknown. That includes the headers of joined logs."""
+    guarantees = [name for name, each in GUARANTEES.items() if not each.own or name in asked]
+    known = {"guarantees": guarantees, "promises": guarantees, "without": guarantees, "records": KINDS}
+    for field in known:
+        for name in (*(getattr(header, field) or ()), *not_shared(header, field)):
+            if name not in known[field]:
+                yield field, name
+
+
+def doubt_of_custom(compact: CompactTrace, lacks: Lacks, unused: Mapping[str, str], allowed: Collection[str]) -> str:
+    """Returns the words that follow "unless" for a violation of a custom guarantee, or "" if that counts.
+
+    It is unknown which events such a guarantee needs, so any that are known to be missing may explain its violation.
+    """
+    if GAPS not in allowed and (compact.with_gaps or any(Lack.DECLARED in lack for lack in lacks.by_process.values())):
+        return IN_A_GAP
+    return IN_A_MISSING_LOG if MISSING_LOGS in unexcused(unused, allowed) else ""
 
 
 def unrecorded_kinds(reader: TraceReader, compact: CompactTrace, allowed: Collection[str]) -> tuple[str, ...]:

@@ -3,9 +3,11 @@
 A trace holds if nothing is violated, nothing is left open, and at least one guarantee was exercised.
 """
 
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from vsync.check.results import BECAUSE_OF_GAP, NOT_REQUESTED, CheckResult, Status
+from vsync.check.profiles import PRIMARY
+from vsync.check.results import BECAUSE_OF_GAP, NO_NUMBERS, NOT_REQUESTED, SAME_NAMES, TOO_LONG, CheckResult, Status
 from vsync.check.unused import undecided_because, unexcused
 from vsync.traces.format import Delivered, Installed, Multicasted
 
@@ -14,6 +16,7 @@ VIOLATED: Final = 1
 NOT_CHECKED: Final = 2
 VIOLATIONS_MAX: Final = 3
 """The maximum number of violations that are named in a verdict, or explained below it."""
+_AGAINST_SPLIT_BRAIN: Final = ("PrimaryComponentMembership", "AgreementOnSuccessors")
 
 
 class TraceVerdict(NamedTuple):
@@ -72,6 +75,8 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
         return TraceVerdict(NOT_CHECKED, f"not checked: the trace exercises no guarantee{remark}")
     if unused := unexcused(result.unused, result.allowed):
         return TraceVerdict(NOT_CHECKED, f"undecided: {undecided_because(unused)}{remark}")
+    if doubts := [*result.doubts, *_left_out(result)]:
+        return TraceVerdict(NOT_CHECKED, f"undecided: {'; '.join(doubts)}{remark}")
     if tlc.has_failed:
         return TraceVerdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
     return TraceVerdict(HOLDS, f"holds: {_tally(result)}")
@@ -93,6 +98,20 @@ def missing_event(result: CheckResult) -> str:
     if not counts.multicasts and not counts.deliveries:
         kinds = {Installed.kind: counts.views}  # a log of views alone is valid
     return next((kind for kind, count in kinds.items() if not count and kind not in result.unrecorded), "")
+
+
+def _left_out(result: CheckResult) -> Iterator[str]:
+    """Yields why guarantees that the run may well have violated could not be checked, and what to do about it."""
+    reasons = {finding.guarantee: finding.reason for finding in result.findings if finding.reason == NO_NUMBERS}
+    names = [name for name in _AGAINST_SPLIT_BRAIN if name in reasons]
+    if names and result.profile == PRIMARY:
+        without = " ".join(f"--without {name}" for name in names)
+        yield f"{NO_NUMBERS}, so a split brain would not show: log their numbers, or pass {without}"
+    for reason in dict.fromkeys(finding.reason for finding in result.findings):
+        if reason == SAME_NAMES:
+            yield f"{reason}: give each message a name of its own"
+        elif reason.startswith(TOO_LONG):
+            yield f"{reason}: check a shorter part of it"
 
 
 def _tally(result: CheckResult) -> str:

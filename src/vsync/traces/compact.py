@@ -184,11 +184,12 @@ class CompactTrace:
                 yield from zip(column.lines, column.messages, strict=True)
 
     def with_late_starts(self, processes: Iterable[str]) -> CompactTrace:
-        """Returns a copy in which the logs of these processes begin with a gap."""
+        """Returns a copy in which the logs of these processes begin with a gap. Its views can be renumbered."""
         other = copy.copy(self)
+        other.gaps_without_log = {name: [*gaps] for name, gaps in self.gaps_without_log.items()}
         other.logs = {name: copy.copy(log) for name, log in self.logs.items()}
         for log in other.logs.values():
-            log.gaps = [*log.gaps]
+            log.gaps, log.changes = [*log.gaps], [*log.changes]
         for process in processes:
             other.add_gaps(process, [0])
         return other

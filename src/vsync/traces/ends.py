@@ -3,7 +3,8 @@
 A reader cannot tell from the events whether a log is whole. So a writer promises in its header (`marks_end`) that its
 last line will be an *end mark*, or a mark that the log continues in a next part. That gives three cases:
 
-- The log has its end mark, or made no promise. It is taken to be whole.
+- The log has its end mark, and is whole. If it made no promise, it is checked as it stands, but it does not *show its
+  end*, so a violation that further lines would explain is undecided (`vsync.check.cut_logs`).
 - The promised mark is missing. The writer was killed, or the file was copied while it grew. The log *ends early*:
   events may be missing, and their absence violates nothing.
 - Something shows that there was more: half a line, half a compressed stream, or a mark without the next part. The log
@@ -12,6 +13,7 @@ last line will be an *end mark*, or a mark that the log continues in a next part
 This module finds out which case applies. `vsync.check.normalized` works out what the missing events may explain.
 """
 
+from collections.abc import Collection
 from typing import Any, Final
 
 import msgspec
@@ -21,6 +23,10 @@ from vsync.traces.format import END_OF_LOG, NEXT_PART, Header, TraceReader
 
 EARLY_ENDS: Final = "early ends"
 """In the configuration of a trace that is made of several logs: an `EarlyEnd` for each of those that ends early."""
+WITHOUT_MARKS: Final = "logs without end marks"
+"""In the configuration of a trace that is made of several logs: the running processes of those that promise no mark."""
+ORIGIN: Final = "origin"
+"""The field of an event that was taken from another log. The end mark of its file says nothing about that log."""
 SITE: Final = "site"
 """In the configuration of a node's log: its site. The name of each of its processes begins with that of the site."""
 
@@ -80,6 +86,12 @@ def listed_ends(header: Header, name: str) -> tuple[EarlyEnd, ...]:
         return msgspec.convert(header.configuration.get(EARLY_ENDS, ()), tuple[EarlyEnd, ...])
     except msgspec.ValidationError as problem:
         raise InputError(f'{name}: "{EARLY_ENDS}" in the header is invalid ({problem}): merge the logs again') from None
+
+
+def without_marks(header: Header) -> Collection[str] | None:
+    """Returns the processes that a joined trace lists as having logs without end marks; None if it has no such list."""
+    names = header.configuration.get(WITHOUT_MARKS)
+    return {*map(str, names)} if isinstance(names, list) else None
 
 
 def listing(ends: list[EarlyEnd]) -> dict[str, Any]:

@@ -17,6 +17,7 @@ JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
 IGNORED: Final = "ignored in headers"
 """The key for the phrases that name what the headers of the logs have, and the joined one has not."""
+_ONLY_SOME: Final = ' in "{}", which only some of these lists have'
 
 
 def release_numbers(release: str | None) -> list[int]:
@@ -46,7 +47,7 @@ def common_header(
     known = _given(headers, "processes")
     incomplete = [header for header in headers if header.incomplete is True]
     gaps_are_known = incomplete and all(map(is_rotated, incomplete))
-    ignored = [*unknown_phrases(unknown_fields), *_not_shared(headers)]
+    ignored = [*unknown_phrases(unknown_fields), *_phrases_not_shared(headers)]
     return Header(
         source=", ".join(dict.fromkeys(header.source for header in headers if header.source)),
         configuration={
@@ -81,13 +82,19 @@ def ignored_when_joined(header: Header) -> list[str]:
     return [*map(str, phrases)] if isinstance(phrases, list) else []
 
 
-def _not_shared(headers: Sequence[Header]) -> Iterator[str]:
+def not_shared(header: Header, field: str) -> list[str]:
+    """Returns the names that only some headers of a joined trace have in this field."""
+    ending = _ONLY_SOME.format(field)
+    return [phrase.removesuffix(ending) for phrase in ignored_when_joined(header) if phrase.endswith(ending)]
+
+
+def _phrases_not_shared(headers: Sequence[Header]) -> Iterator[str]:
     """Yields a phrase for each claim that the run does not make, because only some of its headers do."""
     for field in ("guarantees", "promises"):
         lists = _given(headers, field)
         for name in _in_any(lists):
             if not all(name in each for each in lists):
-                yield f'{name} in "{field}", which only some of these lists have'
+                yield name + _ONLY_SOME.format(field)
     if len({bool(header.complete) for header in headers}) > 1:
         yield '"complete", which only some logs have'
 

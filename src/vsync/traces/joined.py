@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.traces.compact import processes_of_gap
-from vsync.traces.ends import EarlyEnd, end_mark, end_of, listed_ends, listing
+from vsync.traces.ends import ORIGIN, WITHOUT_MARKS, EarlyEnd, end_mark, end_of, listed_ends, listing
 from vsync.traces.format import (
     ANYWHERE,
     FORMAT,
@@ -110,6 +110,8 @@ class _Log:
     end: EarlyEnd | None = None
     """How the latest part falls short, if it does."""
     promises_a_part: bool = False
+    has_mark: bool = True
+    """Whether its header promises an end mark, and its events are not taken from other logs."""
 
 
 class _Joiner:
@@ -150,8 +152,10 @@ class _Joiner:
                         fields[ANYWHERE] = True  # it follows the crash only because of the order of the files
                 elif isinstance(event, Crashed):
                     self._crashed.add(event.process)
+                if ORIGIN in fields:
+                    log.has_mark = False
                 if self._origins:
-                    fields.setdefault("origin", f"{name}:{line}")
+                    fields.setdefault(ORIGIN, f"{name}:{line}")
             if type(clock := fields.get("clock")) is int:
                 log.clock = clock
             self._write(before + line, fields)
@@ -170,6 +174,8 @@ class _Joiner:
         """Returns the header of the trace, once all files are added."""
         ends = [*self.ends, *(log.end for log in self._logs.values() if log.end)]
         configuration = listing(ends)
+        unmarked = (log for log in self._logs.values() if not log.has_mark)
+        configuration[WITHOUT_MARKS] = [process for log in unmarked for process, runs in log.running.items() if runs]
         if count := self._declared_and_empty + self._continuity.logs_lacking_parts:
             configuration[ENDING_EARLY] = count
         if any(map(may_lack_logs, self._headers)):
@@ -186,6 +192,7 @@ class _Joiner:
         log = self._logs.setdefault((header.run, part.log) if part else len(self._headers), _Log())
         self._headers.append(as_declared(header, is_joined=True))
         self.ends += listed_ends(header, name)
+        log.has_mark &= bool(header.marks_end or header.complete)
         end, log.end = log.end, None
         if log.promises_a_part and self._continuity.is_next(header):
             end = None

@@ -26,6 +26,8 @@ RESTATED: Final = "restated"
 """The field that marks a restated line."""
 WITH_GAPS: Final = "logs with gaps"
 """In the configuration of a trace that is joined from `incomplete` parts: the processes that lack more than an end."""
+RESTATES: Final = "restates views"
+"""In the configuration of an imported trace: true if the system logs a view again while it is in that view."""
 LATE_STARTS: Final = "late starts"
 """In the configuration of a trace that is joined from parts: a `LateStart` for each log that lacks its first part."""
 REMOVES: Final = "removes old logs"
@@ -68,6 +70,11 @@ def is_rotated(header: Header) -> bool:
 def has_parts(header: Header) -> bool:
     """Says whether an `incomplete` header is that of a part, or of a trace that is joined from parts."""
     return is_rotated(header) or WITH_GAPS in header.configuration
+
+
+def restates_views(header: Header) -> bool:
+    """Says whether a log that begins late may begin with a view that its process has installed some time before."""
+    return has_parts(header) or RESTATES in header.configuration
 
 
 def may_lack_logs(header: Header) -> bool:

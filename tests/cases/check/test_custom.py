@@ -127,12 +127,36 @@ def test_a_function_gets_the_recorded_events(logs: str, profile: str) -> None:
 
 
 @pytest.mark.usefixtures("trace")
-@pytest.mark.parametrize("command", ["check", "explain", "show"])
+@pytest.mark.parametrize("command", ["check", "explain"])
 def test_a_violation_is_explained_with_the_recorded_events(vsync: CommandLine, command: str) -> None:
     """They may include a crash after a gap."""
     path = short_trace("p 1:pq ^m m 2:pq | q 1:pq gap 2:pq x", profile="same-view")
+    assert vsync(command, path, "--guarantee", "cluster:nobody_crashes", "--allow", "gaps") == 1
+    assert "q crashes" in vsync.out
+    assert "p multicasts the ABCAST m" in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("logs", "header", "cause"),
+    [
+        ("p 1:pq | q 1:pq gap x", {}, "gaps"),
+        ("p 1:pq | q 1:pq x", {"incomplete": ["p"]}, "gaps"),
+        ("p 1:pqr | q 1:pqr x", {}, "missing-logs"),
+    ],
+)
+def test_a_violation_is_undecided_until_the_missing_events_are_allowed(vsync, logs, header, cause) -> None:
+    """It is unknown which events the function needs."""
+    words = (short_trace(logs.replace("p 1:pq", "p !m 1:pq", 1), **header), "--guarantee", "cluster:nobody_crashes")
+    for command in "check", "explain":
+        assert vsync(command, *words) == 2
+        assert f"--allow {cause} makes this a violation" in " ".join(vsync.out.split())
+        assert vsync(command, *words, "--allow", cause) == 1
+
+
+@pytest.mark.parametrize("command", ["check", "explain", "show"])
+def test_a_violation_counts_although_the_logs_do_not_show_their_start(vsync, command) -> None:
+    path = short_trace("p 5:pq ^m m | q 5:pq x", profile="same-view")
     assert vsync(command, path, "--guarantee", "cluster:nobody_crashes") == 1
-    assert command == "show" or ("q crashes" in vsync.out and "p multicasts the ABCAST m" in vsync.out)
 
 
 @pytest.mark.usefixtures("trace")

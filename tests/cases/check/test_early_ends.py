@@ -170,10 +170,13 @@ def test_a_step_that_tlc_rejects_after_the_end_of_another_log_is_undecided(vsync
 UNSENT = "p 1:pq !a a b | q 1:pq a"
 
 
-def test_other_logs_keep_their_verdict_until_they_are_declared_cut(vsync) -> None:
+def test_logs_without_end_marks_are_undecided_until_they_are_declared_cut_or_complete(vsync) -> None:
     """A promise without its mark says the same as the option, and --complete overrules it."""
-    assert vsync("check", trace(UNSENT)) == 1
+    trace(UNSENT)
     for command in "check", "explain", "show":
+        assert vsync(command, "t.jsonl") == 2
+        assert "--complete makes this a violation. If they are cut, pass --ends-early." in " ".join(vsync.out.split())
+        assert vsync(command, "t.jsonl", "--complete") == 1
         assert vsync(command, "t.jsonl", "--ends-early") == 0
     assert check_file("t.jsonl", ends_early=True).holds
     assert check_file(trace(UNSENT, marks_end=True)).holds
@@ -240,7 +243,7 @@ def test_a_whole_log_has_no_gap_because_rotation_has_removed_parts_of_another(pa
 @pytest.mark.parametrize("is_rotated", [False, True])
 def test_logs_seem_to_begin_late_whether_or_not_they_are_rotated(is_rotated) -> None:
     """That the node may remove old files makes the check no stricter."""
-    for log in "q 2:pqr a !b b 3:qr", "r 2:pqr b 3:qr":
+    for log in "q 2:pqr a !b b 3:qr", "r 2:pqr a b 3:qr":
         part = {"incomplete": True, "configuration": {"rotated": {"log": log[0], "part": 1}}} if is_rotated else {}
         path = Path(trace(log, f"{log[0]}.jsonl", run="r", marks_end=True, **part))
         path.write_text(path.read_text() + json.dumps(end_mark()) + "\n")
@@ -299,8 +302,8 @@ def test_any_delivery_that_no_missing_log_explains_shows_a_late_start(header, ev
 
 
 @pytest.mark.parametrize("header", [{}, {"incomplete": ["q"]}])
-@pytest.mark.parametrize(("sender", "holds"), [("p", True), ("stranger", False)])
-def test_a_missing_log_explains_a_delivery_although_only_views_after_a_gap_name_its_process(header, sender, holds):
+@pytest.mark.parametrize("sender", ["p", "stranger"])
+def test_a_missing_log_explains_a_delivery_although_only_views_after_a_gap_name_its_process(header, sender):
     """The log of q begins late, that of p is missing, and a client gets a reply. No view is left before the gaps."""
     lines = [
         {"format": "vsync-trace", "version": 1, **header},
@@ -310,14 +313,14 @@ def test_a_missing_log_explains_a_delivery_although_only_views_after_a_gap_name_
         {"event": "deliver", "process": "client", "message": "reply", "sender": sender},
     ]
     Path("t.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
-    result = check_file("t.jsonl", allow=["missing-logs", "gaps"])
-    assert (result.holds, [each.guarantee for each in result.violations]) == (holds, ["DeliveryIntegrity"][holds:])
+    assert check_file("t.jsonl", allow=["missing-logs", "gaps"]).holds
 
 
 def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
     """Until then, a missing multicast may be yet to come."""
     for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
         with Recorder(name, "p") as log:
+            log.install(1, ["p"])
             log.multicast("a")
             log.deliver("b", "p")
             assert check_file(name).holds
@@ -342,7 +345,7 @@ def test_a_merged_trace_marks_its_end_too(vsync) -> None:
         ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr gap !m", {}, "violated: VirtualSynchrony"),
         # Nothing says to whom m was addressed.
         ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq | r 1:pqr", {}, "undecided: VirtualSynchrony"),
-        ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq", {"marks_end": False}, "violated: VirtualSynchrony"),
+        ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq", {"marks_end": False}, "undecided: VirtualSynchrony"),
         ("p 1:pqr !a>p a m 2:pq | q 1:pqr 2:pq", {"marks_end": False}, "undecided: VirtualSynchrony"),
         ("p 1:pqr !a a m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "violated: VirtualSynchrony"),
         ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr", {"records": ["deliver"]}, "violated: VirtualSynchrony"),

@@ -160,7 +160,8 @@ def filed(logs: dict[str, str], **header) -> str:
 def test_a_run_has_its_members_and_clients_and_no_others(vsync, in_a_folder, runs) -> None:
     for run in runs:
         filed(run)
-    assert vsync("check", ".", "--json") == 0
+    may_be_one = len({log[0] for run in runs for log in run.values()}) == sum(map(len, runs))
+    assert vsync("check", ".", "--json") == (2 if len(runs) > 1 and may_be_one else 0)
     found = {each["file"]: [*each["first_lines"]] for each in vsync.json["files"]}
     assert [*found.values()] == [[f"{name}.jsonl" for name in run] for run in runs]
 
@@ -169,9 +170,9 @@ def test_a_run_has_its_members_and_clients_and_no_others(vsync, in_a_folder, run
 @pytest.mark.parametrize("others", [["r 1:r"], ["r 1:rs", "s 1:rs"], ["r m"]])
 def test_a_node_that_never_met_the_others_in_its_folder_is_checked_with_them(in_a_folder, layout, others) -> None:
     logs = ["p 1:pq !m m", "q 1:pq m", *others]
-    split = check_file(filed({layout.format(log[0]): log for log in logs}))
+    split = check_file(filed({layout.format(log[0]): log for log in logs}), complete=True)
     assert split.violations
-    assert split.verdict == check_file(trace("|".join(logs))).verdict
+    assert split.verdict == check_file(trace("|".join(logs)), complete=True).verdict
 
 
 @pytest.mark.parametrize("logs", [["p 1:pq !a a | q 1:pq a", "c !m>p"], ["p 1:p !m m", "q 2:q !n n m"]])
@@ -182,10 +183,20 @@ def test_logs_without_a_common_view_are_joined_if_one_is_no_run_by_itself(in_a_f
 
 
 @pytest.mark.parametrize("other", ["r 1:rs | s 1:rs", "r 1:rs m | s 1:rs m", "r 1:r gap m !n n"])
-def test_files_that_may_be_one_run_or_two_are_said_to_be_checked_apart(vsync, in_a_folder, other) -> None:
-    assert vsync("check", filed({"a": "p 1:pq !m m | q 1:pq m", "b": other}), "--allow", "gaps") == 0
+def test_files_that_may_be_one_run_or_two_are_undecided(vsync, in_a_folder, other) -> None:
+    assert (
+        vsync("check", filed({"a": "p 1:pq !m m | q 1:pq m", "b": other}), "--allow", "gaps", "--junit", "r.xml") == 2
+    )
     assert "--merge" in vsync.out
-    assert "checked apart" in check_file(".").notes[-1]
+    assert 'errors="2"' in Path("r.xml").read_text()
+    assert check_file(".", allow="gaps").verdict.startswith("undecided: no view connects 2 runs")
+    assert check_file("a.jsonl").holds
+
+
+def test_logs_of_one_run_that_cannot_be_told_apart_are_undecided(in_a_folder) -> None:
+    """Each holds alone, but together they deliver a message twice."""
+    assert "checked apart" in check_file(filed({"1": "p 1:p !m m", "2": "p 1:p !m m"}, run="r")).verdict
+    assert check_file(filed({"2": "p 1:p !m m"}, run="another")).holds
 
 
 @pytest.mark.parametrize("client", ["c !m>pq", "c 1:pqc"])
@@ -218,26 +229,36 @@ def test_an_empty_file_is_not_searched_for_the_multicasts_of_a_run(in_a_folder) 
 @pytest.mark.parametrize("field", ["promises", "guarantees"])
 def test_a_header_without_a_field_cancels_no_promise(in_a_folder, field) -> None:
     """One with another list does, and the report says so."""
-    filed({"p": "p 1:pq a b", "q": "q 1:pq b a"}, profile="fifo", **{field: ["StrongTotalOrder", "NoDuplication"]})
-    assert check_file(filed({"c": "c ^a | d ^b"})).verdict == "violated: StrongTotalOrder"
-    result = check_file(filed({"c": "c ^a | d ^b"}, complete=True, **{field: ["NoDuplication"]}))
+    filed({"p": "p 1:pq a 2:pq", "q": "q 1:pq 2:pq"}, profile="fifo", **{field: ["VirtualSynchrony", "NoDuplication"]})
+    assert check_file(filed({"c": "c !a"})).verdict == "violated: VirtualSynchrony"
+    result = check_file(filed({"c": "c !a"}, complete=True, **{field: ["NoDuplication"]}))
     assert result.holds
-    assert f'StrongTotalOrder in "{field}", which only some of these lists have; "complete"' in result.notes[-1]
+    assert f'VirtualSynchrony in "{field}", which only some of these lists have; "complete"' in result.notes[-1]
 
 
 @pytest.mark.parametrize("field", ["promises", "guarantees", "without", "records", "Casual"])
 def test_what_is_unknown_in_a_header_is_named(vsync, in_a_folder, field) -> None:
-    """Alone, as one log of a run, and among other traces, by the commands and by the function."""
+    """Alone, as one log of a run, and among other traces. A name that asks for a check leaves it undecided."""
+    code = 0 if field in ("without", "Casual") else 2
     header = {field: ["Casual", "deliver" if field == "records" else "SelfInclusion"]}
     filed({"a/t": "p 1:p !m m", "run/q": "q 1:pq m"})
     filed({"alone": "p 1:p !m m", "run/p": "p 1:pq !m m"}, **header)
     for path in "alone.jsonl", "run", ".":
-        assert vsync("check", path) == 0
+        assert vsync("check", path) == code
         assert "Casual" in vsync.out
         assert "Casual" in " ".join(check_file(path).notes)
     for command in "explain", "show":
-        assert vsync(command, "alone.jsonl") == 0
+        assert vsync(command, "alone.jsonl") == code
         assert "Casual" in vsync.out
+
+
+def test_an_unknown_promise_counts_unless_a_later_release_has_made_it_or_it_is_not_asked_for(in_a_folder) -> None:
+    """That goes for a promise which the other logs of the run spell otherwise, too."""
+    assert check_file(trace("p 1:p", promises=["Casual"], release="999.0.0")).holds
+    assert check_file(trace("p 1:p", promises=["Casual"]), ["SelfInclusion"]).holds
+    filed({"run/p": "p 1:pq"}, promises=["Causal"])
+    filed({"run/q": "q 1:pq"}, promises=["Casual"])
+    assert check_file("run").verdict.startswith('undecided: "promises" in the header has the unknown name Casual')
 
 
 @pytest.mark.parametrize("target", ["gone", ".."])
@@ -272,8 +293,8 @@ def test_runs_of_different_profiles_may_share_a_folder(in_a_folder) -> None:
 
 def test_the_report_says_that_unconnected_runs_may_be_a_split_brain(vsync, in_a_folder) -> None:
     logs = {"1/p": "p 1:pq", "1/q": "q 1:pq", "2/r": "r 1:r"}
-    assert vsync("check", filed(logs)) == 0
-    assert "No view connects these 2 runs" in vsync.out
+    assert vsync("check", filed(logs)) == 2
+    assert "no view connects 2 runs" in vsync.out
     assert vsync("check", ".", "--merge") == vsync("check", filed(logs, run="monday")) == 1
 
 
@@ -325,7 +346,10 @@ def test_a_custom_guarantee_sees_only_the_whole_run(in_a_folder) -> None:
 def test_a_module_that_a_header_names_is_not_imported(vsync, in_a_folder, field) -> None:
     Path("uninvited.py").write_text("raise SystemExit")
     path = trace("p 1:p !m m", **{field: ["uninvited:rule", "SelfInclusion"]})
-    assert vsync("check", path) == vsync("explain", path) == vsync("show", path, "-o", "t.html") == 0
+    for words in ["check"], ["explain"], ["show", "-o", "t.html"]:
+        assert vsync(*words, path) == (0 if field == "without" else 2)
+        assert "uninvited:rule" in vsync.out
+        assert "SystemExit" not in vsync.err
 
 
 @pytest.mark.parametrize("name", ['"SiteViews!Ask"', '"Cbcast!Install"', '"fail"'])

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from support.short_logs import trace
-from vsync.check import check_file
+from vsync.check import Status, check_file
+from vsync.traces.rotated import RESTATES
 
 LATE = {"incomplete": True}
 ROTATED = "a 5:abc 6:ab 7:abd | b 6:ab 7:abd | c 5:abc | d 7:abd"
@@ -77,7 +78,7 @@ def test_what_a_gap_may_hide_holds(vsync, monkeypatch, logs: str, header: dict) 
     short = check_file(trace(logs, **header), allow="gaps")
     assert short.holds
     assert vsync("explain", "t.jsonl", "--allow", "gaps") == 0
-    assert vsync("show", "t.jsonl") == 0
+    assert vsync("show", "t.jsonl") == vsync("check", "t.jsonl")
     monkeypatch.setattr("vsync.check.file_check.UNFILTERED_MAX", 0)
     long = check_file("t.jsonl", allow="gaps")
     assert [(each.guarantee, each.cases) for each in long.findings if each.cases] == [
@@ -96,10 +97,11 @@ def test_a_minimised_trace_keeps_the_gaps_that_excuse_its_other_events(vsync) ->
 
 
 def test_a_gap_in_one_log_excuses_nobody_else() -> None:
-    """The log of b begins late, and that of d is whole."""
+    """The log of b is declared to begin late, and that of d is not."""
     others = [install("c", "h", 1, "cd"), install("c", "h", 2, "cd"), install("d", "h", 2, "cd")]
     result = check_file(extended(trace("a 5:ab 6:ab | b 6:ab", incomplete=["b"]), *others))
-    assert result.first_events.keys() == {("h", SUCCESSORS)}
+    assert result.in_conflict == {("h", SUCCESSORS)}
+    assert check_file("t.jsonl", complete=True).first_events.keys() == {("h", SUCCESSORS)}
 
 
 @pytest.mark.parametrize(
@@ -111,19 +113,12 @@ def test_a_gap_in_one_log_excuses_nobody_else() -> None:
         ("a gap 4:abc 5:abc 6:abc 7:abc | b gap 6:abc 7:abc | c 6:abc gap 7:abc", {}),
     ],
 )
-def test_where_a_gap_hides_a_view_another_log_may_begin_late_too(logs: str, header: dict) -> None:
+def test_a_late_start_that_nothing_declares_must_be_allowed(logs: str, header: dict) -> None:
     """That of c was cut just before an install, and nothing declares that. The report names it."""
+    assert check_file(trace(logs, **header)).verdict.startswith("undecided")
     result = check_file(trace(logs, **header), allow="gaps")
     assert result.holds
     assert any(note.startswith("Not checked: changes") and note.endswith(" and c.") for note in result.notes)
-
-
-def test_a_log_that_a_whole_one_contradicts_is_accused_and_not_called_unchecked() -> None:
-    """The log of a has the move to view 6, and no gap. So c is not excused, but the report says how it could be."""
-    result = check_file(trace("a 4:abc 5:abc 6:abc | b m 6:abc | c 6:abc"))
-    assert result.verdict == f"violated: {SUCCESSORS}"
-    assert "Not checked: changes of view that may be missing from the log of b." in result.notes
-    assert result.notes[-1].startswith(f"A late start may explain {SUCCESSORS}")
 
 
 @pytest.mark.parametrize("has_late_log", [False, True])
@@ -135,10 +130,10 @@ def test_a_log_that_a_whole_one_contradicts_is_accused_and_not_called_unchecked(
     ],
 )
 def test_a_gap_between_successive_views_explains_no_second_primary(logs: str, has_late_log: bool) -> None:
-    """Nor does a gap that hides a view of another group."""
+    """Nor does a gap that hides a view of another group. The logs have no gaps but those that they declare."""
     others = [install("y", "h", 1, "yz"), install("y", "h", 2, "yz"), install("z", "h", 2, "yz")]
     path = extended(trace(logs, incomplete=["z"]), *others) if has_late_log else trace(logs)
-    assert check_file(path, allow="gaps").verdict == f"undecided: {PRIMARY}"
+    assert check_file(path, allow="gaps", complete=True).verdict == f"undecided: {PRIMARY}"
 
 
 @pytest.mark.parametrize(
@@ -198,7 +193,7 @@ def test_a_failure_that_may_have_been_seen_in_a_gap_has_no_order() -> None:
     """Both have seen r fail first, in g, but the log of p has lost that."""
     of_p = [line for line in failures("p", "ghk") if line["group"] != "g"]
     lines = [*of_p, *failures("q", "ghk"), *CRASHES]
-    assert check_file(extended(trace("z 1:z"), *lines)).verdict == "violated: FailureOrder"
+    assert check_file(extended(trace("z 1:z"), *lines), complete=True).verdict == "violated: FailureOrder"
     assert check_file(extended(trace("z 1:z", incomplete=["p"]), *lines)).holds
 
 
@@ -277,21 +272,22 @@ def test_a_guarantee_that_was_checked_in_another_group_is_named_with_its_group()
     assert f"Not checked because of a gap in the log of b: {SUCCESSORS} in group g." in result.notes
 
 
-def test_a_violation_that_a_late_start_would_explain_says_how_to_declare_that(vsync) -> None:
-    """An import has an option for it, and a trace its header. The advice works."""
+def test_a_violation_that_a_late_start_would_explain_is_undecided(vsync) -> None:
+    """The report shows the conflict, and its advice works."""
     trace(ROTATED)
     for command in ("check", "explain", "show"):
-        assert vsync(command, "t.jsonl") == 1
-        assert f"A late start may explain {SUCCESSORS}" in said(vsync)
-        assert '"incomplete": true' in said(vsync)
+        assert vsync(command, "t.jsonl") == 2
+        assert f"{SUCCESSORS} is violated unless the logs of a, b, c and d are cut at the start: a goes" in said(vsync)
+        assert "--complete makes this a violation. If they are cut, pass --allow gaps." in said(vsync)
+        assert vsync(command, "t.jsonl", "--complete") == 1
+    assert vsync("check", "t.jsonl", "--allow", "gaps") == 0
     for log in ROTATED.split("|"):
         name, *views = log.split()
         lines = [f"me {name}", *(f"view {view[0]} {' '.join(view[2:])}" for view in views)]
         Path(f"{name}.log").write_text("".join(f"vsync: {line}\n" for line in lines))
     words = ("import", "jgroups", *(f"{name}.log" for name in "abcd"), "--profile", "primary", "-o", "i.jsonl")
     assert vsync(*words) == 0
-    assert vsync("check", "i.jsonl") == 1
-    assert "repeat the import with --incomplete" in said(vsync)
+    assert vsync("check", "i.jsonl") == 2
     assert vsync(*words, "--incomplete") == 0
     assert vsync("check", "i.jsonl") == 0
 
@@ -300,8 +296,8 @@ def test_a_violation_that_a_late_start_would_explain_says_how_to_declare_that(vs
     ("logs", "header"),
     [
         ("a 1:ab 2:ab 3:ab | b 1:ab 2:ab leave 3:ab", {}),
-        ("a 1:a !m m 2:ab n | b 2:ab n", {}),  # b has joined, so its log lacks nothing
-        ("a 1:a !m m n | c !o>a", {}),
+        ("a 1:a !m m 2:ab n x | b 2:ab n x", {}),  # b has joined, so its log lacks nothing
+        ("a 1:a !m m n x | c !o>a x", {}),
         ("a 5:abc 6:ab | c 5:abc 6:c", {}),
         (ROTATED, {"complete": True}),
     ],
@@ -310,13 +306,32 @@ def test_no_other_violation_is_blamed_on_a_late_start(logs: str, header: dict) -
     """These logs begin with view 1, or are said to be complete, or no earlier line would help them."""
     result = check_file(trace(logs, **header))
     assert result.violations
-    assert "late" not in " ".join(result.notes)
 
 
 @pytest.mark.parametrize("of_b", ["2:ab 3:ab", "3:ab"])
 def test_only_the_log_that_lacks_its_first_views_is_suspected(of_b: str) -> None:
-    (note,) = check_file(trace(f"a 1:ab 2:ab 3:ab | b {of_b}")).notes
-    assert "the log of b may begin late" in note
+    (conflict,) = check_file(trace(f"a 1:ab 2:ab 3:ab | b {of_b}")).conflicts
+    assert conflict.unless == "the log of b is cut at the start"
+
+
+def test_a_violation_counts_beside_one_that_a_late_start_would_explain() -> None:
+    """The guarantee of the other one is not said to hold."""
+    result = check_file(trace("a 5:ab 6:ab !m m 7:ab | b 6:ab m m 7:ab"))
+    assert result.verdict == "violated: NoDuplication"
+    assert SUCCESSORS not in result.with_status(Status.HELD)
+
+
+@pytest.mark.parametrize("header", [{}, LATE])
+@pytest.mark.parametrize("first", [1, 5])
+def test_a_late_start_hides_no_delivery_after_the_first_install(header: dict, first: int) -> None:
+    logs = f"a {first}:abc !m m x | b {first}:abc m {first + 1}:bc | c {first}:abc {first + 1}:bc"
+    assert check_file(trace(logs, **header)).verdict == "violated: VirtualSynchrony"
+
+
+def test_a_view_that_a_log_only_repeats_is_not_its_start() -> None:
+    """The delivery of m may have come between the install and its repetition."""
+    logs = "a 5:ab !m m 6:ab | b 5:ab 6:ab"
+    assert check_file(trace(logs, configuration={RESTATES: True}, **LATE)).holds
 
 
 @pytest.mark.java

@@ -10,9 +10,10 @@ from xml.etree import ElementTree
 import pytest
 
 from support.short_logs import CASES, CROSSED, HEARSAY, trace
-from vsync.check.checker import check_file
+from vsync.check.checker import check_events, check_file
 from vsync.check.explanations.explain import explanation
 from vsync.check.file_check import FileCheck
+from vsync.traces.record import record_of
 
 
 @pytest.fixture(autouse=True)
@@ -24,10 +25,11 @@ def in_a_folder(tmp_path, monkeypatch):
 def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
     assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
-    for command in ("check", "explain", "show"):
-        allowed = ("--allow", "gaps", "--allow", "missing-logs") if command != "show" else ()
-        assert vsync(command, "t.jsonl", *allowed) == bool(broken)
+    for command in ("check", "explain"):
+        assert vsync(command, "t.jsonl", "--allow", "gaps", "--allow", "missing-logs") == bool(broken)
         assert broken in vsync.out
+    assert vsync("check", "t.jsonl") == vsync("explain", "t.jsonl") == vsync("show", "t.jsonl")
+    assert broken in vsync.out
 
 
 @pytest.mark.java
@@ -66,6 +68,26 @@ def test_zstandard(vsync) -> None:
         Path("T.JSONL.ZST").write_bytes(data)
         assert vsync("check", ".") == code
         assert "internal error" not in vsync.err
+
+
+def test_a_split_brain_does_not_hold_for_lack_of_view_numbers(vsync) -> None:
+    """Only the profile primary forbids one. The advice works."""
+    path = trace("a :ab :a | b :ab :b")
+    for command in "check", "explain", "show":
+        assert vsync(command, path) == 2
+        assert "the views have no numbers" in " ".join(vsync.out.split())
+    assert check_events(record_of(path)[1].events).verdict == check_file(path).verdict
+    assert vsync("check", path, *check_file(path).verdict.partition("or pass ")[2].split()) == 0
+    assert check_file(path, profile="partitionable").holds
+
+
+@pytest.mark.parametrize("logs", ["p 1:pq" + " !a a" * 60, "p 1:pq !a a 1:pq !b b | q 1:pq a b"])
+def test_what_is_too_disorderly_to_be_checked_does_not_hold(monkeypatch, logs: str) -> None:
+    """That shows if the guarantee which the disorder violates is left out."""
+    monkeypatch.setattr("vsync.check.file_check.UNFILTERED_MAX", 0)
+    monkeypatch.setattr("vsync.check.file_check.WHOLE_MAX", 0)
+    result = check_file(trace(logs), ["SelfInclusion", "FIFO"], allow="missing-logs")
+    assert result.verdict.startswith(("undecided: many multicasts", "undecided: the trace is long"))
 
 
 def test_a_gap_is_no_violation_where_views_have_no_numbers(tmp_path):
@@ -167,7 +189,7 @@ EXPLAINED_BY_A_LOSS = [
 def test_what_a_lost_event_would_explain_is_not_violated(logs: str, lost: str, header: dict) -> None:
     """That is a leave, a delivery, even of a message that has waited, or the only multicast."""
     assert check_file(trace(logs.format(lost), **header)).holds
-    assert check_file(trace(logs.format(""), **header)).violations
+    assert check_file(trace(logs.format(""), **header), complete=True).violations
     assert not check_file(trace(logs.format("gap"), **header)).violations
 
 
@@ -199,7 +221,7 @@ def test_a_gap_in_another_view_hides_no_delivery_that_would_be_out_of_order() ->
 
 @pytest.mark.parametrize("logs", ["r :pr a x | p !a a :p", "p !a a :p | r :pr a x"])
 def test_a_late_start_is_found_in_any_order_of_logs_without_view_numbers(logs: str) -> None:
-    assert check_file(trace(logs), allow="gaps").holds
+    assert check_file(trace(logs, profile="partitionable"), allow="gaps").holds
 
 
 @pytest.mark.parametrize(

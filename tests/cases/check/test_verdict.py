@@ -57,7 +57,7 @@ def test_holds_means_exit_code_0(vsync, logs, more, options, code) -> None:
 )
 def test_several_traces_hold_if_each_does(vsync, traces, code, verdict) -> None:
     """They may be in a folder, match a pattern, or be in one file."""
-    texts = [Path(trace(logs)).read_text() for logs in traces]
+    texts = [Path(trace(logs, run=logs)).read_text() for logs in traces]
     Path("all.jsonl").write_text("".join(texts))
     Path("runs").mkdir()
     for number, text in enumerate(texts):
@@ -129,7 +129,7 @@ def test_a_mistyped_event_is_no_violation(options) -> None:
     ("logs", "skipped", "verdict"),
     [
         ("p 1:p !a a a", '"event":"receive","message":"a"', "violated: NoDuplication"),
-        ("p 1:p a !b b", '"event":"heartbeat"', "violated: DeliveryIntegrity"),
+        ("p 1:p a !b b x", '"event":"heartbeat"', "violated: DeliveryIntegrity"),
     ],
 )
 def test_a_violation_stands_if_no_skipped_event_can_explain_it(logs, skipped, verdict) -> None:

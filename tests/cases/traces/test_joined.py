@@ -48,9 +48,12 @@ def test_the_logs_of_the_nodes_get_the_verdict_of_the_whole_trace(tmp_path: Path
     """In whichever order the files are named, they break the same guarantees as the trace that they come from."""
     broken = {name for _, name in check_file(path).first_events}
     header = json.loads(path.read_text(encoding="utf-8").splitlines()[0])
+    is_whole = bool(header.get("complete") or header.get("marks_end"))
     files = logs(tmp_path, path, promises=header.get("promises"))
     for order in list(permutations(files))[:24:5]:
-        assert {name for _, name in check_file(joined(order, tmp_path / "all")).first_events} == broken
+        assert {
+            name for _, name in check_file(joined(order, tmp_path / "all"), complete=is_whole).first_events
+        } == broken
 
 
 def test_lines_count_through_all_files(tmp_path: Path) -> None:

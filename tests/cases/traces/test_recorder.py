@@ -33,13 +33,13 @@ def test_the_recorder_replaces_no_file_and_validates_each_event(vsync) -> None:
         with pytest.raises(InputError, match="at least 1"):
             log.install(0, ["n2"])
         log.deliver("n1-1")
-    assert vsync("check", "--merge", "logs") == 1
+    assert vsync("check", "--merge", "logs", "--complete") == 1
     assert "n2.jsonl:2, 20" in vsync.out
 
 
 def recorded(process: str) -> bytes:
     with package.Recorder(f"{process}.jsonl", processes=[process]) as log:
-        log.install(None, ["a", "b"])
+        log.install(1, ["a", "b"])
     return Path(f"{process}.jsonl").read_bytes()
 
 

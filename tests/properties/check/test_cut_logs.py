@@ -1,5 +1,6 @@
 """A gap in a log hides only what it can hide: it makes no correct run violated, and no split brain correct."""
 
+import json
 from collections import Counter
 from collections.abc import Iterator
 from itertools import permutations
@@ -11,8 +12,9 @@ from unittest.mock import patch
 import pytest
 
 from support import effort
-from support.lost_lines import Logs, correct_run, cut, write
+from support.lost_lines import Logs, correct_run, cut, trimmed, write
 from vsync.check import CheckResult, check_file, file_check
+from vsync.locate import traces_directory
 
 SEEDS = effort.seeds(80, 2000)
 
@@ -72,6 +74,35 @@ def test_the_cut_logs_of_a_correct_run_are_never_violated(tmp_path: Path) -> Non
         assert not result.violations, seed
 
 
+def test_logs_that_are_cut_at_both_ends_without_a_declaration_are_never_violated(tmp_path: Path) -> None:
+    """They are undecided at worst. Taken for complete, many are violated."""
+    taken_literally = 0
+    for seed in SEEDS:
+        path = write(tmp_path / "t.jsonl", trimmed(correct_run(seed), Random(seed)))
+        assert not checked(path, seed).violations, seed
+        taken_literally += seed % 8 == 1 and not check_file(path, complete=True).accepted
+    assert taken_literally
+
+
+def test_what_a_bad_trace_shows_stays_violated_if_its_logs_are_called_incomplete(tmp_path: Path) -> None:
+    """Those that hold need a crash to show what its process lacked, or a log to show that nothing came before it."""
+    holding = Counter[str]()
+    for path in sorted(traces_directory().glob("bad/*/*.jsonl")):
+        header, _, events = path.read_text(encoding="utf-8").partition("\n")
+        (tmp_path / "t.jsonl").write_text(f"{json.dumps(json.loads(header) | {'incomplete': True})}\n{events}")
+        holding[path.parent.name] += check_file(tmp_path / "t.jsonl").holds
+    assert +holding == {
+        "agreement_on_successors": 1,
+        "clean_failure_across_groups": 3,
+        "delivery_integrity": 1,
+        "failure_order": 5,
+        "initial_view_event": 2,
+        "primary_component_membership": 3,
+        "reliable_causal": 1,
+        "safe_indication": 6,
+    }
+
+
 def two_lists(logs: Logs, chance: Random) -> tuple[Logs, str, dict[str, range]] | None:
     """Give two installs of one number different members. Return the logs, the group, and the places of the two."""
     pairs = [
@@ -106,12 +137,14 @@ def two_successors(logs: Logs, chance: Random) -> tuple[Logs, str, dict[str, ran
 @pytest.mark.parametrize(
     ("split", "guarantee"), [(two_lists, "PrimaryComponentMembership"), (two_successors, "AgreementOnSuccessors")]
 )
-def test_a_split_brain_stays_violated(tmp_path: Path, split, guarantee: str) -> None:
+@pytest.mark.parametrize("is_declared", [True, False])
+def test_a_split_brain_stays_violated(tmp_path: Path, split, guarantee: str, is_declared: bool) -> None:
     """The cuts are anywhere but in the two installs, or within the two moves."""
     for seed in SEEDS:
         chance = Random(seed)
         runs = map(correct_run, range(seed, seed + 100))  # a rare run has no two such installs
         logs, group, kept = next(filter(None, (split(each, chance) for each in runs)))
-        result = checked(write(tmp_path / "t.jsonl", *cut(logs, chance, kept)), seed)
+        left, incomplete = cut(logs, chance, kept)
+        result = checked(write(tmp_path / "t.jsonl", left, incomplete if is_declared else ()), seed)
         assert result.verdict.startswith("violated"), seed
         assert (group, guarantee) in result.first_events, seed

@@ -14,8 +14,10 @@ from support import effort
 from support.random_histories import ANY
 from support.short_logs import CROSSED, trace
 from vsync.check import CheckResult, check_events, check_file
+from vsync.check.cut_logs import without_start
+from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import end_mark
-from vsync.traces.format import Delivered, Installed, ServiceEvent
+from vsync.traces.format import Delivered, Installed, ServiceEvent, open_trace
 from vsync.traces.writer import event_fields
 
 
@@ -56,7 +58,7 @@ def verdict(result: CheckResult) -> tuple[bool, bool, set[str]]:
 @given(runs(), st.booleans(), st.data())
 @settings(max_examples=effort.runs(80, 1500))
 def test_a_run_gets_one_verdict_as_a_file_a_folder_rotated_parts_and_events(events, complete, data) -> None:
-    """Events are taken to lack nothing, so they count only if the file shows no sign of a missing log either."""
+    """Events are taken to lack nothing, so they count only if the file lacks no log and no start either."""
     logs: dict[str, list[dict]] = {}
     for event in events:
         logs.setdefault(event.process, []).append(event_fields(event))
@@ -64,14 +66,17 @@ def test_a_run_gets_one_verdict_as_a_file_a_folder_rotated_parts_and_events(even
     keeps_all = data.draw(st.booleans()) or not senders <= {None, *logs}  # or else rotation may have removed its log
     with tempfile.TemporaryDirectory() as scratch:
         top = Path(scratch)
-        whole = check_file(write(top / "whole.jsonl", [*map(event_fields, events)]), complete=complete)
+        lines = [*map(event_fields, events), end_mark()]
+        whole = check_file(write(top / "whole.jsonl", lines, marks_end=True), complete=complete)
         for process, log in logs.items():
-            write(top / "logs" / f"{process}.jsonl", log)
+            write(top / "logs" / f"{process}.jsonl", [*log, end_mark(process)], marks_end=True)
             cuts = data.draw(st.lists(st.integers(0, len(log) - 1), max_size=2))
             write_parts(top / "parts", process, log, cuts, keeps_all=keeps_all)
+        with open_trace(top / "whole.jsonl") as reader:
+            may_be_cut = without_start(CompactTrace(reader))
         assert verdict(check_file(top / "logs", complete=complete)) == verdict(whole)
         assert verdict(check_file(top / "parts", complete=complete)) == verdict(whole)
-    if not whole.unused and not whole.notes:
+    if not whole.unused and not whole.notes and (complete or not may_be_cut):
         assert verdict(check_events(events, complete=complete)) == verdict(whole)
 
 
@@ -86,7 +91,11 @@ def test_a_run_gets_one_verdict_as_a_file_a_folder_rotated_parts_and_events(even
             {},
             "--without SendingViewDelivery --without SelfInclusion --without RankAgreement",
         ),
-        ("a :abc :abcd :abcde | b :abc :abcd :abcde | c :abc :abcde :abcd | d :abcd :abcde | e :abcde", {}, ""),
+        (
+            "a :abc :abcd :abcde | b :abc :abcd :abcde | c :abc :abcde :abcd | d :abcd :abcde | e :abcde",
+            {},
+            "--complete",
+        ),
     ],
 )
 def test_a_minimised_trace_needs_no_option_to_be_violated(vsync, tmp_path, logs, header, options) -> None:

@@ -164,7 +164,7 @@ def test_the_checker_gets_few_events_of_a_long_trace(tmp_path: Path) -> None:
             lines += [{"event": "multicast", "process": p, "message": n}] * ("abc"[n % 3] == p)
             lines += [{"event": "deliver", "process": p, "message": n}] * (p == "a" or n % 30 != 2)
         lines.append({"event": "install", "process": p, "view": {"id": 2, "members": [*"ab"]}})
-    checked = FileCheck(written(lines, str(tmp_path)))
+    checked = FileCheck(written([line | {"group": "g"} for line in lines], str(tmp_path)))
     assert [(f.guarantee, f.times) for f in checked.check_result.findings if f.times] == [("VirtualSynchrony", 100)]
     assert len(checked.events) < 30
 

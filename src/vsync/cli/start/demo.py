@@ -41,7 +41,7 @@ DESCRIPTION = (
 EXAMPLES = ("vsync demo -o demo.jsonl", 'vsync demo twenty --step 2 --ask "*price >9000"', "vsync demo fab --live")
 EXIT_CODES = {
     0: "the demo ran as it should",
-    1: "the replicas differ, a guarantee is violated, or a wafer is spoiled",
+    1: "the replicas differ, the trace does not hold, or a wafer is spoiled",
     2: "invalid input, a timeout, or Ctrl-C",
 }
 OPTIONS = {"cars": ("output",), "twenty": ("step", "ask"), "fab": ()}
@@ -102,8 +102,8 @@ def _cars(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     violated = [violation.guarantee for violation in result.violations]
     same = all(state == states[1] for state in states.values())
     held = result.with_status(Status.HELD)
-    verdict = f"{', '.join(violated)} VIOLATED" if violated else f"{len(held)} guarantees hold, none is violated"
-    success = same and not violated
+    verdict = f"{len(held)} guarantees hold, none is violated" if result.holds else result.verdict
+    success = same and result.holds
     style = "green" if success else "red"
     terminal.show(
         Text(),

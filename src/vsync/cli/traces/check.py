@@ -9,9 +9,9 @@ checks protocol events against its actions. The two must agree. TLC gets all ste
 With `--prefix N`, it gets only the beginning. The trace checker gets the whole trace, and also what TLC gets.
 
 A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
-be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, unless
-they are said to be complete: then that is a violation. Input that was not used also gives 2 (`unused`). The rules
-are in `vsync.check.verdict`.
+be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, or if a
+log was cut at a start or an end that it does not show, unless they are said to be complete: then that is a violation.
+Input that was not used also gives 2 (`unused`). The rules are in `vsync.check.verdict`.
 
 With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
 files, and `-o` writes the merged trace, so that the other commands can read it. Without it, logs are merged if they
@@ -22,10 +22,10 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
   phrase for each cause of `--allow` that applies) and `first_lines` (with `--merge`, where each log begins).
 - A `judgement` has `holds`, `accepted` (nothing is violated, although something may be undecided), `findings`,
   `counts`, `source`, `run`, `profile`, `required`, `allowed`, `unused`, `unknown`, `truncated`, `ends_early`, `notes`,
-  `unrecorded` and `origins`. `help(vsync.check.CheckResult)` explains them.
+  `unrecorded`, `doubts` and `origins`. `help(vsync.check.CheckResult)` explains them.
 - A finding has `guarantee`, `group`, `status` ("held", "violated", "follows" or "not judged"), `reason`, `cases`,
-  `times`, `violation` and `conflict` (at the end of the logs). The last two are null, or have `guarantee`, `group`,
-  `line`, `others` (further lines), `sentence` and `unless`.
+  `times`, `violation` and `conflict` (what missing events would explain). The last two are null, or have `guarantee`,
+  `group`, `line`, `others` (further lines), `sentence` and `unless`.
 - With `--views`, `views` has objects with `group`, `view`, `line`, `members`, `multicasts`, `deliveries` and
   `violations`.
 - With `--spec`, `spec` has TLC's `accepted`, `violated`, `conflicts`, `steps`, `unjudged`, `unusable` and `rejected`
@@ -57,10 +57,9 @@ from vsync.check.many_files import (
     unread_note,
 )
 from vsync.check.profiles import CheckOptions
-from vsync.check.runs import LogFile, Run, runs_among, unconnected_note
+from vsync.check.runs import LogFile, Run, runs_among
 from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
-from vsync.check.wording import listed
 from vsync.cli.layout import command
 from vsync.cli.options import (
     add_check_options,
@@ -187,7 +186,6 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         scratch = Path(directory)
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
         found: list[LogFile] = []
-        runs: list[Run] = []
         of_nodes = [path for _, path in files if arguments.spec and has_node_steps(path)]
         if arguments.merge and len(of_nodes) == len(files):
             of_nodes = []
@@ -197,8 +195,7 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             checked = [check_merged(logs, options, scratch, arguments.output)]
         else:
             found = find_logs(logs, scratch)
-            runs = runs_among(found)
-            checked = _check_with_progress(runs, options, scratch, terminal)
+            checked = _check_with_progress(runs_among(found), options, scratch, terminal)
         checked += skipped_traces(arguments.file, traces)
         unread = unread_note(arguments.file, (*traces, *(each.path for each in checked)))
         results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
@@ -215,8 +212,6 @@ def _check(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             notes = [*coverage(results), *_unreplayed(arguments, logs)]
             notes += [Text(unread, style="dim")] if unread else []
             _report(deciding, terminal, notes, tables=arguments.all)
-            for advice in _merge_advice(results, runs):
-                terminal.show(Text(), advice)
         elif unread:
             terminal.say(unread)
     fields = {"files": [each.as_json() for each in results], "runs": _logs_by_run(found)}
@@ -259,20 +254,6 @@ def _unreplayed(arguments: argparse.Namespace, logs: Sequence[object]) -> Iterat
         if files_below(Path(word), "*.recording*", hidden=True):
             replay = command("vsync", "replay", word, "--actions", "-o", "run.jsonl")
             yield Text(f"Not checked: the recordings. `{replay}` writes their steps as a trace.", style="yellow")
-
-
-def _merge_advice(results: Sequence[FileResult], runs: Sequence[Run]) -> Iterator[Text]:
-    """Suggest `--merge` for logs that were checked apart, but may be those of one run."""
-    named = _logs_by_run([run[0] for run in runs if len(run) == 1])
-    for logs in named:
-        names = listed(logs) if len(logs) <= NAMED_LOGS_MAX else f"{', '.join(logs[:NAMED_LOGS_MAX])} and others"
-        yield Text(f"{names} are logs of one run: --merge checks them as one trace.")
-    one_process_each = all(each.check_result and each.check_result.counts.processes == 1 for each in results)
-    is_amiss = any(each.check_result and (each.check_result.notes or each.exit) for each in results)
-    if not named and len(results) > 1 and one_process_each and is_amiss:
-        yield Text("Each file has one process. If they are logs of one run, --merge checks them as one trace.")
-    elif note := unconnected_note(runs):
-        yield Text(note)
 
 
 def _logs_by_run(logs: Sequence[LogFile]) -> list[list[str]]:

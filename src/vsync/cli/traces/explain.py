@@ -31,7 +31,7 @@ from vsync.check.explanations.minimise import Progress, minimised, write_minimis
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
-from vsync.check.unused import CAUSES
+from vsync.check.unused import CAUSES, unexcused
 from vsync.check.verdict import missing_event, verdict_of
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested
 from vsync.cli.options import add_check_options, check_options, output_file, refuse_beside, repeat_options
@@ -127,11 +127,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         problem = f"Not checked: there is no event named {missing}, and events of unknown kinds were skipped: {unknown}"
         terminal.show(Text(f"{problem}. If one of them means {missing}, rename it.", style="yellow"))
     elif not found:
-        terminal.show(
-            Text(
-                _nothing_to_explain(check_result), style="green" if check_result.with_status(Status.HELD) else "yellow"
-            )
-        )
+        terminal.show(Text(_nothing_to_explain(check_result), style="green" if check_result.holds else "yellow"))
     elif arguments.file != STANDARD_STREAM:
         file = smaller["file"] if smaller and smaller["file"] else arguments.file
         show = command("vsync", "show", file, *repeat_options(options, requested or (), check_result.profile))
@@ -221,6 +217,8 @@ def render_explanation(found: Explanation) -> Group:
 
 def _first_violation(check_result: CheckResult, name: str) -> Violation:
     if not check_result.violations:
+        if check_result.conflicts:
+            raise InputError(f"{name}: the trace is {check_result.verdict}. If its logs are whole, add --complete.")
         raise InputError(f"{name}: the trace violates no guarantee, so there is nothing to minimise")
     return check_result.violations[0]
 
@@ -259,6 +257,8 @@ def _progress(meter: Meter, doing: str) -> Progress:
 
 def _nothing_to_explain(check_result: CheckResult) -> str:
     held = check_result.with_status(Status.HELD)
+    if held and not check_result.holds and not unexcused(check_result.unused, check_result.allowed):
+        return f"No violation was found, but the trace is {check_result.verdict}."
     if held:
         return f"There is nothing to explain: {counted(len(held), 'guarantee')} held, none is violated."
     return "There is nothing to explain: the trace exercises no guarantee."

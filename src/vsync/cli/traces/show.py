@@ -29,6 +29,7 @@ from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.gap_notes import gap_notes
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
+from vsync.check.origins import counterexample_note
 from vsync.check.results import CheckResult, Status
 from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.flushes import Flush, flushes_in
@@ -55,12 +56,13 @@ from vsync.check.show.selection import (
     without_setup,
 )
 from vsync.check.show.svg import as_file
+from vsync.check.verdict import verdict_of
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_addresses, add_check_options, check_options, output_file, positive, repeat_options
-from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.explain import explanations_of_a_log
-from vsync.cli.traces.unused import show_unused
 from vsync.errors import InputError
 from vsync.outputs import check_report, check_unnamed, is_page
 from vsync.traces.files import rereadable, whole_text
@@ -76,9 +78,9 @@ ITF_FAILURES = (None, "violation", "failed")
 """The statuses of a counterexample. Apalache writes none, but Quint also writes runs that have passed."""
 ITF_BYTES_MAX = 64 << 20
 EXIT_CODES = {
-    0: "the diagram was written, and no guarantee is violated",
-    1: "the diagram was written, but the run violates a guarantee or fails",
-    2: "the trace is invalid, or the diagram says 'Undecided' or cannot be written",
+    0: "the diagram was written, and the trace holds",
+    1: "the diagram was written, but the run violates a guarantee, fails, or is a counterexample",
+    2: "the diagram was written, but the trace is undecided; or it is invalid, or the diagram cannot be written",
 }
 EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl --packets", "vsync show run.jsonl -o run.svg --around 120")
 ALL_GROUPS = "all groups"
@@ -141,7 +143,7 @@ def run(
         terminal.results_to_messages()
     requested = [] if arguments.guarantee is None else [arguments.guarantee]
     is_itf = arguments.file.lower().endswith(".itf.json")
-    with _as_trace(arguments.file, is_itf=is_itf) as (path, status, loop):
+    with _as_trace(arguments.file, is_itf=is_itf) as (path, meta, loop):
         loaded = FileCheck(path, check_options(arguments, None, requested))
         record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
@@ -166,16 +168,19 @@ def run(
         sheets = [_sheet(shown_run, group, part, found) for group in groups]
     explained = [named(each, shown_run.names) for each in found]
     rule = _broken_rule(loaded.header)
-    sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
-    is_clean = check_result.accepted and not check_result.conflicts  # a part of a run is worth drawing, too
-    is_counterexample = is_itf and status in ITF_FAILURES
-    holds = is_clean and not (failure or rule or is_counterexample)
+    of_model = _run_of_a_model(meta) if is_itf else counterexample_note(loaded.header.source)
+    sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or of_model)) for sheet in sheets]
+    is_counterexample = meta.get("status") in ITF_FAILURES if is_itf else bool(of_model)
+    code = Exit(verdict_of(check_result).code)
+    if failure or rule or is_counterexample:
+        code = Exit.VIOLATED
+    elif is_itf and not check_result.counts.views and code is Exit.NOT_CHECKED:
+        code = Exit.HOLDS  # it has only variables, so its status is its verdict
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if rule and check_result.accepted:
         verdict = rule
-    if is_itf and check_result.accepted:
-        what = "A counterexample of a model" if is_counterexample else f"A run of a model, with the status {status}"
-        verdict = f"{what}: the variables in its first state, and what each step changes."
+    if of_model:
+        verdict = of_model if check_result.accepted and code is not Exit.NOT_CHECKED else f"{of_model} {verdict}"
     if loop is not None:
         verdict += f" The run is infinite: it repeats forever from state {loop} to its last state."
     name, first = Path(arguments.file).name, sheets[0]
@@ -191,12 +196,12 @@ def run(
     shown = _events_in(first.model, steps)
     total = len(first.model.step_of if timeline else record.events)
     terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
-    terminal.show(Text(verdict, style="green" if holds else "bold red"))
+    terminal.show(Text(verdict, style=STYLES[code]))
+    if code is Exit.NOT_CHECKED and check_result.conflicts:
+        terminal.show(*render_conflicts(check_result))
     terminal.show(*(Text(note, style="yellow") for note in gap_notes(check_result)))
     if loaded.ignored:
         terminal.show(Text(loaded.ignored, style="yellow"))
-    if holds:
-        show_unused(check_result.unused, terminal)
     if suggests and ((found and not is_itf) or (failure and failure.divergence)):
         explain = command(
             "vsync", "explain", arguments.file, *repeat_options(loaded.options, requested, check_result.profile)
@@ -210,17 +215,15 @@ def run(
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
-    if failure or rule or not check_result.accepted:
-        return Outcome(exit=Exit.VIOLATED, fields=fields)
-    return Outcome(exit=Exit.HOLDS if is_clean else Exit.NOT_CHECKED, fields=fields)
+    return Outcome(exit=code, fields=fields)
 
 
 @contextlib.contextmanager
-def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, object, int | None]]:
-    """Yield a trace that can be read twice. A run of a model is converted, and may come with a status and a loop."""
+def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, dict[str, object], int | None]]:
+    """Yield a trace that can be read twice. A run of a model is converted, and may come with a `#meta` and a loop."""
     if not is_itf:
         with rereadable(file) as path:
-            yield path, None, None
+            yield path, {}, None
         return
     from vsync.modelcheck.apalache.itf import read_itf
     from vsync.modelcheck.tla.behaviours import write_drawing
@@ -228,9 +231,20 @@ def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, object, int | 
     text = whole_text(file, ITF_BYTES_MAX, "counterexample")
     with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
         behaviour = read_itf(text.encode(), name=str(file))
-        write_drawing(behaviour, path := Path(folder) / "run.jsonl", source=str(file))
+        write_drawing(behaviour, path := Path(folder) / "run.jsonl", source="Apalache")
         meta = json.loads(text).get("#meta")
-        yield path, meta.get("status") if isinstance(meta, dict) else None, behaviour.loop
+        yield path, meta if isinstance(meta, dict) else {}, behaviour.loop
+
+
+def _run_of_a_model(meta: dict[str, object]) -> str:
+    """Return what the `#meta` of an ITF file says about its run. Only vsync adds the formula."""
+    from vsync.modelcheck.apalache.itf import VIOLATES
+
+    if meta.get("status") not in ITF_FAILURES:
+        return f"A run of a model, with the status {meta['status']}."
+    if VIOLATES in meta:
+        return f"A counterexample of a model: it violates {meta[VIOLATES]}."
+    return "A counterexample of a model. Its file does not name the formula that it violates."
 
 
 def _other_groups(sheets: Sequence[Sheet], output: Path | str) -> str:
@@ -385,6 +399,9 @@ def _verdict(check_result: CheckResult) -> str:
         return f"Violated: {violated}."
     if check_result.conflicts:
         return f"Undecided: {'; '.join(f'{c.guarantee}, unless {c.unless}' for c in check_result.conflicts)}."
+    if not check_result.holds:
+        words = check_result.verdict.replace("--allow", "vsync check --allow", 1)
+        return f"{words[0].upper()}{words[1:]}."
     held = len(check_result.with_status(Status.HELD))
     return f"No guarantee is violated, {held} held."
 

@@ -21,12 +21,22 @@ from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import Behaviour
 from vsync.modelcheck.tla.values import Function
 
+VIOLATES: Final = "violates"
+"""The key in the `#meta` of a counterexample under which vsync names the violated formula. Apalache names none."""
 _DIGITS_MAX: Final = 1000
 """A longer integer is kept as text, since Python limits the digits that it converts."""
 
 
 class NoFirstState(InputError):
     """The trace has only the constants. Apalache writes such a one if no state satisfies the initial predicate."""
+
+
+def with_formula(content: bytes, formula: str) -> bytes:
+    """Returns a counterexample that `read_itf` accepts, with the name of the formula that it violates."""
+    trace = json.loads(content)
+    meta = trace.pop("#meta", None)
+    meta = {**(meta if isinstance(meta, dict) else {}), VIOLATES: formula}
+    return json.dumps({"#meta": meta, **trace}, indent=2).encode()
 
 
 def read_itf(content: bytes, *, name: str) -> Behaviour:

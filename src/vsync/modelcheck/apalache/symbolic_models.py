@@ -51,7 +51,7 @@ from vsync.modelcheck.apalache.apalache import (
     find_apalache,
 )
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
-from vsync.modelcheck.apalache.itf import read_itf
+from vsync.modelcheck.apalache.itf import read_itf, with_formula
 from vsync.modelcheck.apalache.questions import START_AT_FIRST, STEP, check_keys, questions_of, start_questions_of
 from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
 from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
@@ -388,24 +388,26 @@ def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
 def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None:
     """Writes the counterexample of a model as a trace, and returns its path; None if there is no counterexample.
 
-    Apalache's own file is written beside it, as `.itf.json`. If the module has no histories, there is no trace, and the
-    path of that file is returned. The counterexample of each planted mistake is also written under its name. Raises
-    InputError if a file cannot be written, or would replace one that is not of an earlier counterexample.
+    Apalache's own file is written beside it, as `.itf.json`, with the name of the violated formula. If the module has
+    no histories, there is no trace, and the path of that file is returned. The counterexample of each planted mistake
+    is also written under its name. Raises InputError if a file cannot be written, or would replace one that is not of
+    an earlier counterexample.
     """
     refuted = result.refuted
     if refuted is None or refuted.counterexample is None or refuted.itf is None:
         return None
     path = directory / f"{result.model.name}.jsonl"
     itf = directory / f"{result.model.name}.itf.json"
-    files = {itf: refuted.itf}
+    formula = "freedom from deadlock" if refuted.verdict is ApalacheVerdict.DEADLOCK else refuted.question.invariant
+    files = {itf: with_formula(refuted.itf, formula)}
     for name, text in planted_found(refuted).items() if result.model.planted else ():
-        files[directory / f"{result.model.name}_{name}.itf.json"] = text
+        files[directory / f"{result.model.name}_{name}.itf.json"] = with_formula(text, formula)
     remedy = "name another directory for the counterexamples"
     check_unnamed([path] if refuted.counterexample.has_histories else [], trace_of("Apalache, "), remedy)
     write_unnamed(files, beginning_with(rb'\s*\{\s*"#meta"'), remedy)
     if not refuted.counterexample.has_histories:
         return itf
-    source = f"Apalache, {result.model.module.stem}, {refuted.question.invariant}"
+    source = f"Apalache, {result.model.module.stem}, {formula}"
     write_trace(refuted.counterexample, path, source=source)
     return path
 

@@ -11,8 +11,9 @@ A log passes through three stages, and each resulting event names the file and l
    and `spread` reads the output of Spread's `spuser`. For any other system, `patterns` applies the user's regular
    expressions, which `pattern_file` loads and validates.
 
-The last stage has four helpers: `processes` decides which process printed a line, `members` parses the member list of
-a view, `line_order` refuses logs that are reversed or were given twice, and `view_lines` notices repeated views.
+The last stage has five helpers: `processes` decides which process printed a line, `members` parses the member list of
+a view, `line_order` refuses logs that are reversed or were given twice, `view_lines` notices repeated views, and
+`group_name` names the group.
 
 A wrong guess here would make a correct system look faulty. Suppose that q delivers a and then b, in the order in which
 they were sent, and its log is exported with `journalctl --reverse`. Converted as it stands, the log says that q
@@ -28,6 +29,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.traces.adapters import notes, spread
+from vsync.traces.adapters.group_name import in_one_group
 from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.format import ABCAST, CBCAST, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -45,9 +47,9 @@ def events_of(
 ) -> Iterator[Fields]:
     """The events in the logs of one run. Raises InputError, with the file and line, for what cannot be read."""
     if system == "spread":
-        return spread.events_of(logs, skipped or Skipped(), plain=plain)
+        return in_one_group(spread.events_of(logs, skipped or Skipped(), plain=plain))
     primitive = ABCAST if system == "corosync" else CBCAST
-    return notes.events_of(logs, numbered=system == "jgroups", primitive=primitive, plain=plain)
+    return in_one_group(notes.events_of(logs, numbered=system == "jgroups", primitive=primitive, plain=plain))
 
 
 def validated(events: Iterable[Fields]) -> Iterator[Fields]:

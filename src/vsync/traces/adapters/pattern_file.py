@@ -18,6 +18,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.traces.files import whole_text
 from vsync.traces.format import PRIMITIVES, Header
+from vsync.traces.rotated import RESTATES
 
 FORMAT: Final = "vsync-patterns"
 VERSION: Final = 1
@@ -121,6 +122,7 @@ def parse_patterns(text: str, path: str) -> Patterns:
         path=path,
         header=Header(
             source=table.get("source", Path(path).stem),
+            configuration={RESTATES: True} if table.get("skip_repeated_views") else {},
             profile=table.get("profile"),
             without=tuple(table.get("without", ())) or None,
             promises=tuple(table.get("promises", ())) or None,

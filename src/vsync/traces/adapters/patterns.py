@@ -17,6 +17,7 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.jobs.time_limit import TimedOut, time_limit
 from vsync.traces.adapters.envelopes import LogLine, log_lines
+from vsync.traces.adapters.group_name import in_one_group
 from vsync.traces.adapters.line_order import LineOrder
 from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.adapters.members import names_in
@@ -64,8 +65,10 @@ class PatternImport:
 
     def events_of(self, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
         """Yields the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
+        has_destinations = any("group" in rule.fields or "to" in rule.fields for rule in self.patterns.rules)
         for files in series_of(logs):
-            yield from with_gaps_placed(self._events_in(files, plain=plain))
+            events = with_gaps_placed(self._events_in(files, plain=plain))
+            yield from events if has_destinations else in_one_group(events)
         self._order.refuse_reversed()
         self._refuse_unrelated_names()
 

@@ -120,7 +120,7 @@ def test_a_directory_includes_uppercase_and_compressed_traces(vsync: CommandLine
 def test_each_trace_of_a_file_is_checked_separately(vsync: CommandLine, tmp_path: Path) -> None:
     """Several traces in one file get separate verdicts, with the line numbers of the file."""
     bad = (traces_directory() / "bad" / "fifo" / "overtaken.jsonl").read_text(encoding="utf-8")
-    both = written(tmp_path / "both.jsonl", HEADER, VIEW, bad)
+    both = written(tmp_path / "both.jsonl", HEADER, VIEW.replace('"a"', '"1.1.1"'), bad)
     assert vsync("check", both, "--json") == 1
     good, broken = vsync.json["files"]
     assert (good["verdict"], broken["verdict"]) == ("holds", "violated")
@@ -240,7 +240,7 @@ def test_what_is_not_checked_is_counted_and_listed_on_request(vsync: CommandLine
     strange = written(tmp_path / "strange.jsonl", HEADER, VIEW, '{"event":"suspect","process":"a","of":"b"}\n')
     assert vsync("check", strange) == 2
     assert "Skipped events of unknown kinds: suspect (1). The known kinds are" in vsync.out
-    assert vsync("check", strange, good, "--allow", "unknown-events") == 0
+    assert vsync("check", strange, written(tmp_path / "other.jsonl", HEADER, VIEW), "--allow", "unknown-events") == 0
     assert "strange.jsonl has events of unknown kinds" in vsync.out
     received = written(tmp_path / "received.jsonl", good.read_text(encoding="utf-8").replace('"deliver"', '"receive"'))
     assert vsync("check", received) == 2

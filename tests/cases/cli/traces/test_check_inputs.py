@@ -228,8 +228,8 @@ def test_explain_and_show_name_unused_input(vsync: CommandLine, tmp_path: Path) 
     path = written(tmp_path / "a.jsonl", HEADER, install("a", "a"), '{"event":"ins')
     assert vsync("explain", path) == 2
     assert vsync("explain", path, "--allow", "cut-off") == 0
-    assert vsync("show", path, "-o", tmp_path / "a.html") == 0
-    assert "Not all input was used" in vsync.out
+    assert vsync("show", path, "-o", tmp_path / "a.html") == 2
+    assert "Undecided: the last line is cut off" in vsync.out
 
 
 def test_explain_is_undecided_if_an_essential_event_may_be_misnamed(vsync: CommandLine, tmp_path: Path) -> None:

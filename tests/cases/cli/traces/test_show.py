@@ -6,8 +6,10 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine, unwrapped
+from support.short_logs import trace
 from vsync import Trace
 from vsync.locate import traces_directory
+from vsync.modelcheck.apalache.itf import with_formula
 
 TRACES = traces_directory()
 
@@ -60,5 +62,15 @@ def test_a_run_of_a_model_that_has_passed_is_no_counterexample(vsync, tmp_path, 
     """Quint writes the runs of its tests in the format of Apalache's counterexamples."""
     path = tmp_path / "run.itf.json"
     path.write_text(json.dumps({"#meta": {"status": status}, "vars": ["x"], "states": [{"x": 0}, {"x": 1}]}))
-    assert vsync("show", path, "-o", tmp_path / "run.svg") == 0
+    assert vsync("show", path, "-o", tmp_path / "run.svg") == is_counterexample
     assert ("A counterexample" in vsync.out + (tmp_path / "run.svg").read_text(encoding="utf-8")) == is_counterexample
+
+
+def test_a_counterexample_names_the_formula_that_it_violates(vsync, tmp_path) -> None:
+    """Its events need not violate any guarantee."""
+    itf = tmp_path / "run.itf.json"
+    itf.write_bytes(with_formula(json.dumps({"vars": ["x"], "states": [{"x": 0}]}).encode(), "AgreementInv"))
+    for path in itf, trace("p 1:p", str(tmp_path / "t.jsonl"), source="TLC, MCSiteViews, AgreementInv"):
+        assert vsync("show", path, "-o", tmp_path / "run.html") == 1
+        assert "it violates AgreementInv" in " ".join(vsync.out.split())
+        assert "it violates AgreementInv" in (tmp_path / "run.html").read_text(encoding="utf-8")

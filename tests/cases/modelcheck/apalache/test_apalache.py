@@ -316,7 +316,9 @@ def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path)
     assert path is not None
     check_result = check_file(path)
     assert {violation.guarantee for violation in check_result.violations} == {"VirtualSynchrony"}
-    assert (tmp_path / "found" / "Bounded_Bug.itf.json").read_bytes() == ITF.read_bytes()
+    written = json.loads((tmp_path / "found" / "Bounded_Bug.itf.json").read_bytes())
+    assert written["#meta"].pop("violates") == result.refuted.question.invariant
+    assert written == json.loads(ITF.read_bytes())
     assert main(["check", str(path)]) == 1
 
 
@@ -490,7 +492,7 @@ def test_the_loop_of_an_infinite_run_is_shown(vsync, tmp_path: Path, loop: int) 
     """Without it, the counterexample to a temporal property would seem to end."""
     path = tmp_path / "run.itf.json"
     path.write_text(json.dumps({"vars": ["x"], "states": [{"x": 0}, {"x": 1}, {"x": 2}], "loop": loop}))
-    assert vsync("show", path, "-o", tmp_path / "run.svg") == 0
+    assert vsync("show", path, "-o", tmp_path / "run.svg") == 1
     assert f"repeats forever from state {loop}" in " ".join(vsync.out.split())
     assert f"state {loop}, where the loop begins" in (tmp_path / "run.svg").read_text(encoding="utf-8")
 
@@ -498,7 +500,7 @@ def test_the_loop_of_an_infinite_run_is_shown(vsync, tmp_path: Path, loop: int) 
 def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
     """Each site has a card, and the changes of its variables are listed."""
     sample = Path(__file__).parent / "apalache" / "agreement_minority.itf.json"
-    assert main(["show", str(sample), "-o", str(tmp_path / "a.svg")]) == 0
+    assert main(["show", str(sample), "-o", str(tmp_path / "a.svg")]) == 1
     assert ": accepted = {&lt;&lt;" in (tmp_path / "a.svg").read_text(encoding="utf-8")
 
 
@@ -511,7 +513,7 @@ def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_pat
         pytest.skip(str(missing))
     names = ("APAgreement", "APAgreement_Minority", "APAgreement_Forgets")
     assert main(["models", "--engine", "apalache", *AGREEMENT, *names, "--counterexamples", str(tmp_path)]) == 0
-    assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 0
+    assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 1
 
 
 def test_a_causal_context_does_not_narrow_the_destinations_of_a_message() -> None:

@@ -53,7 +53,7 @@ def test_a_deadlock_is_a_verdict_with_its_run(check, vsync, tmp_path):
     assert model["verdict"] == "deadlock reached"
     assert model["answers"][0]["counterexample_length"] == 3
     assert "deadlock = false" in model["reasons"][0]
-    assert vsync("show", tmp_path / "found" / "Counter.itf.json", "-o", tmp_path / "run.svg") == 0
+    assert vsync("show", tmp_path / "found" / "Counter.itf.json", "-o", tmp_path / "run.svg") == 1
 
 
 def test_runs_may_end_if_the_check_for_deadlocks_is_off(check, vsync):

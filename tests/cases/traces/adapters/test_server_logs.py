@@ -52,7 +52,7 @@ HABITS = {
     "views with names": (
         {"a": "view red: a"},
         "capture no view",
-        {"patterns": rule("install", r"view \S+: (?P<members>.*)")},
+        {"patterns": rule("install", r"view \S+: (?P<members>.*)"), "checking": "--profile same-view"},
     ),
     "other lines": ({"a": "listening; view 1: a"}, "must_match", {"patterns": "must_match = 'view'\n"}),
     "two runs": ({"a": "view 1: a; view 2: a; view 1: a"}, "import each part", {"logs": {"a": "view 1: a; view 2: a"}}),
