@@ -117,6 +117,15 @@ def test_logs_that_were_written_beside_wire_version_4_need_all_members_to_restar
     assert len(values) == serving
 
 
+@pytest.mark.parametrize(("archive", "is_restarted"), [("0.1.0-2/ledger", False), ("0.3.0/tickets", True)])
+def test_votes_that_0_1_0_has_stored_do_not_count_in_a_restart_by_a_majority(archive, is_restarted):
+    """Its file does not say whether the node has forgotten any."""
+    with SteppedCluster(lambda node: asyncio.Event().wait(), directories=True) as stepped:
+        unpack(stepped.cluster.directory(1).parent, f"{archive}-directories.tar.xz")
+        stepped.step(lambda cluster: inject(cluster, Crash((3,)), Wait(15)))
+        assert stepped.cluster.sites[1].status()["ready"] == is_restarted
+
+
 def test_a_directory_is_restored_only_with_its_write_ahead_logs(tmp_path: Path) -> None:
     unpack(tmp_path)
     assert asyncio.run(tools.restore(tmp_path / "3", tmp_path / "whole")).services["shop"] >= len(orders.KEYS)

@@ -32,5 +32,7 @@ def too_old(release: str) -> str:
 
 def release_in(status: Mapping[str, Any]) -> str:
     """Return the release of the node that has reported this status; empty if it names none."""
-    releases = {normalized(address): release for address, release in status.get("releases", {}).items()}
-    return releases.get(normalized(status["address"])) or "" if releases else ""
+    for address, release in status.get("releases", {}).items():
+        if normalized(address) == normalized(status["address"]):
+            return str(release)
+    return ""
