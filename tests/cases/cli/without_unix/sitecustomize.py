@@ -85,6 +85,7 @@ def is_open(path):
     return False
 
 
+importlib.import_module("psutil")  # it sees Linux, and so needs `resource`, which it does not on Windows
 for loaded in MODULES & sys.modules.keys() - {"posix"}:
     del sys.modules[loaded]
 sys.meta_path.insert(0, WithoutUnix())
