@@ -9,7 +9,7 @@ from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import CHECKED_KINDS, KINDS, Header, TraceReader
-from vsync.traces.headers import ignored_when_joined, not_shared, release_numbers, unknown_phrases
+from vsync.traces.headers import ignored_when_joined, not_shared, release_order, unknown_phrases
 from vsync.traces.rotated import LateStart
 from vsync.version import __version__
 
@@ -81,7 +81,7 @@ def missing_logs(absent: Collection[str]) -> dict[str, str]:
 
 def unknown_events(reader: TraceReader) -> dict[str, str]:
     """Returns the cause for the events that a reader has skipped, unless a later release wrote them."""
-    if reader.unknown and release_numbers(reader.header.release) <= release_numbers(__version__):
+    if reader.unknown and not _is_of_later_release(reader.header):
         return {UNKNOWN_EVENTS: f"events named {_some(reader.unknown)} were skipped"}
     return {}
 
@@ -98,14 +98,17 @@ def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
 
 def doubts_of_header(header: Header, asked: Collection[str] = ()) -> tuple[str, ...]:
     """Returns a phrase for each unknown name by which a header asks for a check, unless a later release wrote it."""
-    if release_numbers(header.release) > release_numbers(__version__):
-        return ()
-    return tuple(
+    doubts = tuple(
         f'"{field}" in the header has the unknown name {name}: '
         + (f"pass --require {name}" if ":" in name else "correct it, or remove it")
         for field, name in _unknown_names(header, asked)
         if field != "without"
     )
+    return doubts if doubts and not _is_of_later_release(header) else ()
+
+
+def _is_of_later_release(header: Header) -> bool:
+    return release_order(header.release) > release_order(__version__)
 
 
 def _unknown_names(header: Header, asked: Collection[str]) -> Iterator[tuple[str, str]]:

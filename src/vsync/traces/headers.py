@@ -5,13 +5,15 @@ field differ, the run promises only what all of them promise, and the report nam
 `incomplete` and `complete` speak for their own log alone.
 """
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from vsync.errors import InputError
 from vsync.traces.format import Header
 from vsync.traces.rotated import WITH_GAPS, is_rotated
+
+if TYPE_CHECKING:
+    from packaging.version import Version
 
 JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
@@ -20,9 +22,14 @@ IGNORED: Final = "ignored in headers"
 _ONLY_SOME: Final = ' in "{}", which only some of these lists have'
 
 
-def release_numbers(release: str | None) -> list[int]:
-    """Returns the numbers by which the releases in headers are ordered."""
-    return [int(number) for number in re.findall(r"\d{1,9}", release or "")[:3]]
+def release_order(release: str | None) -> "Version":
+    """Returns the key by which releases are ordered. A header may have none, or any text; that counts as the oldest."""
+    from packaging.version import Version  # only here: most commands compare none, and a browser does not have it
+
+    try:
+        return Version(release or "0")
+    except ValueError:
+        return Version("0")
 
 
 def common_header(
@@ -67,7 +74,7 @@ def common_header(
         incomplete=bool(incomplete) or cut or None,
         complete=all(header.complete for header in headers) or None,
         protocols=min(header.protocols for header in headers),
-        release=max((header.release for header in headers), key=release_numbers),
+        release=max((header.release for header in headers), key=release_order),
     )
 
 
