@@ -1,4 +1,5 @@
 # Runs the gate. This file passes actionlint, but has not run on GitHub.
+# .ci/setup installs bubblewrap for the tests of `vsync grade`. They fail on a runner that forbids user namespaces.
 name: gate
 
 on:

@@ -108,6 +108,33 @@ def test_a_slide_is_replaced_unless_the_teacher_has_made_it(vsync):
     assert slide.read_text() == "<svg>my own</svg>"
 
 
+@pytest.mark.java
+@pytest.mark.parametrize(
+    ("model", "code", "suffixes"),
+    [
+        ("Count.cfg", 1, [".txt"]),
+        pytest.param("MCSiteViews_MinorityCommits", 0, [".html", ".jsonl", ".txt"], marks=pytest.mark.long),
+    ],
+)
+def test_a_counterexample_replaces_an_earlier_one_but_no_notes_of_that_name(model, code, suffixes, vsync):
+    """The earlier files differ from the new ones, as after an edit of the model."""
+    Path("Count.tla").write_text(
+        "---- MODULE Count ----\nVARIABLE x\nInit == x = 0\nNext == x' = 1\nLow == x = 0\n===="
+    )
+    Path("Count.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Low\n")
+    words = ("models", model, "--counterexamples", "out", "--cores", "1")
+    assert vsync(*words) == code
+    files = sorted(Path("out").iterdir())
+    assert [file.suffix for file in files] == suffixes
+    for file in files:
+        file.write_bytes(file.read_bytes() + b"earlier")
+    assert vsync(*words) == code
+    assert not any(file.read_bytes().endswith(b"earlier") for file in files)
+    files[-1].write_text(f"{files[-1].stem} is wrong: my notes")
+    assert vsync(*words) == 2
+    assert files[-1].read_text().endswith("my notes")
+
+
 @pytest.mark.parametrize("name", ["seed-7.jsonl", "seed-7.log"])
 def test_a_campaign_keeps_no_run_in_place_of_a_file_of_the_user(name):
     """The timeline has no mark of its own, and so counts as ours only beside our trace."""

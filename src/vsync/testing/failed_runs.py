@@ -284,14 +284,16 @@ def _write_journals(run: FailedRun, folder: Path, trace: Path) -> None:
     """Replace the journals of an earlier run. A folder has those of one whole run, or does not exist."""
     partial = folder.with_name(f".{folder.name}.partial")
     shutil.rmtree(partial, ignore_errors=True)
-    if run.journals:
-        partial.mkdir(mode=0o700, parents=True)
-        for name, journal in run.journals.items():
-            (partial / name).write_bytes(journal)
-        shutil.copy(trace, partial / FAILURE_TRACE)
-    shutil.rmtree(folder, ignore_errors=True)
-    if run.journals:
-        partial.rename(folder)
+    try:
+        if run.journals:
+            partial.mkdir(mode=0o700, parents=True)
+            journals = {partial / name: journal for name, journal in run.journals.items()}
+            write_files({**journals, partial / FAILURE_TRACE: trace})
+        shutil.rmtree(folder, ignore_errors=True)
+        if run.journals:
+            partial.rename(folder)
+    finally:
+        shutil.rmtree(partial, ignore_errors=True)
 
 
 def _write_traces(

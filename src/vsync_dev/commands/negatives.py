@@ -12,7 +12,6 @@ Spec: VSProperties. Paper: Birman and Joseph 1987, section 2.4.
 """
 
 import argparse
-import shutil
 import tempfile
 from collections import Counter
 from collections.abc import Sequence
@@ -27,6 +26,7 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.outputs import is_any_trace, write_unnamed
 from vsync.sim.generated_traces import update_generated_traces
 from vsync.traces.record import record_of
 from vsync_dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, check_negatives, negatives_of
@@ -101,8 +101,9 @@ def _changed(path: Path, each: int, directory: Path) -> list[Negative]:
 
 
 def _keep(each: CheckedNegative, keep: Path) -> Path:
-    keep.mkdir(parents=True, exist_ok=True)
-    return Path(shutil.copy(each.negative.path, keep / each.negative.path.name))
+    kept = keep / each.negative.path.name
+    write_unnamed({kept: each.negative.path.read_bytes()}, is_any_trace, "name another folder with --keep")
+    return kept
 
 
 def _table(results: Sequence[CheckedNegative]) -> Table:

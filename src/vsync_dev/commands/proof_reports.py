@@ -23,6 +23,7 @@ from vsync.modelcheck.proofs.proofs import NOT_PROVED, PROOFS, TRUSTED, stored_s
 from vsync.modelcheck.proofs.questions import number_of_questions
 from vsync.modelcheck.proofs.second_solver import Opinion, is_installed
 from vsync.modelcheck.proofs.tla import module_name, write
+from vsync.whole_files import write_whole
 from vsync_dev.commands.proof_descriptions import about, described, rests_on
 
 MORE_EFFORT = 4
@@ -39,7 +40,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.write:
         for proof in dict.fromkeys(map(stored_system, proofs)):
             path = spec_directory() / "checks" / "proofs" / f"{module_name(proof)}.tla"
-            path.write_text(write(proof), encoding="utf-8")
+            write_whole(path, write(proof))
             terminal.say(f"written: {path}")
     elif arguments.list:
         terminal.show(*described(proofs))

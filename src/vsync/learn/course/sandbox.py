@@ -110,7 +110,7 @@ def sandbox_for(worker: Sequence[str], private: Iterable[Path]) -> Sandbox:
     of_system = [each for each in os.get_exec_path() if any(map(Path(each).is_relative_to, system))]
     path = dict.fromkeys([_COMMANDS, os.path.dirname(sys.executable), *of_system, *_USUAL_PATH])
     # Python finds its own site-packages, but not those of `pip install --user`, since the home folder is another.
-    python_path = [str(each) for each in (*packages, PACKAGE.parent) if str(each) not in site.getsitepackages()]
+    python_path = [str(each) for each in (PACKAGE.parent, *packages) if str(each) not in site.getsitepackages()]
     variables = {
         "PATH": os.pathsep.join(path),
         "PYTHONPATH": os.pathsep.join(python_path),
