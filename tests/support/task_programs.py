@@ -148,7 +148,7 @@ class _Writer:
             case ("gather", children):
                 return _under("with diary.awaiting()", f"await asyncio.gather({self._calls(children)})\n")
             case ("gather results", children):
-                return f"diary.retrieved(*await asyncio.gather({self._calls(children)}, return_exceptions=True))\n"
+                return f"await asyncio.gather({self._calls(children)}, return_exceptions=True)\n"
             case ("task", child, body, end):
                 start = f"kept.append({name} := asyncio.create_task({self.task(child, 'background')}()))\n"
                 wait = _under("with diary.awaiting()", f"await {name}\n")
@@ -156,7 +156,7 @@ class _Writer:
                     return start + self.text(body) + (wait if end == "await" else "")
                 cleanup = f"{name}.cancel()\n"
                 if end == "cancel and await":
-                    cleanup += f"diary.retrieved(*await asyncio.gather({name}, return_exceptions=True))\n"
+                    cleanup += f"await asyncio.gather({name}, return_exceptions=True)\n"
                 cleanup = _under("with diary.cleanup()", cleanup)
                 return start + _under("try", self.text(body)) + _under("finally", cleanup)
         raise ValueError(part)
@@ -223,9 +223,8 @@ class Diary:
             self._fates[error] = _Fate("in flight", _HANDLERS.get())
         raise error
 
-    def retrieved(self, *errors) -> None:
-        for error in errors:
-            self._note(error, _Fate("retrieved"))
+    def retrieved(self, error) -> None:
+        self._note(error, _Fate("retrieved"))
 
     @contextlib.contextmanager
     def handler(self):

@@ -13,7 +13,6 @@ import os
 import sys
 import time
 import traceback
-import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 from types import TracebackType
@@ -54,22 +53,6 @@ def without_warnings() -> Iterator[None]:
         yield
     finally:
         log.setLevel(level)
-
-
-def warn_of_ignored(assertions: Sequence[BaseException]) -> None:
-    """Warn the caller of ``simulate`` or ``search`` of the first assertion that was only taken as a value, if any."""
-    if not assertions:
-        return
-    problem = "an assertion failed, but the program only took it as a value"
-    remedy = (
-        "raise what exception() or gather(return_exceptions=True) returns, or filter this warning if you expect the "
-        "error or raise it inside an ExceptionGroup, which the simulator cannot see"
-    )
-    cause = "".join(traceback.format_exception(assertions[0]))
-    try:
-        warnings.warn(f"{problem}: {remedy}\n{cause}", stacklevel=3)
-    except UserWarning:  # a filter has made it an error, but the run has passed
-        logging.getLogger("vsync").warning("%s: %s\n%s", problem, remedy, cause)
 
 
 def asserted(name: str, result: object) -> None:

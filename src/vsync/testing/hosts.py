@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Literal
@@ -29,9 +28,12 @@ class Hosts:
             direction: ``"in"`` or ``"out"`` makes a one-way partition, which drops only what goes to or from them.
             reject: A firewall refuses and resets connections instead of dropping packets. The others may then take
                 these nodes for dead, unless all have the setting ``trust_refusals=False``.
+
+        Raises:
+            InputError: The direction is unknown.
         """
         if direction not in ("both", "in", "out"):
-            warnings.warn(f"unknown direction {direction!r}, so both are cut: pass 'in' or 'out'", stacklevel=2)
+            raise InputError(f"unknown direction {direction!r}: pass 'both', 'in' or 'out'")
         out = [(one, other) for one in numbers for other in self.numbers if other not in numbers]
         self._cut(out * (direction != "in") + [(other, one) for one, other in out] * (direction != "out"), reject)
 

@@ -23,6 +23,7 @@ from vsync.testing import programs
 from vsync.testing.draws import NotAllowed
 from vsync.testing.failed_runs import FailedRun, FailureReport
 from vsync.testing.failures import kinds, without_warnings
+from vsync.testing.histories.verdict import Undecided, evidence_optional, require_no_doubts
 from vsync.testing.programs import Step
 
 CURRENT: Final[ContextVar[MachineSearch | None]] = ContextVar("search", default=None)
@@ -37,6 +38,8 @@ class MachineSearch:
 
     Attributes:
         has_found: Whether Hypothesis has found a failing run, and all further runs are for shrinking it.
+        calls: How many calls of ``NodesMachine.call`` all runs have made.
+        calls_returned: How many of those have returned.
     """
 
     def __init__(
@@ -48,6 +51,7 @@ class MachineSearch:
         is_shown: bool,
     ) -> None:
         self.has_found = False
+        self.calls = self.calls_returned = 0
         self._machine = machine
         self._settings = hypothesis.settings(
             settings,
@@ -67,11 +71,11 @@ class MachineSearch:
         self._uses_random = False
 
     def run(self) -> None:
-        """Search and shrink, and raise the error of the smallest failing run."""
+        """Search and shrink, and raise the error of the smallest failing run, or ``Undecided``."""
         __tracebackhide__ = True
         token = CURRENT.set(self)
         try:
-            with without_warnings(), with_reporter(self._pass_on), self._progress:
+            with without_warnings(), evidence_optional() as evidence, with_reporter(self._pass_on), self._progress:
                 self._search()
                 if self._report.run:
                     self.has_found = True
@@ -80,6 +84,10 @@ class MachineSearch:
         finally:
             CURRENT.reset(token)
         self._report.end_search()
+        require_no_doubts(evidence.doubts())
+        if self.calls and not self.calls_returned and not evidence.has_success:
+            remedy = "give call more seconds=, or let at_end start the nodes and make a call"
+            raise Undecided(f"no call has returned in any run, so no result was checked: {remedy}")
 
     def run_begins(self) -> None:
         """End Hypothesis's part if a run has failed, or if the time is over."""

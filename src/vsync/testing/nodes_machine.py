@@ -9,7 +9,6 @@ import asyncio
 import contextlib
 import math
 import sys
-import warnings
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial, wraps
 from operator import attrgetter
@@ -28,7 +27,7 @@ from vsync.testing.cluster import Cluster
 from vsync.testing.draws import as_in_a_test
 from vsync.testing.failed_runs import report_failure
 from vsync.testing.failures import OwnFrames, asserted
-from vsync.testing.histories.verdict import evidence_optional
+from vsync.testing.histories.verdict import evidence_optional, require_no_doubts
 from vsync.testing.machine_search import CURRENT, MachineSearch
 from vsync.testing.processes.exceptions import task_errors
 from vsync.testing.programs import Draws as Draws
@@ -42,6 +41,9 @@ FAULTS: Final = (
     *("lose_disk", "damage_disk", "roll_back_disk", "hang_disk", "slow_disk", "fill_disk"),
     *("add_node", "remove_node", "replace_node", "force_quorum", "back_up", "restore"),
 )
+LOSING_DATA: Final = ("lose_disk", "damage_disk", "roll_back_disk", "force_quorum", "restore")
+"""The faults after which vsync may rightly have lost an acknowledged update."""
+DEFAULT_FAULTS: Final = tuple(name for name in FAULTS if name not in LOSING_DATA)
 NODES_MAX: Final = 7
 START_SECONDS: Final = 1
 """How long the applications get to start, after the nodes are in one view."""
@@ -120,7 +122,9 @@ class NodesMachine(RuleBasedStateMachine):
         nodes: The number of nodes at the start.
         daemons: Whether each node is a daemon, with the application in a process of its own.
         node_settings: The settings of the nodes, as for ``Node``.
-        faults: The names of the faults that may occur; by default all. ``start``, ``heal`` and ``wait`` always may.
+        faults: The names of the faults that may occur. ``start``, ``heal`` and ``wait`` always may. By default, all do
+            but those that may lose acknowledged updates: ``lose_disk``, ``damage_disk``, ``roll_back_disk``,
+            ``force_quorum`` and ``restore``.
         cluster: The ``Cluster``, to look at. Change it only through the rules.
         backups: How many backups have succeeded.
     """
@@ -128,7 +132,7 @@ class NodesMachine(RuleBasedStateMachine):
     nodes: ClassVar[int] = 3
     daemons: ClassVar[bool] = False
     node_settings: ClassVar[Mapping[str, Any]] = {}
-    faults: ClassVar[Collection[str]] = FAULTS
+    faults: ClassVar[Collection[str]] = DEFAULT_FAULTS
     _nodes_max: ClassVar[int] = NODES_MAX
 
     def __init__(self) -> None:
@@ -179,10 +183,14 @@ class NodesMachine(RuleBasedStateMachine):
                 run is reported as it was found.
             time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
             progress: Whether to show the progress on standard error, also while pytest captures it.
+
+        Raises:
+            Undecided: No run has failed, but a checker of histories has seen no successful operation in any of them,
+                or no function of ``call`` has returned.
         """
         __tracebackhide__ = True
         settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
-        with OwnFrames(), evidence_optional():
+        with OwnFrames():
             MachineSearch(cls, settings, time_limit, is_shown=progress).run()
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -209,21 +217,29 @@ class NodesMachine(RuleBasedStateMachine):
 
         Returns:
             The task of the call, or None if the application is not running at that node.
+
+        Raises:
+            InputError: The number of the node is less than 1.
         """
         __tracebackhide__ = True
         if isinstance(node, int) and node < 1:
-            warnings.warn(f"there is no node {node}, so the call is not made: nodes are numbered from 1", stacklevel=2)
+            raise InputError(f"there is no node {node}: nodes are numbered from 1")
+        if self._machine_search:
+            self._machine_search.calls += 1
 
         async def reporting() -> T:
             if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open and recorder.records_reads:
                 OWNER.set(recorder)  # so that the journal has the reads of this call
             running = self.cluster._running[node, "application"]
             try:
-                return await function()
+                result = await function()
             except task_errors() as error:
                 if (failure := running.failure_behind(error, "the function")) is not None:
                     self.cluster._fail(failure, node, "in a call ")
                 raise asyncio.CancelledError from None
+            if self._machine_search and not running.process.is_killed:  # it may swallow the cancellation of a crash
+                self._machine_search.calls_returned += 1
+            return result
 
         async def start(cluster: Cluster) -> asyncio.Task[T] | None:
             if node not in cluster.nodes:
@@ -248,13 +264,15 @@ class NodesMachine(RuleBasedStateMachine):
     def __enter__(self) -> Self:
         self._block = contextlib.ExitStack()
         self._block.enter_context(as_in_a_test())
-        self._block.enter_context(evidence_optional())
+        self._evidence = self._block.enter_context(evidence_optional())
         return self
 
-    def __exit__(self, *error: object) -> None:
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
         __tracebackhide__ = True
         with self._block:
             self.teardown()
+        if error_type is None:
+            require_no_doubts(self._evidence.doubts())
 
     # -- Rules ----------------------------------------------------------------------------------
 
@@ -481,8 +499,5 @@ class NodesMachine(RuleBasedStateMachine):
             self._is_up = True
             self._stepped.step(Cluster.ready)
             self._stepped.wait(START_SECONDS)
-            if "roll_back_disk" in self.faults:
-                self._copies = {
-                    self.cluster.directory(each): self.cluster.backup(each) for each in self.cluster.numbers
-                }
+            self._copies = {self.cluster.directory(each): self.cluster.backup(each) for each in self.cluster.numbers}
         return self._stepped.step(action, seconds=seconds + 120)

@@ -11,9 +11,8 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
-import warnings
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from random import Random
 from typing import Annotated, Any, Final
@@ -28,15 +27,17 @@ from vsync.node.running import Main, report_briefly
 from vsync.testing.cluster import Cluster
 from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
-from vsync.testing.failures import OwnFrames, asserted, kinds, warn_of_ignored, without_warnings
+from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
 from vsync.testing.histories.history import SearchRun
-from vsync.testing.histories.verdict import HistoryViolation, evidence_optional
+from vsync.testing.histories.verdict import HistoryViolation, evidence_optional, require_no_doubts
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.players.made_calls import is_application
 from vsync.testing.simulation import Simulated, Simulation, simulate
 from vsync.testing.states import ReplicasDiffer, brief
 
 SECONDS_PER_FAULT: Final = 60
+NODES_MIN: Final = 3
+"""The smallest cluster that keeps its majority when one node fails."""
 KINDS: Final[dict[str, Crash | Partition]] = {"crash": KILL, "power loss": POWER_LOSS, "partition": PARTITION}
 SHARED_HISTORY: Final = (
     "a History still has the operations of an earlier run: let at_end replace it by a new one, and then check the old"
@@ -64,8 +65,7 @@ def search(
     In each run, nodes crash, lose power or are partitioned, one at a time. The ``state`` that members pass to ``join``
     is compared at each view, and at the end where each two members had last read the same events. An exception of
     ``main`` or ``at_end``, such as a failed ``assert``, fails the run too, except that ``Excluded`` restarts ``main``.
-    If there was nothing to check, a warning says so. A run does not wait for ``main`` to return. If none ever has, a
-    line on standard error says where they were waiting.
+    A run does not wait for ``main`` to return. If none ever has, a line on standard error says where they were waiting.
 
     A failing run is shrunk until no single fault can be left out, or for about 30 seconds of CPU time. It is saved in
     ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. The error has a timeline of its
@@ -79,7 +79,7 @@ def search(
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
         runs: The number of runs.
-        nodes: The number of nodes. With fewer than three, there are no faults.
+        nodes: The number of nodes. Fewer than three survive no fault, so they need ``faults=0`` or a ``schedule``.
         seed: The seed of the first run; the others follow it.
         faults: The most faults in one run.
         seconds: How long a run continues after its last fault, in virtual time.
@@ -94,6 +94,9 @@ def search(
     Raises:
         ReplicasDiffer: Two members have different states, or give different results for an update.
         GuaranteeViolated: A run violates a guarantee of virtual synchrony. That is a bug in vsync.
+        Undecided: No run has failed, but two members may differ; or a checker of histories has seen no successful
+            operation; or no states were compared, there is no ``at_end``, and no ``main`` has returned; or the nodes
+            are too few for the ``faults``.
         InputError: ``main`` is not ``async``, or a setting is wrong.
     """
     __tracebackhide__ = True
@@ -102,34 +105,32 @@ def search(
     if callable(faults) and schedule is None:
         raise InputError("search draws its own faults: give faults= a number, or pass the function to simulate")
     if runs < 1 and schedule is None:
-        warnings.warn(f"search makes no run with runs={runs}, so it checks nothing", stacklevel=2)
+        raise InputError(f"search makes no run with runs={runs}, so it would check nothing: pass at least 1")
     application = _Application(main, nodes, seconds, at_end, settings)
     name = getattr(main, "__name__", "search")
     status = SearchProgress(name, runs, time_limit if schedule is None else None, is_shown=progress)
-    if schedule is None:
-        report = FailureReport(main, status)
-        with status:
-            _search(application, range(seed, seed + runs), faults, status, report)
-        with OwnFrames():
-            report.end_search()
-    elif failed := application.failed_run(seed, _outages_of(schedule, nodes)):
-        report_failure(failed, main)
-        with OwnFrames():
-            raise failed.error
+    # The faults of one run may cut off every call of a correct application.
+    with evidence_optional() as evidence:
+        if schedule is None:
+            report = FailureReport(main, status)
+            with status:
+                _search(application, range(seed, seed + runs), faults, status, report)
+            with OwnFrames():
+                report.end_search()
+        elif failed := application.failed_run(seed, _outages_of(schedule, nodes)):
+            report_failure(failed, main)
+            with OwnFrames():
+                raise failed.error
+    doubts = [*application.doubts(), *evidence.doubts()]
+    if schedule is None and faults > 0 and nodes < NODES_MIN:
+        remedy = f"pass nodes={NODES_MIN}, or a schedule=, or faults=0 to search without faults"
+        doubts.append(f"search injected no fault, since fewer than {NODES_MIN} nodes would not survive one: {remedy}")
+    require_no_doubts(doubts)
     unfinished = application.how_far(status.runs if schedule is None else 1)
     if unfinished and progress:
         status.say(unfinished)
     elif unfinished:
         print(f"{name}: {unfinished}", file=sys.stderr)
-    if not application.has_compared and at_end is None:
-        remedy = "give join a state= and read the group's events at two members, or give search an at_end="
-        warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
-    warn_of_ignored(application.ignored_assertions)
-    if application.doubt:
-        warnings.warn(application.doubt, stacklevel=2)
-    if application.outcomes and "ok" not in application.outcomes:
-        remedy = "record each result with ok(), or raise seconds= if the calls need more time"
-        warnings.warn(f"no operation has succeeded in any history that search checked: {remedy}", stacklevel=2)
 
 
 def _search(
@@ -142,7 +143,7 @@ def _search(
         if status.runs and status.must_stop():
             return
         chance = Random(f"faults {seed}")
-        count = chance.randint(min(1, faults_max), faults_max) if len(nodes) > 2 else 0
+        count = chance.randint(min(1, faults_max), faults_max) if len(nodes) >= NODES_MIN else 0
         schedule = [outages.draw(chance) for _ in range(count)]
         failed = application.failed_run(seed, schedule, with_journals=False)
         status.raise_if_interrupted()
@@ -234,13 +235,10 @@ class _Application:
         settings: dict[str, Any],
     ) -> None:
         self.nodes = nodes
-        self.has_compared = False
-        self.doubt = ""  # about the first two members that may differ
-        self.ignored_assertions: list[BaseException] = []  # of the first run that has only taken some as values
-        self.outcomes: set[str] = set()  # of the operations in the histories that have passed
         self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
-        self._has_returned = False
+        self._has_compared = self._has_returned = False
+        self._difference = ""  # about the first two members that may differ
         self._waiting_places: Counter[str] = Counter()  # of each ``main`` at the end of each run
         self._longest_seconds = 0.0
         self._settings = dict(settings)
@@ -251,21 +249,35 @@ class _Application:
             for name in ("delay_seconds", "directories", "daemons")
         }
 
+    def doubts(self) -> Iterator[str]:
+        """Yield the reasons why the runs do not count as passed, although none has failed."""
+        if self._difference:
+            yield self._difference
+        elif not (self._has_compared or self._at_end or self._has_returned):
+            yield (
+                f"search checked nothing: it compared no states, and main was still running{self._where()}. "
+                "Give join a state= and read the group's events at two members, or give search an at_end=, "
+                f"or raise seconds= (now {self._seconds:g}) so that main can return"
+            )
+
     def how_far(self, runs: int) -> str:
         """Say that the runs have passed, and where they cut ``main`` off; nothing if it has ever reached its end."""
         if self._has_returned or not self._longest_seconds:
             return ""
-        places = ", ".join(place for place, _ in self._waiting_places.most_common(3))
-        where = f", mostly waiting at {places}" if places else ""
         return (
             f"passed {runs:,} {'run' if runs == 1 else 'runs'} of up to {self._longest_seconds:.1f} s. "
-            f"At the end it was still running, as a server does{where}. "
+            f"At the end it was still running, as a server does{self._where()}. "
             f"To test what it does later, raise seconds= (now {self._seconds:g}), the time after a run's last fault."
         )
+
+    def _where(self) -> str:
+        places = ", ".join(place for place, _ in self._waiting_places.most_common(3))
+        return f", mostly waiting at {places}" if places else ""
 
     def failed_run(self, seed: int, schedule: Sequence[Outage], *, with_journals: bool = True) -> FailedRun | None:
         """Make the run with this seed and these faults, and return it if it fails."""
         mains: dict[int, object] = {}
+        repeat = f"To repeat this run, call search with: {_as_arguments(seed, schedule)}"
 
         async def watched(node: Node) -> Any:
             comparison.attach(node)
@@ -273,8 +285,8 @@ class _Application:
                 raise InputError(f"main returned {brief(running)}, not a coroutine: write async def")
             mains[node.number] = running
             result = await running
-            task = asyncio.current_task()
-            self._has_returned |= not (task and task.cancelling())  # it may swallow the cancellation of a crash
+            is_alive = simulation.cluster.nodes.get(node.number) is node  # it may swallow the cancellation of a crash
+            self._has_returned |= is_alive
             return result
 
         async def play(cluster: Cluster) -> None:
@@ -287,16 +299,16 @@ class _Application:
             self._waiting_places.update(filter(None, map(_waiting_place, mains.values())))
             self._longest_seconds = max(self._longest_seconds, cluster._timeline.seconds)
             comparison.at_rest()
-            self.has_compared |= comparison.has_compared
-            self.doubt = self.doubt or comparison.doubt()
+            self._has_compared |= comparison.has_compared
+            if not self._difference and (doubt := comparison.doubt()):
+                self._difference = f"{doubt}. {repeat}"
             cluster.crash(*cluster.numbers)
 
         scheduled = sum(outage.after + outage.duration for outage in schedule)
         most = self._seconds + scheduled + SECONDS_PER_FAULT * (1 + len(schedule))
         simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
         result: Simulated | None = None
-        # The faults of one run may cut off every call of a correct application.
-        with without_warnings(), evidence_optional() as outcomes, SearchRun() as run, simulation:
+        with without_warnings(), SearchRun() as run, simulation:
             if with_journals:
                 simulation.write_journals()
             comparison = Comparison(on_difference=simulation.cluster._fail)
@@ -309,16 +321,13 @@ class _Application:
                 result = simulation.checked()
                 if self._at_end:
                     asserted("at_end", self._at_end(result))
-                self.outcomes |= outcomes
-                self.ignored_assertions = self.ignored_assertions or simulation.ignored_assertions
                 return None
             except kinds() as error:
                 if isinstance(error, Exception):
                     report_briefly(error)
                 is_from_check = result is not None or isinstance(error, HistoryViolation)
                 self.may_depend_on_earlier_runs = is_from_check and run.continues_a_history
-                repeat = _as_arguments(seed, schedule)
-                failed = simulation.failed_run(error, f"To repeat this run, call search with: {repeat}")
+                failed = simulation.failed_run(error, repeat)
                 if failed is None:
                     raise
                 start = f"{self.nodes} nodes start (seed={seed}){'' if schedule else '; no fault is injected'}"

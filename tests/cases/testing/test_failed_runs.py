@@ -185,12 +185,12 @@ def test_a_search_says_how_far_main_got_unless_one_has_returned(progress: bool, 
         with contextlib.suppress(asyncio.CancelledError):
             await asyncio.sleep(3)
 
-    search(slow, nodes=1, runs=2, progress=progress, at_end=id)
+    search(slow, nodes=1, faults=0, runs=2, progress=progress, at_end=id)
     (line,) = capsys.readouterr().err.strip().splitlines()
     assert f"waiting at test_failed_runs.py:{slow.__code__.co_firstlineno + 2}." in line
     assert line.startswith("slow: passed 2 runs")
     assert "seconds= (now 2)" in line
-    search(slow, nodes=1, runs=1, seconds=4, progress=progress, at_end=id)
+    search(slow, nodes=1, faults=0, runs=1, seconds=4, progress=progress, at_end=id)
     assert not capsys.readouterr().err
 
 

@@ -4,22 +4,43 @@ import pytest
 from hypothesis import strategies as st
 
 from models.testing.test_nodes_machine import Till
-from vsync.testing.nodes_machine import Draws
+from vsync import InputError
+from vsync.testing.nodes_machine import FAULTS, Draws, NodesMachine
 
 
 def test_the_correct_application_passes_that_program() -> None:
-    class LoggedTill(Till):
+    class OneLoggedTill(Till):
         is_logged = True
 
-    with LoggedTill() as state:
+    with OneLoggedTill() as state:
         state.sell()
         state.fail_all()
     assert state.acknowledged == 2
 
 
-def test_a_pasted_number_that_its_strategy_no_longer_has_gets_a_warning() -> None:
-    with pytest.warns(UserWarning, match="11 cannot be drawn"):
-        assert Draws(11).draw(st.integers(0, 10)) == 11
+def test_a_pasted_number_that_its_strategy_no_longer_has_is_refused() -> None:
+    with pytest.raises(InputError, match="11 cannot be drawn"):
+        Draws(11).draw(st.integers(0, 10))
+
+
+class LoggedTill(Till):
+    nodes, is_logged, faults = 3, True, NodesMachine.faults
+
+
+def test_the_default_faults_are_those_that_lose_no_acknowledged_update() -> None:
+    """After the others, a test would blame a correct application."""
+    left_out = {*FAULTS} - {*NodesMachine.faults}
+    assert left_out == {"lose_disk", "damage_disk", "roll_back_disk", "force_quorum", "restore"}
+
+
+def test_a_script_can_roll_a_disk_back_although_its_machine_does_not_draw_that_fault() -> None:
+    """The disk must get its old files, and not lose them."""
+    with LoggedTill() as state:
+        state.wait(0)
+        old = state.cluster.backup(3)
+        state.sell()
+        state.roll_back_disk(3, then=0)
+        assert state.cluster.backup(3) == old
 
 
 class RestoredTill(Till):

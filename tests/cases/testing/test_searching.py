@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 
 import pytest
@@ -18,6 +19,7 @@ from vsync.testing import (
     History,
     HistoryViolation,
     ReplicasDiffer,
+    Undecided,
     check_linearizable,
     search,
     simulate,
@@ -105,9 +107,7 @@ def test_members_are_compared_however_they_start_and_read(sell) -> None:
         search(lambda node: sell(node, "cbcast"), faults=0, seconds=0.5)
 
 
-def test_a_search_that_can_find_nothing_says_so() -> None:
-    with pytest.warns(UserWarning, match="no states"):
-        search(lambda node: asyncio.sleep(0), runs=1, faults=0)
+def test_a_wrong_main_and_a_misspelt_argument_are_refused() -> None:
     with pytest.raises(InputError, match="async def"):
         search(lambda node: None, faults=0)
     with pytest.raises(InputError, match="Did you mean 'runs'"):
@@ -169,7 +169,7 @@ def test_the_printed_arguments_repeat_a_failure_although_the_runs_share_a_histor
 
 
 @pytest.mark.parametrize("successes", [(False, True), (True, False), (False, False)])
-def test_a_run_may_have_no_successful_call_but_a_search_without_any_warns(successes, recwarn) -> None:
+def test_a_run_may_have_no_successful_call_but_a_search_without_any_is_undecided(successes) -> None:
     """A fault can cut off every call of a correct application."""
     histories = [History() for _ in successes]
 
@@ -179,6 +179,5 @@ def test_a_run_may_have_no_successful_call_but_a_search_without_any_warns(succes
             operation.ok(1)
         check_linearizable(histories[0], COUNTER).require()
 
-    search(add, nodes=1, runs=2, at_end=lambda _: check_linearizable(histories.pop(0), COUNTER))
-    has_warned = any("no operation has succeeded" in str(each.message) for each in recwarn)
-    assert has_warned == (not any(successes))
+    with contextlib.nullcontext() if any(successes) else pytest.raises(Undecided, match="no operation that succeeded"):
+        search(add, nodes=1, runs=2, faults=0, at_end=lambda _: check_linearizable(histories.pop(0), COUNTER))

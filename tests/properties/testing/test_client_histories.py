@@ -273,6 +273,21 @@ def test_a_history_in_which_nothing_has_succeeded_is_undecided(outcome):
         assert check(iter(in_turn(("a", action, [], outcome)))).status == "undecided"
 
 
+@pytest.mark.parametrize("check", [check_mutual_exclusion, check_serializable, check_durable, check_order])
+def test_a_history_with_none_of_the_actions_of_a_checker_is_undecided(check):
+    """Two processes hold this lock at once, but under other names."""
+    history = in_turn(("a", "lock", None, None), ("b", "lock", None, None), ("a", "unlock", None, None))
+    verdict = check(iter(history))
+    assert verdict.status == "undecided"
+    assert "the actions 'lock', 'unlock', which this checker ignores: record '" in verdict.reason
+
+
+@pytest.mark.parametrize("check", [register, check_mutual_exclusion, check_serializable, check_durable, check_order])
+def test_an_empty_history_is_undecided(check):
+    """A program that hangs before its first call leaves one."""
+    assert check(History()).status == "undecided"
+
+
 def test_a_model_may_depend_on_the_order_of_a_dict():
     """Concurrent insertions lead to equal dicts, which are different states all the same."""
 
@@ -328,7 +343,7 @@ def serial_orders(history, *, real_time):
 
 
 def status_of(history, is_legal):
-    if len(history) and all(each.outcome != "ok" for each in history):
+    if all(each.outcome != "ok" for each in history):
         return "undecided"
     return "holds" if is_legal else "violated"
 
@@ -453,7 +468,8 @@ def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
 
     most = max(sum(holds(process, instant) for process in "abc") for instant in range(len(steps) + 1))
     history = in_turn(*((*step, None, None) for step in steps))
-    assert bool(check_mutual_exclusion(history, permits=permits)) == (most <= permits)
+    expected = "holds" if any(action == "acquire" for _, action in steps) else "undecided"
+    assert check_mutual_exclusion(history, permits=permits).status == (expected if most <= permits else "violated")
 
 
 @THOROUGH

@@ -5,13 +5,12 @@ import contextlib
 import tempfile
 from pathlib import Path
 
-import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from support import effort
 from support.task_programs import PROGRAMS, Diary, source_of
-from vsync.testing import replay, simulate
+from vsync.testing import Undecided, replay, simulate
 
 SECONDS = 0.6
 FAULTS = st.tuples(st.sampled_from(["none", "crash", "stop"]), st.sampled_from([0.03, 0.13, 0.23, 0.33]))
@@ -50,10 +49,15 @@ def simulated(program, kind, fault, replaces_hooks: bool, folder: Path, **option
     diary = Diary(lambda: 1 in clusters[0].nodes)
     source = source_of(program, kind.__name__, replaces_hooks=replaces_hooks)
     main = main_of(source, folder / f"{kind.__name__}.py", diary)
-    return fails(lambda: simulate(main, nodes=1, faults=faults, seconds=SECONDS, on_trace=len, **options), kind), diary
+
+    def run() -> None:
+        # A stop may interrupt a ``KeyError``. Of that twin run, only the diary counts.
+        with contextlib.suppress(Undecided) if kind is KeyError else contextlib.nullcontext():
+            simulate(main, nodes=1, faults=faults, seconds=SECONDS, on_trace=len, **options)
+
+    return fails(run, kind), diary
 
 
-@pytest.mark.filterwarnings("ignore:stopping node 1 may hide", "ignore:an assertion failed")
 @settings(max_examples=effort.runs(60, 2000))
 @given(PROGRAMS, FAULTS, st.booleans())
 @example([("group", [[("sleep", 9)], [("finally", [("sleep", 9)], [("fail",)])]])], ("stop", 0.13), False)

@@ -22,6 +22,7 @@ from vsync.testing.histories.files import without_watches
 from vsync.testing.histories.history import Substep
 from vsync.testing.histories.linearizability import BUDGET
 from vsync.testing.histories.values import hashable
+from vsync.testing.histories.verdict import evidence_optional
 
 
 @attrs.frozen(kw_only=True)
@@ -78,7 +79,8 @@ def _question(
     scope = "the history"
     if arguments.prefix is not None and max(lines.values()) > arguments.prefix:
         lines, scope = _prefix(lines, arguments.prefix), f"the history up to line {arguments.prefix}"
-        verdict = check_linearizable(without_watches(lines), model, budget=arguments.budget or BUDGET)
+        with evidence_optional():  # a watch counts too
+            verdict = check_linearizable(without_watches(lines), model, budget=arguments.budget or BUDGET)
     if not any(each.outcome == "ok" for each in lines):
         raise InputError(f"{scope} has no operation that succeeded: raise --prefix")
     calls = without_watches(lines)

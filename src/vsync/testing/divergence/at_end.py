@@ -2,10 +2,10 @@
 
 A member has *finished* an event when it asks for the next one. Until then, nothing shows whether its handler is still
 waiting for something, or has left the loop, or has left it without applying the event. So an unfinished event fails a
-run only if both members have ended their ``join`` block with the same events. Otherwise it can only cause a warning.
+run only if both members have ended their ``join`` block with the same events. Otherwise the search is undecided.
 
-So can a difference in mid-stream, if the group's state has been seen to change between events. A sender that applies
-its own update early is ahead of what it has read, and may well agree with the others once all is delivered.
+So it is for a difference in mid-stream, if the group's state has been seen to change between events. A sender that
+applies its own update early is ahead of what it has read, and may well agree with the others once all is delivered.
 """
 
 from __future__ import annotations

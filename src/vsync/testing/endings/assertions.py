@@ -2,9 +2,8 @@
 
 asyncio's own record, by which it logs "exception was never retrieved", is not enough. ``cancel`` clears it, and so does
 ``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when it ends a
-task. The program has retrieved it once it has been raised again, as by ``await``, or the program has asked for it: with
-``exception()``, or as a result of ``gather``. Nobody may have looked at such a value, so it gets a warning unless it is
-raised again later. Only its traceback shows that, and raising it inside a group leaves the traceback as it is.
+task. The program has retrieved it once it has been raised again, as by ``await`` or ``result()``, which shows in its
+traceback. To get it as a value, from ``exception()`` or ``gather``, is not enough, since nobody may look at that.
 
 A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
 has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
@@ -19,13 +18,18 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import FrameType, TracebackType
-from typing import Any, Protocol
+from typing import Any, Final, Protocol
 
 from attrs import Factory, define
 
 from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own, line_of_block, may_catch, parts_of
+
+NOT_RAISED_AGAIN: Final = (
+    "This assertion ended a task, and the program never raised it again. If you expect it, catch it in that task, or "
+    "around an await of the task; exception() and gather(return_exceptions=True) do not count."
+)
 
 
 def is_pytest_failure(error: BaseException) -> bool:
@@ -55,8 +59,6 @@ class TaskRecord:
     process: Process | None = None
     creator: Callable[[], asyncio.Task[Any] | None] = lambda: None
     handled: BaseException | None = None
-    results: tuple[BaseException, ...] = ()  # for a future of ``gather``: the failed assertions among its results
-    is_given_up: bool = False  # for such a future: whether the task that awaits it has been cancelled
     is_expected_to_catch: bool = False  # whether a handler in it has excused an assertion of another task
     is_of_test: bool = False  # whether the test has started it, and may retrieve its error after its process has died
 
@@ -120,7 +122,6 @@ class Assertions:
     def __init__(self) -> None:
         self.on_failure: Callable[[BaseException], object] = lambda error: None
         self._unretrieved: dict[int, _Unretrieved] = {}  # by the id of the error
-        self._values: dict[int, _Unretrieved] = {}  # those that the program has taken as values
         self._unwinding: list[_Unwinding] = []
         self._late: list[BaseException] = []  # those that have failed after their process was killed
         self._awaited: list[BaseException] = []  # interrupted ones for which another task has a handler
@@ -142,15 +143,6 @@ class Assertions:
         """Note that the program has got this error."""
         self._unretrieved.pop(id(error), None)
 
-    def taken_as_value(self, error: BaseException) -> None:
-        """Note that the program has got this error without its being raised."""
-        if entry := self._unretrieved.pop(id(error), None):
-            self._values[id(error)] = entry
-
-    def only_taken_as_values(self) -> list[BaseException]:
-        """Return the assertions that the program has taken as values, and that were never raised again."""
-        return [each.error for each in self._values.values() if not each.was_raised_again]
-
     def taken_by(self, group: asyncio.TaskGroup, error: BaseException) -> None:
         """Note that this is the error of a child of a task group."""
         if id(error) in self._unretrieved:
@@ -160,11 +152,6 @@ class Assertions:
         """Record the assertions that a cancellation of this task may replace, unless they might have been caught."""
         process = record_of(task).process
         self._unwinding = [each for each in self._unwinding if each.task is not task]
-        awaited = record_of(task._fut_waiter) if task._fut_waiter else TaskRecord()
-        awaited.is_given_up = True
-        for each in awaited.results:  # it was about to get these
-            if self.counting(each, process) is not None:
-                self._unretrieved[id(each)] = _Unretrieved(each, process)
         for each in assertions_in_flight(task):
             error = self.counting(each, process)
             if error is not None and not self._may_be_caught(error, task):
@@ -230,8 +217,10 @@ class Assertions:
             if process is None or each.process is process:
                 if each.was_raised_again or (each.group and self._may_be_caught_after(each.group, each.error)):
                     self.retrieved(each.error)
-                else:
-                    self.fail(each.error, each.process)
+                    continue
+                if each.traceback is not None and each.group is None:
+                    each.error.add_note(NOT_RAISED_AGAIN)
+                self.fail(each.error, each.process)
 
     def _caught(self, error: BaseException, task: asyncio.Task[Any]) -> None:
         self.retrieved(error)
@@ -250,22 +239,34 @@ class Assertions:
         as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [error])
         return self._may_be_caught(as_group, group._parent_task, group)
 
-    def _may_be_caught(self, error: BaseException, task: Any, group: object = None) -> bool:
-        raised_in, first = error.__traceback__, task
-        while task is not None:
-            frames = frames_of(task)
-            for frame, line in reversed(_places_outside(group, _down_to_application(frames))):
-                lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
-                if may_catch(error, [(frame, each) for each in lines]):
-                    if not is_own(frame):  # the tool decides whether anybody learns of it
-                        self._bound_for_tools[task] = error
-                    if task is not first:
-                        self._awaited.append(error)
-                        record_of(task).is_expected_to_catch = True
-                    return True
-            is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
-            task = record_of(task).creator() if is_awaited else None
+    def _may_be_caught(self, error: BaseException, first: Any, group: object = None) -> bool:
+        for task in with_awaiting_tasks(first):
+            if frame := catching_frame(error, task, group):
+                if not is_own(frame):  # the tool decides whether anybody learns of it
+                    self._bound_for_tools[task] = error
+                if task is not first:
+                    self._awaited.append(error)
+                    record_of(task).is_expected_to_catch = True
+                return True
         return False
+
+
+def with_awaiting_tasks(task: Any) -> Iterator[asyncio.Task[Any]]:
+    """Yield a task; then, if it is awaited, the task that has started it; and so on."""
+    while task is not None:
+        yield task
+        is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
+        task = record_of(task).creator() if is_awaited else None
+
+
+def catching_frame(error: BaseException, task: asyncio.Task[Any], group: object = None) -> FrameType | None:
+    """Return the innermost frame of a waiting task that has a handler for this error, outside the block of a group."""
+    raised_in = error.__traceback__
+    for frame, line in reversed(_places_outside(group, _down_to_application(frames_of(task)))):
+        lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
+        if may_catch(error, [(frame, each) for each in lines]):
+            return frame
+    return None
 
 
 def _includes(outer: BaseException, error: BaseException) -> bool:

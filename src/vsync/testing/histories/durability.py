@@ -25,7 +25,7 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
 
     Returns:
         The verdict; undecided if no read of a key started after anything was acknowledged or read there, or if
-        operations were tried and none succeeded.
+        no ``add`` or ``read`` succeeded.
 
     Raises:
         ValueError: An element is added twice.

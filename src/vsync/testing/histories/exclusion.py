@@ -38,7 +38,7 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
         permits: How many processes may hold a lock at once.
 
     Returns:
-        The verdict; undecided if operations were tried and none succeeded.
+        The verdict; undecided if no ``acquire`` succeeded.
 
     Raises:
         ValueError: ``permits`` is less than 1.

@@ -44,7 +44,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         budget: The most steps of the search for each key.
 
     Returns:
-        The verdict; undecided if the budget ran out, or if operations were tried and none succeeded.
+        The verdict; undecided if the budget ran out, or if no operation succeeded.
 
     Raises:
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.

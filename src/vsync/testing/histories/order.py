@@ -29,7 +29,7 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
         total: Also require one order of all messages that every process follows.
 
     Returns:
-        The verdict; undecided if operations were tried and none succeeded.
+        The verdict; undecided if no ``send`` or ``deliver`` succeeded.
 
     Raises:
         ValueError: A name is sent twice.

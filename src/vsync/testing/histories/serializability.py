@@ -49,11 +49,12 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         budget: The most steps of the search for an order of blind writes.
 
     Returns:
-        The verdict; undecided if the budget ran out, or if commits were tried and none succeeded.
+        The verdict; undecided if the budget ran out, or if no ``commit`` succeeded.
 
     Raises:
         ValueError: A step is malformed, or a value is not unique.
     """
+    history = list(history)
     transactions = sorted((each for each in history if each.action == "commit"), key=lambda each: each.invoked)
     try:
         dependencies = _Dependencies(transactions)
@@ -61,7 +62,7 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         return anomaly.verdict
     if strict:
         _add_real_time(dependencies.graph, dependencies.committed)
-    return unless_vacuous(_search(dependencies, budget), transactions)
+    return unless_vacuous(_search(dependencies, budget), history, "commit")
 
 
 class _Dependencies:

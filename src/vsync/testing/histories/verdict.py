@@ -11,7 +11,8 @@ from attrs import frozen
 
 from vsync.testing.histories.history import Operation, is_in_flight
 
-_OUTCOMES_SEEN: Final[ContextVar[set[str] | None]] = ContextVar("outcomes seen", default=None)
+ACTIONS_SHOWN_MAX: Final = 5
+_EVIDENCE: Final[ContextVar[Evidence | None]] = ContextVar("evidence", default=None)
 """The value of the enclosing ``evidence_optional``, if there is one."""
 
 
@@ -61,7 +62,7 @@ class HistoryViolation(AssertionError):
 
 
 class Undecided(AssertionError):
-    """A checker could not tell whether a history has a property."""
+    """A checker could not tell whether a history has a property, or a search or a run whether a program is right."""
 
 
 def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict:
@@ -71,37 +72,73 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
 
 
 def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
-    """Return undecided in place of "holds" if operations, with these actions if any, were tried and none succeeded.
+    """Return undecided in place of "holds" unless an operation has succeeded, with one of these actions if any.
 
     While one is in flight in a simulation, it is too early to say that.
     """
+    operations = list(operations)
     tried = [each for each in operations if not actions or each.action in actions]
-    outcomes = {each.outcome for each in tried}
-    seen = _OUTCOMES_SEEN.get()
-    if seen is not None:
-        seen.update(outcomes)
-    elif verdict and outcomes and "ok" not in outcomes and not any(map(is_in_flight, tried)):
-        reason = "the history has no operation that succeeded"
-        return Verdict(property=verdict.property, status="undecided", reason=reason)
+    lack = _lack_of_evidence(operations, tried, actions)
+    if evidence := _EVIDENCE.get():
+        evidence.note(verdict.property, lack)
+    elif verdict and lack and not any(map(is_in_flight, tried)):
+        return Verdict(property=verdict.property, status="undecided", reason=lack)
     return verdict
 
 
+def _lack_of_evidence(operations: list[Operation], tried: list[Operation], actions: tuple[str, ...]) -> str:
+    """Return why a history shows nothing, and what to do; or nothing if one of the ``tried`` has succeeded."""
+    if any(each.outcome == "ok" for each in tried):
+        return ""
+    if tried:
+        return "the history has no operation that succeeded: record each result with ok(), or give the calls more time"
+    if not operations:
+        return "the history is empty: record each call with invoke(), or give the calls more time"
+    found = ", ".join(map(repr, sorted({each.action for each in operations})[:ACTIONS_SHOWN_MAX]))
+    return f"the history has the actions {found}, which this checker ignores: record {' or '.join(map(repr, actions))}"
+
+
+class Evidence:
+    """Collects whether each property that is checked in several runs has had a successful operation in any of them."""
+
+    def __init__(self) -> None:
+        self._lacks: dict[str, str] = {}  # by property: why its latest history shows nothing, or "" once one has
+
+    def note(self, name: str, lack: str) -> None:
+        """Note that a property was checked, and why that history shows nothing, if it does not."""
+        if self._lacks.get(name) != "":
+            self._lacks[name] = lack
+
+    @property
+    def has_success(self) -> bool:
+        """Whether an operation has succeeded in any history."""
+        return "" in self._lacks.values()
+
+    def doubts(self) -> list[str]:
+        """Return a sentence for each property for which no history has had a successful operation."""
+        return [f"no run has checked {name}, since {lack}" for name, lack in self._lacks.items() if lack]
+
+
 @contextlib.contextmanager
-def evidence_optional() -> Iterator[set[str]]:
-    """Let a history hold in which nothing has succeeded, for a caller to whom that is normal.
+def evidence_optional() -> Iterator[Evidence]:
+    """Let a history hold in which nothing has succeeded, for a caller who looks for a success elsewhere.
 
     A ``NodesMachine``, for instance, draws runs in which the majority crashes before any call. That is no failure of
-    the application.
-
-    The block's value collects the outcomes of the operations that are checked, so that a caller can look for a success
-    in all of its runs together.
+    the application. So it asks the block's value whether all of its runs together have shown something.
     """
-    seen: set[str] = set()
-    token = _OUTCOMES_SEEN.set(seen)
+    evidence = Evidence()
+    token = _EVIDENCE.set(evidence)
     try:
-        yield seen
+        yield evidence
     finally:
-        _OUTCOMES_SEEN.reset(token)
+        _EVIDENCE.reset(token)
+
+
+def require_no_doubts(doubts: Iterable[str]) -> None:
+    """Raise ``Undecided`` with these reasons, if there are any."""
+    __tracebackhide__ = True
+    if text := "\n".join(doubts):
+        raise Undecided(text)
 
 
 def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:

@@ -41,7 +41,7 @@ from vsync.errors import InputError
 from vsync.node import Excluded, Node, Refused
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
-from vsync.testing.nodes_machine import NodesMachine
+from vsync.testing.nodes_machine import FAULTS, NodesMachine
 from vsync.types import NodeList
 from vsync_dev.machines.durability import space
 from vsync_dev.machines.durability.observers import UNKNOWN_OUTCOME, Observers
@@ -69,12 +69,13 @@ class Store(NamedTuple):
 
 
 class DurabilitySearch(NodesMachine):
-    """Writes, reads and leads, under the faults of ``NodesMachine``.
+    """Writes, reads and leads, under all faults of ``NodesMachine``.
 
     Attributes:
         has_clients: If False, only ``write``, ``read`` and the end of the run make calls. That is for scripted runs.
     """
 
+    faults: ClassVar[Collection[str]] = FAULTS
     has_clients: ClassVar[bool] = True
     _nodes_max = 5
 

@@ -56,8 +56,8 @@ def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
     assert checked(vsync, tmp_path) == [("history.edn", "holds")]
     assert checked(vsync, tmp_path / "independent") == [("1/history.edn", "holds"), ("2/history.edn", "holds")]
     shutil.rmtree(tmp_path / "independent")
-    assert checked(vsync, tmp_path) == [("history.edn", "holds")]
-    assert "The values are taken as [key value]" in vsync.json["files"][0]["notes"][-1]
+    assert checked(vsync, tmp_path) == [("history.edn", "not judged")]
+    assert "for keys, pass --model lin-kv" in vsync.json["files"][0]["reason"]
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
     [
         ("lin-kv", "0 write [0,1]; 1 cas [0,[1,2]]", "", 0),
         ("a", "0 write [0,1]; 1 cas [0,[1,2]]", "--model lin-kv", 0),
-        ("a", "0 write [0,1]; 1 cas [0,[1,2]]", "--model register", 0),
+        ("a", "0 write [0,1]; 1 cas [0,[1,2]]", "--model register", 2),
         ("a", "0 write [0,1]; 1 cas [0,[3,2]]", "", 1),
         ("a", "0 write [0,1]; 1 cas [[0,1],[2,3]]", "", 0),
         ("lin-kv", "0 write [0,1]; 1 cas [[0,1],[2,3]]", "", 1),
@@ -76,7 +76,7 @@ def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
 def test_pairs_without_a_read(
     vsync: CommandLine, tmp_path: Path, test: str, entries: str, options: str, code: int
 ) -> None:
-    """They have keys in lin-kv. Elsewhere, a violation must be one with keys and without."""
+    """They have keys in lin-kv. Elsewhere, a violation must be one with keys and without, and keys excuse none."""
     assert vsync("check", run_folder(tmp_path / test / "1", entries), *options.split()) == code
     assert ("PROCESS: KEY.function" in " ".join(vsync.out.split())) == (code == 1)
 
@@ -103,7 +103,8 @@ def test_another_file_of_the_run_shows_that_a_history_is_cut(vsync: CommandLine,
     written(tmp_path / "history.edn", history_text("0 write 1; 0 write 2; 1 invoke read"))
     assert checked(vsync, tmp_path) == [("history.edn", "not judged")]
     assert f"in {witness}; --allow cut-off" in vsync.json["files"][0]["reason"]
-    assert (allowed := check_jepsen(tmp_path, allow=["cut-off"]))
+    assert bool(check_jepsen(tmp_path, allow=["cut-off"])) == (witness != "results.edn")  # which doubts the guess
+    assert (allowed := check_jepsen(tmp_path, "register", allow=["cut-off"]))
     assert "something else" not in allowed.reason
 
 
@@ -193,7 +194,9 @@ VALID = "{:stats {:valid? false},\n :valid? true}"
         (STALE, "{:final-paths (),\n :valid? true}", "", 1, "results.edn calls the run valid"),
         (STALE, "{:valid? false}", "", 1, "linearizability is violated"),
         ("0 add 1; 1 read []", VALID, "", 2, "that is a guess"),
-        (GOOD, "{:stats {:valid? true}, :valid? false}", "", 0, "results.edn calls the run invalid"),
+        (GOOD, "{:stats {:valid? true}, :valid? false}", "", 2, "a guess, and results.edn calls the run invalid: name"),
+        (GOOD, "{:stats {:valid? true}, :valid? false}", "--model register", 0, "results.edn calls the run invalid"),
+        ("0 enqueue 1; 0 enqueue 2; 1 dequeue 2", "{:valid? false}", "", 2, "unordered-queue, but that is a guess"),
         ("0 add 1; 1 read 0; 1 read 1", "{:final-reads (1)}", "--model counter", 1, "pn-counter, which holds"),
         ("0 enqueue 1; 0 enqueue 2; 1 dequeue 2", "{}", "--model queue", 1, "unordered-queue, which holds"),
         (f"{GOOD}; 0 invoke compact; 0 fail compact", "{}", "", 0, "holds"),

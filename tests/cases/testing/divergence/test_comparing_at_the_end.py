@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 import vsync
 from vsync import tools
-from vsync.testing import ReplicasDiffer, search
+from vsync.testing import ReplicasDiffer, Undecided, search
 from vsync.testing.divergence import trails
 from vsync.testing.divergence.at_end import Ending, last_meetings
 from vsync.testing.divergence.trails import Step, Trail
@@ -82,12 +82,12 @@ def test_members_are_compared_whatever_they_do_at_the_end(handle, stays):
 
 
 @pytest.mark.parametrize("stopping", [{1, 2, 3}, {1}])
-def test_a_difference_after_an_unfinished_event_gives_a_warning(stopping):
+def test_a_difference_after_an_unfinished_event_is_undecided(stopping):
     async def handle(node, numbers, number):
         numbers.append(node.number if len(numbers) == 2 and node.number in stopping else 0)
         return len(numbers) == 3 and node.number in stopping
 
-    with pytest.warns(UserWarning, match="cannot tell whether both have applied their last event"):
+    with pytest.raises(Undecided, match=r"whether both have applied their last event.* seed=0, schedule=\[\]"):
         search(program("abcast", handle), **NO_FAULTS)
 
 
@@ -103,8 +103,8 @@ def test_a_member_that_was_excluded_is_not_compared():
     search(program("abcast", handle), schedule=[("partition", 3, 0.5, 5)], seconds=1)
 
 
-def test_a_member_that_nobody_is_compared_with_gives_a_warning():
-    with pytest.warns(UserWarning, match="compared no states"):
+def test_a_search_with_a_member_that_nobody_is_compared_with_is_undecided():
+    with pytest.raises(Undecided, match="compared no states"):
         search(program("abcast", until_four), nodes=1, **NO_FAULTS)
 
 
@@ -232,7 +232,7 @@ def test_the_order_of_a_pickled_dict_is_part_of_the_state():
     assert "sort them when you save" in report_of(main, faults=0)
 
 
-def test_busy_members_that_apply_their_own_updates_early_only_get_a_warning():
+def test_busy_members_that_apply_their_own_updates_early_are_undecided():
     """Their sets agree once all is delivered. Until then, each is ahead of what it has read."""
 
     class Seen(set):
@@ -257,5 +257,5 @@ def test_busy_members_that_apply_their_own_updates_early_only_get_a_warning():
                     seen.add(event.body)
                     await asyncio.sleep(0.03)
 
-    with pytest.warns(UserWarning, match="changes between events"):
+    with pytest.raises(Undecided, match="changes between events"):
         search(main, **NO_FAULTS)

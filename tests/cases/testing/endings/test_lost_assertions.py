@@ -2,15 +2,12 @@
 
 import asyncio
 import contextlib
-import warnings
 
 import msgspec
 import pytest
 
 from vsync import Excluded, Refused, tools
-from vsync.testing import replay, search, simulate
-
-IGNORED = "an assertion failed, but the program only took it as a value"
+from vsync.testing import SteppedCluster, replay, search, simulate
 
 
 @pytest.fixture(autouse=True)
@@ -137,25 +134,33 @@ async def loses_a_lock(service) -> None:
 
 
 @pytest.mark.parametrize(("end", "seconds"), [(is_stopped, 4), (loses_a_lock, 0.5)])
-def test_an_assertion_after_the_end_of_the_block_passes_since_the_next_member_runs_the_action(end, seconds) -> None:
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_an_assertion_in_an_action_fails_the_run_even_after_the_end_of_the_block(end, seconds, nodes: int) -> None:
+    """Whether or not there is a next member to run the action again."""
+
+    async def action(node) -> None:
+        assert node.number != 1, "overdrawn"
+
+    main = scheduling_at_the_end(action, end, seconds)
+    with pytest.raises(AssertionError, match="overdrawn"):
+        simulate(main, nodes=nodes, seconds=7, journal="n.journal")
+
+
+@pytest.mark.parametrize(("end", "seconds"), [(is_stopped, 4), (loses_a_lock, 0.5)])
+def test_another_error_after_the_end_of_the_block_passes_and_the_next_member_runs_the_action(end, seconds) -> None:
     """The block may have closed what the action needs."""
     ran = []
 
     async def action(node) -> None:
         ran.append(node.number)
-        assert node.number != 1, "the database is closed"
+        if node.number == 1:
+            raise OSError("the database is closed")
 
     main = scheduling_at_the_end(action, end, seconds)
     simulate(main, seconds=7, journal="n.journal")
     assert ran == [1, 2]
     replay(main, "n.journal")
     assert ran == [1, 2, 1]
-
-
-def test_an_assertion_after_the_end_of_the_block_fails_the_run_if_no_successor_comes() -> None:
-    """The last holder of the schedule then counts the action as done."""
-    with pytest.raises(AssertionError, match="overdrawn"):
-        simulate(scheduling_at_the_end(check_later, loses_a_lock, 0.5), nodes=1, seconds=13)
 
 
 def test_a_crash_does_not_excuse_an_assertion_that_is_leaving_an_action() -> None:
@@ -212,32 +217,32 @@ async def asks_in_a_task_group(node) -> None:
             tasks.create_task(check_later()).add_done_callback(lambda task: task.exception())
 
 
-@pytest.mark.parametrize(
-    "run", [lambda main: simulate(main, nodes=2), lambda main: search(main, nodes=2, runs=2, seconds=0.2, at_end=id)]
-)
-@pytest.mark.parametrize(
-    ("main", "count"),
-    [(each, 1) for each in (asks_in_a_callback, cancels_and_gathers)]
-    + [(each, 0) for each in (raises_the_value, asks_after_catching, asks_in_a_task_group)],
-)
-def test_an_assertion_that_is_never_raised_again_gets_one_warning(main, count: int, run) -> None:
-    """However many nodes and runs have it. The warning has its traceback, and points at the test."""
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        run(main)
-    told = [each for each in caught if IGNORED in str(each.message)]
-    assert len(told) == count
-    assert all('raise AssertionError("overdrawn")' in str(each.message) for each in told)
-    assert all(each.filename == __file__ for each in told)
+RUNS = {
+    "simulate": lambda main: simulate(main, nodes=2),
+    "search": lambda main: search(main, runs=2, faults=0, seconds=0.2),
+    "stepped": lambda main: step_through(main),
+}
 
 
-@pytest.mark.parametrize(("action", "is_logged"), [("error", True), ("ignore", False)])
-def test_no_filter_makes_that_warning_fail_the_run(action, is_logged: bool, caplog) -> None:
-    """It is logged instead, unless the filter silences it."""
-    with warnings.catch_warnings():
-        warnings.filterwarnings(action, IGNORED)
-        simulate(cancels_and_gathers, nodes=1)
-    assert (IGNORED in caplog.text) == is_logged
-    assert ("overdrawn" in caplog.text) == is_logged
+def step_through(main) -> None:
+    with SteppedCluster(main, nodes=1) as stepped:
+        stepped.wait(1)
+
+
+@pytest.mark.parametrize("run", RUNS)
+@pytest.mark.parametrize("main", [asks_in_a_callback, cancels_and_gathers])
+def test_an_assertion_that_is_only_taken_as_a_value_fails_the_run(main, run: str) -> None:
+    """The error says how to expect one."""
+    with pytest.raises(AssertionError, match=r"(?s)overdrawn.*around an await of the task"):
+        RUNS[run](main)
+
+
+@pytest.mark.parametrize("run", RUNS)
+@pytest.mark.parametrize("main", [raises_the_value, asks_after_catching, asks_in_a_task_group])
+def test_an_assertion_that_is_raised_again_and_caught_passes(main, run: str) -> None:
+    checks.clear()
+    RUNS[run](main)
+    assert checks
 
 
 # -- In a context manager, during a crash -------------------------------------------------------

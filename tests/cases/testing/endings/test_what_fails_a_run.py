@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 from vsync import Excluded, InputError, tools
-from vsync.testing import COUNTER, History, SteppedCluster, check_linearizable, replay, search, simulate
+from vsync.testing import COUNTER, History, SteppedCluster, Undecided, check_linearizable, replay, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
 
@@ -160,7 +160,7 @@ def test_an_exception_that_gather_returns_is_no_failure_at_a_kill() -> None:
 
 
 def test_a_stop_does_not_hide_an_exception_that_is_on_its_way_out() -> None:
-    """An assertion fails the run. Another exception might have been caught, and gets a warning."""
+    """An assertion fails the run. Another exception might have been caught by a manager, so the run is undecided."""
 
     async def faults(cluster) -> None:
         await asyncio.sleep(0.5)
@@ -171,17 +171,30 @@ def test_a_stop_does_not_hide_an_exception_that_is_on_its_way_out() -> None:
 
     with pytest.raises(AssertionError, match="planted"):
         simulate(lambda node: in_a_group(node, AssertionError("planted")), faults=faults)
-    with pytest.warns(UserWarning, match="KeyError: 'planted'"):
-        simulate(lambda node: in_a_group(node, KeyError("planted")), faults=faults)
+    for work in (in_a_group, in_a_child_task, in_gather):
+        with pytest.raises(Undecided, match=r"stopping node 1 has interrupted KeyError\('planted'\)"):
+            simulate(lambda node, work=work: work(node, KeyError("planted")), faults=faults)
+
+    async def catching(node) -> None:
+        with contextlib.suppress(KeyError):
+            await in_gather(node, KeyError("expected"))
+
+    async def in_the_background(node) -> None:
+        task = asyncio.create_task(in_a_group(node, KeyError("only logged")))
+        await asyncio.sleep(100)
+        task.cancel()
+
+    for main in (catching, in_the_background):
+        simulate(main, faults=faults)
 
 
-def test_arguments_with_which_nothing_is_tested_are_pointed_out() -> None:
+def test_arguments_with_which_nothing_is_tested_are_refused() -> None:
     """The message says what to pass instead."""
     with pytest.raises(InputError, match="give faults= a number"):
         search(idle, faults=idle)
-    with pytest.warns(UserWarning, match="makes no run"):
+    with pytest.raises(InputError, match="makes no run"):
         search(idle, runs=0, at_end=id)
-    with pytest.warns(UserWarning, match="no node 0"), OneNode() as state:
+    with pytest.raises(InputError, match="no node 0"), OneNode() as state:
         state.call(0, idle)
 
 
@@ -218,7 +231,9 @@ def test_a_machine_may_check_its_history_before_a_call_has_returned() -> None:
     """An invariant does that."""
     history = History()
     with OneNode():
-        history.invoke(1, "add", 1)
+        operation = history.invoke(1, "add", 1)
+        check_linearizable(history, COUNTER).require()
+        operation.ok(1)
         check_linearizable(history, COUNTER).require()
 
 
@@ -380,9 +395,9 @@ def test_the_keys_and_files_of_an_unknown_node_are_refused(fault) -> None:
         stepped.step(fault)
 
 
-def test_an_unknown_direction_gets_a_warning() -> None:
-    """Its author wants a one-way partition, and gets none."""
-    with pytest.warns(UserWarning, match="unknown direction"), SteppedCluster(idle) as stepped:
+def test_an_unknown_direction_is_refused() -> None:
+    """Its author wants a one-way partition, and would get none."""
+    with pytest.raises(InputError, match="unknown direction"), SteppedCluster(idle) as stepped:
         stepped.step(lambda cluster: cluster.cut(1, direction="inbound"))
 
 
@@ -434,18 +449,16 @@ async def ask_for_the_result() -> None:
 @pytest.mark.parametrize("place", ["main", "faults"])
 @pytest.mark.parametrize(
     ("work", "is_retrieved"),
-    [(each, False) for each in (wait_and_ignore, give_up_on_a_shield, cancel_when_done)]
-    + [(each, True) for each in (ask_in_a_callback, gather_nested, ask_for_the_result)],
+    [(each, False) for each in (wait_and_ignore, give_up_on_a_shield, cancel_when_done, ask_in_a_callback)]
+    + [(gather_nested, False), (ask_for_the_result, True)],
 )
-@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, place: str) -> None:
-    """It does not count if asyncio looks at the error, and tells nobody."""
+    """It has to raise the error again. It does not count if somebody only looks at it."""
     main, faults = (lambda node: work(), None) if place == "main" else (idle, lambda cluster: work())
     with contextlib.nullcontext() if is_retrieved else pytest.raises(AssertionError, match="overdrawn"):
         simulate(main, nodes=1, faults=faults, on_trace=len)
 
 
-@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
     """The test is still alive."""
 
@@ -454,7 +467,8 @@ def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
         await asyncio.sleep(0.1)
         cluster.crash(1)
         await asyncio.sleep(0.1)
-        assert isinstance(task.exception(), AssertionError)
+        with pytest.raises(AssertionError, match="overdrawn"):
+            await task
 
     simulate(idle, nodes=1, faults=faults)
 
@@ -481,7 +495,6 @@ async def idle(node) -> None:
 
 
 @pytest.mark.parametrize("where", ["a task", "a timer", "a task whose error is caught"])
-@pytest.mark.filterwarnings("ignore:an assertion failed")
 def test_a_failed_assertion_that_nobody_sees_fails_the_run_and_its_replay(where) -> None:
     def check() -> None:
         raise AssertionError("overdrawn")
@@ -493,7 +506,8 @@ def test_a_failed_assertion_that_nobody_sees_fails_the_run_and_its_replay(where)
         work = asyncio.get_running_loop().call_later(0.1, check) if where == "a timer" else asyncio.create_task(audit())
         await asyncio.sleep(0.5)
         if "caught" in where:
-            await asyncio.gather(work, return_exceptions=True)
+            with contextlib.suppress(AssertionError):
+                await work
 
     for run in (lambda: simulate(main, nodes=1, journal="journal"), lambda: replay(main, "journal")):
         with contextlib.nullcontext() if "caught" in where else pytest.raises(AssertionError, match="overdrawn"):

@@ -63,10 +63,20 @@ def report_jepsen(path: Path, request: Request) -> Report:
         # No read shows whether `write [0 1]` writes a pair, or 1 to the key 0. A violation must be one either way.
         history = read_jepsen(path, run, expects_keys=True)
         report = _report_with_notes(history, request, run)
+        if report.verdict:
+            raise InputError(
+                "the history holds if its values are [key value], and is violated if they are plain values, but no "
+                f"read shows which they are: for keys, pass --model {WITH_KEYS}"
+            )
         note = "The values are taken as [key value]. No read shows that, but as plain values they are violated."
         report = attrs.evolve(report, notes=[*report.notes, note])
     if report.verdict and history.cut_off and CUT_OFF not in request.allow:
         raise InputError(undecided_because({CUT_OFF: history.cut_off}))
+    if report.verdict and run.is_valid is False and not request.model:
+        raise InputError(
+            f"the history holds for the workload {report.model}, but that is a guess, and results.edn calls the run "
+            "invalid: name the test's workload with --model"
+        )
     return report
 
 
