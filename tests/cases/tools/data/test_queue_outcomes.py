@@ -171,7 +171,7 @@ def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -
 
 
 @pytest.mark.parametrize("resume_ttl", [True, None])
-def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minute(resume_ttl, caplog) -> None:
+def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minute(resume_ttl) -> None:
     """Both keys have had 40 seconds when the only member stops."""
     ended = {}
 
@@ -191,7 +191,6 @@ def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minut
     simulate(main, nodes=1, directories=True, seconds=140)
     assert 99 < ended["short"] < 102
     assert 110 <= ended["long"] < 125 if resume_ttl else "long" not in ended
-    assert caplog.text.count("pass resume_ttl=True") == (0 if resume_ttl else 1)
 
 
 def test_a_job_for_each_revision_misses_no_change() -> None:

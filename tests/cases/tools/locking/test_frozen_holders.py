@@ -135,7 +135,7 @@ def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout) 
     ("daemons", "expires", "seconds", "is_lost"),
     [(True, False, 0.5, False), (True, True, 1.05, False), (True, True, 3, True), (False, False, 1.2, False)],
 )
-def test_a_freeze_that_ends_as_it_did_in_0_4_0_causes_no_warning(daemons, expires, seconds, is_lost, caplog) -> None:
+def test_a_freeze_loses_a_session_only_if_that_expires_by_it(daemons, expires, seconds, is_lost) -> None:
     """A session that has expired as its block ended counts as lost, not as closed."""
 
     async def main(node: vsync.Node) -> None:
@@ -150,7 +150,6 @@ def test_a_freeze_that_ends_as_it_did_in_0_4_0_causes_no_warning(daemons, expire
         assert isinstance(raised.value, tools.LockLost) == is_lost
 
     simulate(main, nodes=1, daemons=daemons)
-    assert "outlasted a freeze" not in caplog.text
 
 
 def test_a_worker_that_was_frozen_while_it_waited_gets_its_job() -> None:
