@@ -19,14 +19,7 @@ from vsync.traces.compact import NOBODY, CompactTrace, Log
 from vsync.traces.ends import without_marks
 from vsync.traces.format import Crashed, Header, Installed, Left
 
-OF_WHOLE_RUNS: Final = (
-    "vsync simulate",
-    "vsync scenario",
-    "vsync learn",
-    "vsync.testing",
-    "TLC",
-    "Apalache",
-)
+OF_WHOLE_RUNS: Final = ("vsync simulate", "vsync scenario", "vsync learn", "vsync.testing", "TLC", "Apalache")
 """The sources that see a whole run, and write all of it into one file: the simulators and the model checkers."""
 BEGINS_LATE: Final = "cut at the start"
 ENDS_EARLY: Final = "cut at the end"

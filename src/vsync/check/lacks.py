@@ -17,8 +17,7 @@ from typing import Final
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import DEFAULT_GROUP, Header, Installed, Multicasted
-from vsync.traces.joined import ENDING_EARLY
-from vsync.traces.rotated import has_parts, logs_with_gaps, may_lack_logs
+from vsync.traces.rotated import ENDING_EARLY, has_parts, logs_with_gaps, may_lack_logs
 from vsync.traces.spans import Span
 
 MINIMISED: Final = "minimised"

@@ -13,11 +13,11 @@ import attrs
 
 from vsync.check.guarantees import GUARANTEES
 from vsync.check.results import NO_NUMBERS, selected
+from vsync.check.results import PRIMARY as PRIMARY
 from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header
 
-PRIMARY: Final = "primary"
 _FIFO = (
     "SelfInclusion",
     "LocalMonotonicity",

@@ -34,6 +34,8 @@ FirstEvents = Mapping[tuple[str, str], int]
 """The line of the first event that breaks each violated guarantee, by group and name."""
 
 
+PRIMARY: Final = "primary"
+"""The default profile, which has a single sequence of views."""
 NOT_REQUESTED: Final = "it was not requested"
 """The reason for a guarantee that the caller leaves out."""
 NOT_EXERCISED: Final = "it was not exercised"

@@ -6,8 +6,16 @@ A trace holds if nothing is violated, nothing is left open, and at least one gua
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from vsync.check.profiles import PRIMARY
-from vsync.check.results import BECAUSE_OF_GAP, NO_NUMBERS, NOT_REQUESTED, SAME_NAMES, TOO_LONG, CheckResult, Status
+from vsync.check.results import (
+    BECAUSE_OF_GAP,
+    NO_NUMBERS,
+    NOT_REQUESTED,
+    PRIMARY,
+    SAME_NAMES,
+    TOO_LONG,
+    CheckResult,
+    Status,
+)
 from vsync.check.unused import undecided_because, unexcused
 from vsync.traces.format import Delivered, Installed, Multicasted
 

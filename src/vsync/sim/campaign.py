@@ -41,6 +41,7 @@ from attrs import define, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
+from vsync.check.simulated import as_complete
 from vsync.jobs.runner import run_seeds
 from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.configuration import Configuration
@@ -321,10 +322,13 @@ def checked_run(
         if stopped is not None:
             raise
         error = describe_error(raised)
+    result = checker.result()
+    if outcome and outcome.settled:  # otherwise a process that looks alive may never continue, as if it had failed
+        result = as_complete(result)
     return Run(
         seed=seed,
         configuration=configuration,
-        check_result=checker.result(),
+        check_result=result,
         outcome=outcome,
         counts=dict(sorted(simulation.counts.items())),
         faults=faults_of(simulation.counts),

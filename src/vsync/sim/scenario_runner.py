@@ -82,7 +82,7 @@ class ScenarioResult:
 
     @property
     def holds(self) -> bool:
-        """Whether the scenario was run to its end, all expectations were met, and no guarantee is violated."""
+        """Whether the scenario was run to its end, all expectations were met, and no guarantee is violated or open."""
         return not self.failures
 
     @property
@@ -90,7 +90,11 @@ class ScenarioResult:
         """The reasons why the scenario does not hold."""
         stopped = (f"it stops in {self.stopped}",) if self.stopped else ()
         violations = (f"{broken.guarantee} is violated: {broken.sentence}" for broken in self.check_result.violations)
-        return (*map(str, self.unmet), *stopped, *violations)
+        conflicts = (
+            f"{each.guarantee} is violated unless {each.unless}: {each.sentence}. Let the scenario continue"
+            for each in self.check_result.conflicts
+        )
+        return (*map(str, self.unmet), *stopped, *violations, *conflicts)
 
     @property
     def header(self) -> Header:

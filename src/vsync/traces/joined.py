@@ -10,7 +10,7 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, BinaryIO, Final
+from typing import Any, BinaryIO
 
 import attrs
 import msgspec
@@ -34,6 +34,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.headers import JOINED, common_header
 from vsync.traces.rotated import (
+    ENDING_EARLY,
     LATE_STARTS,
     REMOVES,
     RESTATED,
@@ -47,9 +48,6 @@ from vsync.traces.rotated import (
     part_of,
 )
 from vsync.traces.writer import encoded, header_fields
-
-ENDING_EARLY: Final = "logs ending early"
-"""The key for the number of incomplete logs that may have processes which the trace cannot name."""
 
 
 @attrs.frozen(kw_only=True)

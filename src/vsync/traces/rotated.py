@@ -26,6 +26,8 @@ RESTATED: Final = "restated"
 """The field that marks a restated line."""
 WITH_GAPS: Final = "logs with gaps"
 """In the configuration of a trace that is joined from `incomplete` parts: the processes that lack more than an end."""
+ENDING_EARLY: Final = "logs ending early"
+"""In the configuration of a joined trace: how many logs lack a part, or are declared incomplete and have no events."""
 RESTATES: Final = "restates views"
 """In the configuration of an imported trace: true if the system logs a view again while it is in that view."""
 LATE_STARTS: Final = "late starts"
@@ -74,7 +76,7 @@ def has_parts(header: Header) -> bool:
 
 def restates_views(header: Header) -> bool:
     """Says whether a log that begins late may begin with a view that its process has installed some time before."""
-    return has_parts(header) or RESTATES in header.configuration
+    return has_parts(header) or ENDING_EARLY in header.configuration or RESTATES in header.configuration
 
 
 def may_lack_logs(header: Header) -> bool:

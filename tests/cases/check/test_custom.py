@@ -136,6 +136,7 @@ def test_a_violation_is_explained_with_the_recorded_events(vsync: CommandLine, c
     assert "p multicasts the ABCAST m" in vsync.out
 
 
+@pytest.mark.usefixtures("trace")
 @pytest.mark.parametrize(
     ("logs", "header", "cause"),
     [
@@ -153,6 +154,7 @@ def test_a_violation_is_undecided_until_the_missing_events_are_allowed(vsync, lo
         assert vsync(command, *words, "--allow", cause) == 1
 
 
+@pytest.mark.usefixtures("trace")
 @pytest.mark.parametrize("command", ["check", "explain", "show"])
 def test_a_violation_counts_although_the_logs_do_not_show_their_start(vsync, command) -> None:
     path = short_trace("p 5:pq ^m m | q 5:pq x", profile="same-view")

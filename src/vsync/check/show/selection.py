@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import attrs
 
+from vsync.check.cut_logs import OF_WHOLE_RUNS
 from vsync.check.explanations.explain import Explanation
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
@@ -33,8 +34,6 @@ EVENTS_MAX: Final = 600
 """By default, an SVG file has no more events than this, unless its first step or its marked ones have more."""
 SHORT_STEPS: Final = 30
 """The history of so many steps fits a screen."""
-_SOURCES_IN_ORDER: Final = ("vsync simulate", "vsync scenario", "vsync learn", "vsync.testing", "TLC", "Apalache")
-"""The programs that record a whole run, each event as it happens."""
 
 
 @attrs.frozen(kw_only=True)
@@ -59,7 +58,7 @@ class Part:
 
 def is_in_line_order(header: Header) -> bool:
     """Says whether the events of a trace have happened in the order of their lines, unlike those of joined logs."""
-    return header.source.partition(",")[0] in _SOURCES_IN_ORDER and JOINED not in header.configuration
+    return header.source.partition(",")[0] in OF_WHOLE_RUNS and JOINED not in header.configuration
 
 
 def as_it_ends(record: Record, header: Header, marked: Collection[int], stops: Collection[int] = ()) -> Record:

@@ -150,8 +150,9 @@ def _replay(paths: list[Path], arguments: argparse.Namespace, terminal: Terminal
     if arguments.output and walk.has_omitted_bodies:
         terminal.say(f"The actions in {arguments.output} lack the bodies of messages. To include them, add --bodies.")
     if trace and arguments.page:
-        if not check_file(trace).violations:
-            draw_steps(walk.for_page, "No guarantee is violated.", arguments, terminal, fails=bool(walk.faulty))
+        if (result := check_file(trace)).accepted:
+            verdict = "No guarantee is violated." if result.holds else f"The trace is {result.verdict}."
+            draw_steps(walk.for_page, verdict, arguments, terminal, fails=bool(walk.faulty))
         elif arguments.only:
             draw_steps(walk.for_page, "A guarantee is violated: leave out --only to see why.", arguments, terminal)
         else:  # that page explains the violations

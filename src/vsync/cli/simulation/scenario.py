@@ -381,7 +381,8 @@ def _table(reports: Sequence[ScenarioReport], arguments: argparse.Namespace) -> 
     for each in reports:
         result, scenario = each.result, each.result.scenario
         cells = [each.name, len(scenario.steps), result.check_result.counts.events, scenario.expectations, result.met]
-        cells.append("accepts" if result.check_result.accepted else "rejects")
+        verdict = "undecided" if result.check_result.conflicts else "accepts"
+        cells.append(verdict if result.check_result.accepted else "rejects")
         if arguments.spec:
             cells.append("not checked" if each.spec is None else "accepts" if each.spec.accepted else "rejects")
         if arguments.golden or arguments.write_golden:

@@ -1,0 +1,42 @@
+"""A simulator knows that its logs are whole, so it takes no conflict in them for a pass."""
+
+import pytest
+
+from support.short_logs import CROSSED, trace
+from vsync.check import check_events, check_file
+from vsync.check.simulated import as_complete, check_simulated
+from vsync.sim.scenario_runner import ScenarioResult
+from vsync.traces.record import record_of
+
+
+@pytest.mark.parametrize(
+    ("logs", "is_killed", "verdict"),
+    [
+        (CROSSED, False, "violated: WeakTotalOrder"),
+        (CROSSED, True, "undecided: WeakTotalOrder"),  # the killed one need not agree
+        ("a 1:ab 2:ab | b 2:ab", False, "violated: AgreementOnSuccessors"),
+        ("a 1:ab 2:ab | b 2:ab", True, "violated: AgreementOnSuccessors"),
+    ],
+)
+def test_only_the_crash_of_a_killed_node_may_be_missing(tmp_path, logs: str, is_killed: bool, verdict: str) -> None:
+    path = trace(logs, str(tmp_path / "t.jsonl"), marks_end=is_killed)
+    assert check_file(path).verdict.startswith("undecided")
+    assert check_simulated(path).verdict == verdict
+
+
+def test_a_conflict_at_the_end_of_a_settled_run_is_a_violation(tmp_path) -> None:
+    events = record_of(trace(CROSSED, str(tmp_path / "t.jsonl")))[1].events
+    assert as_complete(check_events(events)) == check_events(events, complete=True)
+
+
+def test_a_scenario_that_ends_in_a_conflict_does_not_hold(tmp_path) -> None:
+    events = record_of(trace(CROSSED, str(tmp_path / "t.jsonl")))[1].events
+    result = ScenarioResult(scenario=None, lines=(), met=0, unmet=(), check_result=check_events(events))
+    (failure,) = result.failures
+    assert failure.startswith("WeakTotalOrder is violated unless")
+
+
+@pytest.mark.parametrize("source", ["vsync simulate", "vsync scenario", "vsync learn", "TLC, MCFlush, AgreementInv"])
+def test_the_trace_of_a_simulator_or_a_model_checker_is_not_taken_to_be_cut(tmp_path, source: str) -> None:
+    for logs in "a 1:ab 2:ab | b 2:ab", "a 1:a !m m n":
+        assert check_file(trace(logs, str(tmp_path / "t.jsonl"), source=source)).violations
