@@ -40,7 +40,7 @@ def log_of(process):
 
 @pytest.fixture(autouse=True)
 def logs(tmp_path, monkeypatch):
-    """Work in a folder with two logs of a correct run, and one that delivers a message twice."""
+    """Work in a folder with the logs and the trace of a correct run, and a log that delivers a message twice."""
     monkeypatch.chdir(tmp_path)
     before = os.umask(0o022)
     Path("logs").mkdir()
@@ -51,6 +51,8 @@ def logs(tmp_path, monkeypatch):
         '{"event":"deliver","process":"a","message":"m"}\n'
     ]
     Path("twice.jsonl").write_text(log_of("a") + "".join(events))
+    Path("run").mkdir()
+    Path("run/a.jsonl").write_text(log_of("a") + log_of("b").removeprefix(HEADER))
     Path("patterns.toml").write_text(PATTERNS)
     shutil.copy(STORY, "my.story")
     yield
@@ -62,7 +64,7 @@ def mode_of(path):
 
 
 UNNAMED = [
-    ("show logs/a.jsonl", "a.html"),
+    ("show run/a.jsonl", "a.html"),
     ("scenario my.story -o out", "out/my.jsonl"),
     ("scenario my.story --write-golden", "my.jsonl"),
     ("assignment causal -o out", "out/README.md"),
@@ -88,7 +90,7 @@ def test_a_file_that_nobody_has_named_is_replaced_only_if_vsync_wrote_it(words, 
 
 def test_a_page_is_replaced_by_that_of_another_trace(vsync):
     """So it is recognized as ours, and not only as equal."""
-    assert vsync("show", "logs/a.jsonl") == 0
+    assert vsync("show", "run/a.jsonl") == 0
     shutil.copy("twice.jsonl", "a.jsonl")
     assert vsync("show", "a.jsonl") == 1
     assert "Violated" in Path("a.html").read_text()
@@ -170,15 +172,15 @@ def test_a_log_is_not_overwritten_even_if_it_is_named(words, vsync):
 
 
 DERIVED = [
-    ("show logs/a.jsonl -o out.html", "logs/a.jsonl"),
-    ("show logs/a.jsonl -o out.svg", "logs/a.jsonl"),
+    ("show run/a.jsonl -o out.html", "run/a.jsonl"),
+    ("show run/a.jsonl -o out.svg", "run/a.jsonl"),
     ("check --merge logs/a.jsonl logs/b.jsonl -o out.jsonl", "logs/b.jsonl"),
     ("import patterns.toml logs/a.log logs/b.log -o out.jsonl", "logs/b.log"),
     ("explain twice.jsonl --minimise -o out.jsonl", "twice.jsonl"),
 ]
 
 
-@pytest.mark.parametrize(("words", "source"), [*DERIVED, ("show logs/a.jsonl -o out.html", "logs")])
+@pytest.mark.parametrize(("words", "source"), [*DERIVED, ("show run/a.jsonl -o out.html", "run")])
 def test_an_output_is_as_private_as_its_source(words, source, vsync):
     """That also holds where it replaces one that all could read, and where only the source's folder is private."""
     output = words.split()[-1]
@@ -233,7 +235,7 @@ def test_a_replaced_file_keeps_its_owner_and_group():
         ("learn --copy out/new", 5_000),
         ("conform --init go --level log -o out/new", 1_000),
         ("import patterns.toml logs/a.log logs/b.log -o out.jsonl", 50),
-        ("show logs/a.jsonl -o out.html", 5_000),
+        ("show run/a.jsonl -o out.html", 5_000),
     ],
 )
 def test_a_write_that_fails_names_its_file_and_leaves_nothing(words, size, vsync):
