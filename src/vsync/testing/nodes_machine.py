@@ -212,7 +212,8 @@ class NodesMachine(RuleBasedStateMachine):
 
         Args:
             node: The node.
-            function: An ``async`` function without arguments. If it raises an exception, the run fails.
+            function: An ``async`` function without arguments. If it raises an exception, the run fails; at a node that
+                has been removed, only if that is a failed assertion.
             seconds: The limit in virtual time.
 
         Returns:
@@ -234,7 +235,8 @@ class NodesMachine(RuleBasedStateMachine):
             try:
                 result = await function()
             except task_errors() as error:
-                if (failure := running.failure_behind(error, "the function")) is not None:
+                failure = running.failure_behind(error, "the function")
+                if failure is not None and not self.cluster._is_due_to_removal(failure, node, running.process):
                     self.cluster._fail(failure, node, "in a call ")
                 raise asyncio.CancelledError from None
             if self._machine_search and not running.process.is_killed:  # it may swallow the cancellation of a crash

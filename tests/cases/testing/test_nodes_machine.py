@@ -76,3 +76,25 @@ def test_a_run_with_a_restore_does_not_depend_on_the_wall_clock() -> None:
             return state.cluster.nodes[1].status()["watermarks"]
 
     assert watermarks() == watermarks()
+
+
+def test_a_call_at_a_removed_node_fails_the_run_only_by_an_assertion() -> None:
+    """After an interrupted removal, the node starts again, and refuses all calls."""
+
+    async def audit() -> None:
+        raise AssertionError("overdrawn")
+
+    class Removing(NodesMachine):
+        async def main(self, node) -> None:
+            await node.ready()
+
+        def at_end(self) -> None:
+            self.remove_node(1, interrupted=True, then=1)
+            self.start([1, 2, 3])
+            assert self.call(1, self.cluster.nodes[1].ready).cancelled()
+
+    with Removing():
+        pass
+    with pytest.raises(AssertionError, match="overdrawn"), Removing() as state:
+        state.at_end()
+        state.call(1, audit)
