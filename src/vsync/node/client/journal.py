@@ -302,7 +302,7 @@ class Journal:
         """Start a process."""
         recording = _RecordingLine(self._recorder, listener, self._spawn)
         start = partial(self._access.start, recording)
-        recording.line = await self._recorder.awaited("start", start, recording, summary=lambda line: line.version)
+        recording.line = await self._recorder.awaited("start", start, recording, summary=lambda line: calls.VERSION)
         self.about()  # so that the journal has the node's number, even if the application never asks
         return recording
 
@@ -348,10 +348,6 @@ class _RecordingLine:
 
     def fail(self, reason: str) -> None:
         self._recorder.call_site(partial(self.line.fail, reason))
-
-    @property
-    def version(self) -> int:
-        return self.line.version
 
     async def has_lease(self) -> bool:
         return await self._recorder.awaited("lease", self.line.has_lease, True)

@@ -19,8 +19,6 @@ from vsync.types import Address
 
 VERSION: Final = 3
 """The newest version of the calls and notices. The earlier ones are also supported."""
-REPLIES_VERSION: Final = 3
-"""The version that adds multicasts of the kind "reply"."""
 
 Kind = Literal["cbcast", "abcast", "uniform", "gbcast", "reply"]
 
@@ -405,10 +403,6 @@ class Line(Protocol):
     def submit(self, call: Call, *, at_once: bool = False) -> None: ...
 
     def fail(self, reason: str) -> None: ...
-
-    @property
-    def version(self) -> int:
-        """The version of calls and notices that both ends speak."""
 
     async def has_lease(self) -> bool:
         """Return whether the site holds a lease now. If not, the process has been sent ``Majority``."""

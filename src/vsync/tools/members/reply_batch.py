@@ -64,7 +64,7 @@ class ReplyBatch:
 
     def _may_be_direct(self, caller: Address, ask: Ask) -> bool:
         member = self._member
-        if not (ask.takes_direct and member.caller.batches.takes_direct):
+        if not ask.takes_direct:
             return False
         if ask.kind == "cbcast" and ask.entry not in (LOGGED, ENTRIES):
             return False  # its result may show concurrent updates that the caller's site has yet to deliver
@@ -73,7 +73,7 @@ class ReplyBatch:
     def _is_gated(self) -> bool:
         """A filter is code of the application, and would see updates in an order that a failure can still undo."""
         member = self._member
-        return member.is_logged and member.caller.batches.takes_direct and not member.entries.filters
+        return member.is_logged and not member.entries.filters
 
     def _add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""

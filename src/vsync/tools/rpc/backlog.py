@@ -36,7 +36,6 @@ class Backlog:
 
     def __init__(self, process: Process) -> None:
         self.requests: dict[Hashable, tuple[GroupWatch, str]] = {}  # each with its group and entry
-        self.abandoned_max: int = ABANDONED_MAX
         self._since: dict[tuple[GroupWatch, str], dict[Hashable, float]] = {}  # when each was abandoned, oldest first
         self._process = process
         self._waiting = 0  # how many calls are held back
@@ -72,7 +71,7 @@ class Backlog:
 
     def _is_full(self, watch: GroupWatch, entry: str) -> bool:
         since = self._since.get((watch, entry))
-        if not since or len(since) < self.abandoned_max:
+        if not since or len(since) < ABANDONED_MAX:
             return False
         oldest = next(iter(since.values()))
         return not _takes_long_polls(entry) or asyncio.get_running_loop().time() - oldest > OVERDUE_SECONDS

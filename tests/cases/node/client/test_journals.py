@@ -9,8 +9,6 @@ import pytest
 
 import vsync
 from support.node_clusters import Live, Log, cluster_test, counting
-from support.paths import DATA
-from vsync import tools
 from vsync.errors import InputError
 from vsync.node.running import served
 from vsync.testing import Diverged, replay, simulate
@@ -69,18 +67,3 @@ def test_a_file_that_is_not_a_journal_is_refused(data: bytes, tmp_path) -> None:
     (tmp_path / "file").write_bytes(data)
     with pytest.raises(InputError, match="journal"):
         replay(None, tmp_path / "file")
-
-
-def test_a_logged_service_of_0_4_0_is_replayed() -> None:
-    """Its journal has samples of the log's thread, by which a member watches its disk."""
-
-    async def main(node):
-        service = tools.Service(node, "shop")
-        stock = tools.Map(service, "stock", int)
-        tools.Recovery(service)
-        async with service:
-            await stock.put("sold", 7)
-            await asyncio.sleep(0.6)
-            return await stock.get("sold")
-
-    assert replay(main, DATA / "0.4.0" / "stock.journal.gz") == 7
