@@ -88,13 +88,12 @@ def test_a_call_at_a_removed_node_fails_the_run_only_by_an_assertion() -> None:
         async def main(self, node) -> None:
             await node.ready()
 
-        def at_end(self) -> None:
+        def call_at_a_removed_node(self, function):
             self.remove_node(1, interrupted=True, then=1)
             self.start([1, 2, 3])
-            assert self.call(1, self.cluster.nodes[1].ready).cancelled()
+            return self.call(1, function)
 
-    with Removing():
-        pass
+    with Removing() as state:
+        assert state.call_at_a_removed_node(lambda: state.cluster.nodes[1].ready()).cancelled()
     with pytest.raises(AssertionError, match="overdrawn"), Removing() as state:
-        state.at_end()
-        state.call(1, audit)
+        state.call_at_a_removed_node(audit)
