@@ -1,0 +1,22 @@
+"""Repairs the bundled TLC as it starts, so that it gives the right verdict and opens no port.
+
+The only TLC that pip can install is version 2.15, of January 2020. It has faults that make it call a violated model
+correct, and a correct one violated. So vsync edits some classes of the installed jar in memory, writes them into the
+scratch directory of the run, and puts them first on the class path. The jar itself does not change, and any other jar
+runs as it is. Begin with `class_path`, which does this.
+
+The repairs are in four modules. Each says what went wrong, and with which formula. The whole models are in
+`tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
+
+- `values` repairs functions and sets.
+- `evaluation` repairs how names, arguments and ENABLED are evaluated. It has the cache.
+- `temporal` repairs the translation of temporal formulas, and refuses two kinds that TLC cannot check.
+- `network` closes TLC's port, or binds it to loopback in the distributed mode.
+
+The Java that vsync installs has no compiler. So a repair is written in a small part of Python's syntax, about TLC's
+own classes. `compiler` describes that language and applies it. It finds names through `classes`, has `bytecode`
+translate the body of each method, and edits a `class_file`. To read a repair beside the code that it changes, see the
+commit d5b5a7f of tlaplus/tlaplus.
+
+A repair corrects a result, or refuses a model. None adds a feature to TLC.
+"""

@@ -1,0 +1,154 @@
+"""Repairs how TLC evaluates names, arguments and ENABLED.
+
+TLC evaluates an expression in a `Context`, which has the values of the bound names, and in two states: the present one
+and the next. While it computes a step, it gives values to the variables of the next state one by one, and takes them
+back to try another choice. A number called `control` has the flags of `EvalControl`, such as "within ENABLED".
+"""
+
+from typing import Final
+
+# If an instantiated module defines `room == 5 - count`, and the model has a variable `room`, TLC read the variable. It
+# looked for every name in the state, by its spelling. So it did for a LOCAL definition, and for a LET in an action.
+DEFINITION_NAMED_LIKE_A_VARIABLE: Final = """
+class Spec:
+    @override
+    def lookup(self, name, context, state: TLCState, cutoff):
+        if isinstance(name, OpDeclNode):
+            return original(name, context, state, cutoff)
+        return self.lookup(name, context, cutoff, Spec.toolId)
+"""
+
+# Within ENABLED, the primed variables of an instantiated module are new ones, and not what the INSTANCE puts in their
+# place. SelectSeq and its like called their operator without the flags, so `SelectSeq(q, LAMBDA j : j # job')` read
+# another variable. The states tell the flags, since only ENABLED makes a TLCStateFun.
+OPERATOR_WITHIN_ENABLED: Final = """
+class OpLambdaValue:
+    @override
+    def apply(self, arguments: list[Value], control):
+        if isinstance(self.pstate, TLCStateFun):
+            return original(arguments, control | EvalControl.Enabled)
+        if isinstance(self.state, TLCStateFun):
+            return original(arguments, control | EvalControl.Enabled | EvalControl.Primed)
+        return original(arguments, control)
+"""
+
+# An argument or the value of a LET is a LazyValue, which TLC computes at its first use, and then keeps. It kept the
+# value too long. With `LET a == x' IN Op(a)`, an `Op(v) == v \in S /\ y' = v` went on with the first choice for x', so
+# the search lost states. Computing it at each use is no way out: a recursive operator then takes exponential time, and
+# `LET r == RandomElement(S) IN r = r` is false.
+#
+# So a value is now kept with the states in which it was computed. It is used again while each variable that had a value
+# then still has the same one. Variables that have got one since do not matter, since the expression cannot have read
+# them. A value that is still a formula may read them later, so it needs exactly the same states. Workers share no
+# value, because using one can change its form.
+CACHE: Final = """
+class TLCState:
+    def snapshot(self) -> TLCState:  # a TLCStateFun never changes
+        return self
+
+class TLCStateMut:
+    unchanged: TLCState  # a copy, which all values share until the state changes
+
+    def snapshot(self) -> TLCState:
+        if self.unchanged is None:
+            self.unchanged = self.copy()
+        return self.unchanged
+
+    @override
+    def bind(self, name: UniqueString, value):
+        self.unchanged = None
+        return original(name, value)
+
+    @override
+    def unbind(self, name):
+        self.unchanged = None
+        return original(name)
+
+    @staticmethod
+    def agree(earlier: TLCState, later: TLCState, exactly: bool) -> bool:
+        if earlier is later:
+            return True
+        if not isinstance(earlier, TLCStateMut) or not isinstance(later, TLCStateMut):
+            return False
+        before = cast(TLCStateMut, earlier).values
+        after = cast(TLCStateMut, later).values
+        index = 0
+        while index < len(before):
+            if before[index] is not after[index] and (exactly or before[index] is not None):
+                return False
+            index = index + 1
+        return True
+
+class KeptValue(Object):
+    value: Value
+    worker: Thread
+    flags: int
+    state: TLCState
+    next: TLCState
+
+    def isValidIn(self, state: TLCState, next: TLCState, flags: int) -> bool:
+        if self.worker is not Thread.currentThread() or self.flags != flags:
+            return False
+        isFormula = False
+        if isinstance(self.value, FcnLambdaValue) or isinstance(self.value, SetPredValue):
+            isFormula = True
+        if not TLCStateMut.agree(self.state, state, isFormula):
+            return False
+        return TLCStateMut.agree(self.next, next, isFormula)
+
+class LazyValue:
+    kept: KeptValue
+
+    @override
+    def setValue(self, value):  # TLC's own cache stays empty
+        pass
+
+class Tool:
+    @replaces("evalApplImpl", "invokevirtual LazyValue.getCostModel", "invokevirtual Tool.eval", times=3)
+    def evalOnce(
+        self, expression: SemanticNode, context: Context, state: TLCState, next: TLCState, control: int, lazy: LazyValue
+    ) -> Value:
+        if lazy.isUncachable():
+            return self.eval(expression, context, state, next, control, lazy.getCostModel())
+        flags = control & (EvalControl.Enabled | EvalControl.Primed)  # the others do not change a value
+        present = state.snapshot()
+        following = next
+        if next is not None:
+            following = next.snapshot()
+        kept = lazy.kept
+        if kept is not None and kept.isValidIn(present, following, flags):
+            return kept.value
+        value = self.eval(expression, context, state, next, control, lazy.getCostModel())
+        kept = KeptValue()
+        kept.value = value
+        kept.worker = Thread.currentThread()
+        kept.flags = flags
+        kept.state = present
+        kept.next = following
+        lazy.kept = kept
+        return value
+"""
+
+# For `Next == Count({f[i] : i \in S})`, TLC computes the constant argument once, and all workers share it. It sorts a
+# set in place when it first needs the order. Two workers did that at once, and lost elements. So the values are now
+# sorted while TLC collects the actions, before there are any workers.
+SHARED_ARGUMENT: Final = """
+class Context:
+    isSorted: bool
+
+    def sortValues(self) -> None:
+        context = self
+        while context is not None and not context.isSorted:
+            if isinstance(context.value, Value):
+                cast(Value, context.value).deepNormalize()
+            context.isSorted = True
+            context = context.next
+
+class Tool:
+    @override
+    def getActions(self, action, context, definition, costs):
+        context.sortValues()
+        original(action, context, definition, costs)
+"""
+
+REPAIRS: Final = (DEFINITION_NAMED_LIKE_A_VARIABLE, OPERATOR_WITHIN_ENABLED, CACHE, SHARED_ARGUMENT)

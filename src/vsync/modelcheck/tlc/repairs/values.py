@@ -1,0 +1,130 @@
+r"""Repairs TLC's functions and sets.
+
+TLC has several forms of one value. A function such as `[i \in S |-> e]` may be a table, the class FcnRcdValue. Or it is
+still a formula, the class FcnLambdaValue, with a list of the EXCEPTs that apply to it, and the states in which it was
+built. Such a function gets its table, the field `fcnRcd`, when all of it is needed. Most faults are in code that
+forgets one of these forms.
+"""
+
+from typing import Final
+
+# `Tail([[i \in 1..3 |-> 0] EXCEPT ![2] = 1])[1]` was 0. To make a sequence of a formula, TLC evaluated the formula
+# again, and ignored both its EXCEPTs and its table.
+SEQUENCE_WITH_EXCEPT: Final = """
+class FcnLambdaValue:
+    @override
+    def toTuple(self):
+        if self.excepts is None and self.fcnRcd is None:
+            return original()
+        return self.toFcnRcd().toTuple()
+"""
+
+# As a conjunct of an action, `[[p \in S |-> FALSE] EXCEPT ![1] = TRUE][1]` was false. If a function is still a formula,
+# TLC goes on with its body, since that may give values to variables. It thus lost the EXCEPTs, and also the prime of
+# `Ready'[p]`. In both cases the function is now simply applied. Initial predicates, ENABLED and temporal formulas have
+# the same shortcut.
+FUNCTION_AS_CONDITION: Final = """
+class Tool:
+    @staticmethod
+    @replaces("getInitStatesAppl", "instanceof FcnLambdaValue", times=1)
+    @replaces("getNextStatesApplSwitch", "instanceof FcnLambdaValue", times=1)
+    @replaces("enabledApplImpl", "instanceof FcnLambdaValue", times=1)
+    def isPlainFormula(value: Value) -> bool:
+        if not isinstance(value, FcnLambdaValue):
+            return False
+        function = cast(FcnLambdaValue, value)
+        if function.excepts is not None:
+            return False
+        if function.pstate is None:  # under a prime, there is no further state
+            return False
+        return True
+
+class FcnLambdaValue:
+    @override
+    def hasRcd(self):  # only the translation of temporal formulas asks, before it takes the shortcut
+        return True
+"""
+
+# With `f == [[l \in S \X S |-> g] EXCEPT ![a] = h]`, both f and `[f EXCEPT ![b] = h]` have the first EXCEPT. To make
+# the table of one, TLC moved a cursor along the path of that EXCEPT, and left it at the end. The other function then
+# became h itself. Each table now gets its own cursors.
+SHARED_EXCEPT: Final = """
+class FcnRcdValue:
+    @override
+    def takeExcept(self, changes: list[ValueExcept]):
+        result: Value = self
+        index = 0
+        while index < len(changes):
+            result = result.takeExcept(ValueExcept(changes[index], changes[index].idx))
+            index = index + 1
+        return result
+"""
+
+# `[TLCEval(<<0, 0, 0>>) EXCEPT ![1] = 1]` was `<<0, 1, 0>>`. In a table whose keys are an interval, TLC took the key
+# for the place in the array. A table that lists its keys is right.
+EXCEPT_OVER_INTERVAL: Final = """
+class FcnRcdValue:
+    @override
+    def takeExcept(self, change: ValueExcept):
+        if self.intv is None:
+            return original(change)
+        return FcnRcdValue(self.intv.asValues(), self.values, True).takeExcept(change)
+"""
+
+# `PrintT(f)` swapped the values of `f == 2 :> 5 @@ 1 :> 0`. TLC sorts a copy for printing, which has its own values,
+# but the same array of keys. A table that is sorted before it is copied cannot get out of step.
+PRINTED_FUNCTION: Final = """
+class FcnRcdValue:
+    @override
+    def deepCopy(self):
+        self.normalize()
+        return original()
+"""
+
+# `[{} -> {1}] = [{} -> {2}]` was false, although both have just the empty function. So was `[{1} -> {}] = [{2} -> {}]`,
+# where both have none. TLC compared only the domains and the ranges.
+EQUAL_SETS_OF_FUNCTIONS: Final = """
+class SetOfFcnsValue:
+    @staticmethod
+    def hasNoElement(elements: Value) -> bool:
+        if not elements.isFinite():
+            return False
+        return elements.isEmpty()
+
+    @override
+    def equals(self, other):
+        if original(other):
+            return True
+        if not isinstance(other, SetOfFcnsValue):
+            return False
+        functions = cast(SetOfFcnsValue, other)
+        if SetOfFcnsValue.hasNoElement(self.domain):
+            return SetOfFcnsValue.hasNoElement(functions.domain)
+        if SetOfFcnsValue.hasNoElement(functions.domain) or not SetOfFcnsValue.hasNoElement(self.range):
+            return False
+        return SetOfFcnsValue.hasNoElement(functions.range)
+"""
+
+# TLC writes a long queue of states to the disk, and expects that taking their fingerprints has evaluated all formulas.
+# Under a VIEW, that is not so for the other variables. `{p \in Pairs : p[1] = 1}` then came back as all of Pairs, and a
+# function ended the search with a null pointer.
+FORMULA_ON_DISK: Final = """
+class TLCStateMut:
+    @override
+    def write(self, stream):
+        index = 0
+        while TLCStateMut.viewMap is not None and index < len(self.values):
+            cast(Value, self.values[index]).hashCode()  # takes its fingerprint
+            index = index + 1
+        original(stream)
+"""
+
+REPAIRS: Final = (
+    SEQUENCE_WITH_EXCEPT,
+    FUNCTION_AS_CONDITION,
+    SHARED_EXCEPT,
+    EXCEPT_OVER_INTERVAL,
+    PRINTED_FUNCTION,
+    EQUAL_SETS_OF_FUNCTIONS,
+    FORMULA_ON_DISK,
+)
