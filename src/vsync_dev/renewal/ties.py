@@ -15,7 +15,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.digests import model_digests
+from vsync.modelcheck.catalog.digests import text_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 from vsync_dev.checkout import checkout_tests
@@ -39,7 +39,7 @@ def checked_ties() -> Iterator[Work]:
     """Find the modules whose tie has changed since TLC checked it, and those that are gone."""
     models = models_to_tie({model.name: model for model in load_models(spec_directory())})
     with tempfile.TemporaryDirectory() as folder:
-        digests = model_digests([_tied(model, Path(folder)) for model in models.values()], module_folders())
+        digests = text_digests([_tied(model, Path(folder)) for model in models.values()], module_folders())
     recorded = json.loads(RECORD.read_bytes())
 
     def renew(module: str) -> None:

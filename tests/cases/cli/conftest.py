@@ -52,7 +52,7 @@ def spec(tmp_path: Path) -> Path:
     (directory / "models.toml").write_text(MODELS)
     for name, limit in (("Small", 2), ("Large", 5), ("Endless", 1_000_000_000)):
         invariant = "" if name == "Endless" else "INVARIANT Small"
-        text = f"CONSTANT Limit = {limit}\nSPECIFICATION Spec\n{invariant}\n"
+        text = f"CHECK_DEADLOCK FALSE\nCONSTANT Limit = {limit}\nSPECIFICATION Spec\n{invariant}\n"
         (directory / f"Counter{name}.cfg").write_text(text)
     return directory
 

@@ -3,8 +3,8 @@
 `models` checks the stored models with TLC, and compares each result with the expected one; a model with a planted bug
 passes only if it is violated. Begin there. `model_runs` runs the selected models, and says what is left.
 `model_report` prints the results, and `counterexamples` tells or writes the violating runs.
-`unread_files` names the author's files that no model has read, and `tlc_cache` has what the command does and says
-about TLC's cache. Four other uses of that command have a module each:
+`unread_files` names the author's files that no model has read, and `tlc_cache` has the option for the cache of
+another TLC. Four other uses of that command have a module each:
 
 - `own_models`: a configuration file of the user's own. For a module without one, `bundled_checks` names its models;
 - `changed_constants`: `--constant`, which checks a stored model with other bounds;

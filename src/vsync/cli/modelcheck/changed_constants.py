@@ -6,7 +6,6 @@ file does: it holds or is violated, even if it has a planted bug. Its pinned cou
 """
 
 import argparse
-import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,7 +13,6 @@ import attrs
 
 from vsync.cli.layout import command
 from vsync.cli.modelcheck import exported_models, own_models
-from vsync.cli.modelcheck.tlc_cache import CacheAdvice
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
@@ -77,13 +75,12 @@ def _as_own(model: Model, *, tlc_cache: bool) -> Model:
 
 def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
     """Run TLC, and show its progress."""
-    with terminal.progress(model.name, None) as meter, contextlib.closing(CacheAdvice(terminal)) as advice:
+    with terminal.progress(model.name, None) as meter:
 
         def show(event: ModelEvent) -> None:
             if isinstance(event, ModelProgressed):
                 meter.note(f"{event.progress.distinct} states")
 
-        advice.started(model)
         return run_models([model], cores=cores, on_event=show, library=module_folders(), watches=True)[0]
 
 

@@ -9,12 +9,13 @@ from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted, visible
 from vsync.cli.modelcheck import tlc_cache
-from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.models import Model
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.deadlocks import runs_end_by_design
+from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.catalog.running import ModelResult, own_among
-from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, remark_on, verdict_of
+from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, held_in, remark_on, verdict_of
 from vsync.modelcheck.tla.older_copies import edited
-from vsync.modelcheck.tlc.newer_features import CONFIRM, is_bundled, name_of_tlc
+from vsync.modelcheck.tlc.newer_features import name_of_tlc
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 MODEL_LINES_MAX = 18
@@ -84,10 +85,20 @@ def new_counts(results: Sequence[ModelResult]) -> str:
 
 
 def scope(result: ModelResult) -> Iterator[Hanging]:
-    """Yield the bounds of a model that has a verdict, and its formulas if they hold."""
-    if result.has_verdict:
-        rows = {"  Checked:": formulas_of(result.model) if _holds(result) else (), "  Bounds:": bounds_of(result.model)}
+    """Yield the bounds of a model that TLC has checked, and the formulas that hold."""
+    if result.tlc and not result.tlc.verdict.is_error:
+        rows = {
+            "  Checked:" if result.has_verdict else "  Held:": held_in(result),
+            "  Bounds:": bounds_of(result.model),
+        }
         yield from in_columns((heading, "; ".join(parts)) for heading, parts in rows.items() if parts)
+
+
+def held_beside_undecided(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield what has held in each of several models that has no verdict on its liveness."""
+    for result in results:
+        if not result.has_verdict and (held := held_in(result)):
+            yield Text(f"Held in {result.model.name}: {'; '.join(held)}")
 
 
 def style_of(result: ModelResult) -> str:
@@ -131,19 +142,32 @@ def _checked_by(results: Sequence[ModelResult]) -> Iterator[Text]:
     decided = [result for result in results if result.has_verdict]
     if own_among([result.model for result in decided]):
         checker = next(name_of_tlc(result.tlc.version) for result in decided if result.tlc)
-        doubt = f", which has known wrong results. {CONFIRM}" if is_bundled() else "."
-        yield Text(f"Checked by {checker}{doubt}", style="dim")
+        yield Text(f"Checked by {checker}.", style="dim")
 
 
-def unchecked_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
-    """Yield which of the author's own models hold without the check for deadlocks, which plain TLC makes by default."""
-    models = [result.model for result in results if _holds(result) and not result.model.deadlock]
-    models = [model for model in models if model.configuration.checks_deadlock is None]  # else the author has chosen
-    own = [model.name for model in own_among(models)]
-    if own:
-        which = ", ".join(own) if len(own) <= MODEL_LINES_MAX else counted(len(own), "model")
+def on_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield how to allow the deadlocks that were found, and which models lack that check without having said so."""
+    stuck = [result.model for result in results if result.refutes and result.tlc and result.tlc.violated == DEADLOCK]
+    if stuck := own_among(stuck):
+        in_table = ", or `deadlock = false` in its table" if any(model.listed_in for model in stuck) else ""
+        advice = f"set CHECK_DEADLOCK FALSE in its configuration{in_table}"
+        yield Text(f"If the runs of {_names(stuck)} are meant to end, {advice}.")
+    holding = [result.model for result in results if _holds(result) and not result.model.deadlock]
+    unchecked = [
+        model
+        for model in own_among([model for model in holding if model.configuration.checks_deadlock is None])
+        if runs_end_by_design(model.module, model.sources.search_path(module_folders()))
+    ]
+    if unchecked:
+        reason = "since the runs of a bundled model end by design"
         advice = "To check them, set CHECK_DEADLOCK TRUE in the configuration."
-        yield Text(f"Deadlocks were not checked in {which}. {advice}", style="dim")
+        yield Text(f"Deadlocks were not checked in {_names(unchecked)}, {reason}. {advice}", style="dim")
+
+
+def _names(models: Sequence[Model]) -> str:
+    return (
+        ", ".join(model.name for model in models) if len(models) <= MODEL_LINES_MAX else counted(len(models), "model")
+    )
 
 
 def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:

@@ -1,12 +1,10 @@
 """Runs the models that `vsync models` and `vsync verify` have selected: here or on a cluster, afresh or resumed."""
 
 import argparse
-import contextlib
 from collections.abc import Callable, Sequence
 
 from vsync.cli.layout import command, counted
 from vsync.cli.modelcheck import model_report
-from vsync.cli.modelcheck.tlc_cache import CacheAdvice
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import EngineError
 from vsync.jobs.cores import usable_cores
@@ -47,8 +45,8 @@ def check_models(
     until_refuted: bool = False,
 ) -> list[ModelResult]:
     """Check the models while showing progress; with `verbose`, print a line as each one finishes."""
-    with terminal.progress("models", len(models)) as meter, contextlib.closing(CacheAdvice(terminal)) as advice:
-        on_event = _ProgressReporter(meter, advice, on_result, verbose=verbose).on_event
+    with terminal.progress("models", len(models)) as meter:
+        on_event = _ProgressReporter(meter, on_result, verbose=verbose).on_event
         if scheduler and models:
             return run_on_cluster(models, scheduler, on_event=on_event, library=module_folders(), watches=watches)
         return run_models(
@@ -153,12 +151,9 @@ def _estimate(models: Sequence[Model], ranking: Ranking, arguments: argparse.Nam
 class _ProgressReporter:
     """Shows the progress of the models on a meter, and passes on each result."""
 
-    def __init__(
-        self, meter: Meter, advice: CacheAdvice, on_result: Callable[[ModelResult], None], *, verbose: bool
-    ) -> None:
+    def __init__(self, meter: Meter, on_result: Callable[[ModelResult], None], *, verbose: bool) -> None:
         self._on_result = on_result
         self._meter = meter
-        self._advice = advice
         self._verbose = verbose
         self._running: dict[str, str] = {}
 
@@ -166,12 +161,10 @@ class _ProgressReporter:
         match event:
             case ModelStarted(model=model):
                 self._running[model.name] = model.name
-                self._advice.started(model)
             case ModelProgressed(model=model, progress=progress):
                 self._running[model.name] = f"{model.name} ({progress.distinct} states)"
             case ModelFinished(result=result):
                 self._running.pop(result.model.name, None)
-                self._advice.finished(result)
                 self._on_result(result)
                 worth_a_line = self._verbose or result.is_wrong
                 self._meter.advance(1, f"{result.model.name}: {_describe(result)}" if worth_a_line else "")

@@ -18,7 +18,8 @@ JSON: `models`, an object for each model, and `unread`, a sentence for each file
   `runs` (if random), `seconds`, `workers`, `distributed`, `tlc` (its version), `formulas`, `bounds`, `files`, and the
   cases that were reached or not: `premises`, `unreached` and `never_reached`. `resumed` marks an earlier result.
   `warnings` has a text for each likely mistake in the model, and `printed` the values that the model has printed.
-  `tlc_cache` says that the result rests on TLC's cache.
+  `undecided` names the properties of liveness that have no verdict; `verdict` is then `liveness undecided`.
+  `tlc_cache` says that the result rests on the cache of a TLC other than the bundled one.
 - If one model is checked and violated, `found` lists the states of its counterexample, with `state`, `action`,
   `changes`, `told`, `variables` and `forbidden`. `conclusion` then has `finding`, `rule`, `argument`, `source`,
   `legend` and `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
@@ -85,7 +86,7 @@ EXAMPLES = (
 EXIT_CODES = {
     0: "every model gave its expected result, or your own model holds",
     1: "a model gave another result, or your own model is violated",
-    2: "something was not checked: invalid input, an edited file that no model read, no Java, or Ctrl-C",
+    2: "something was not checked: invalid input, undecided liveness, an unread edited file, no Java, or Ctrl-C",
 }
 
 
@@ -114,7 +115,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--tlc-cache",
         action="store_true",
-        help="turn on TLC's cache for your own models: recursive operators get faster, but TLC 2.15 can lose states",
+        help="with VSYNC_TLA2TOOLS or --export: turn on that TLC's own cache for your own models",
     )
     model_runs.add_arguments(parser)
     parser.add_argument("--engine", choices=("tlc", "apalache"), default="tlc", help="the model checker (default: tlc)")
@@ -178,8 +179,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     more = Text(model_report.skipped(known, selected, arguments.name, arguments.spec_directory), style="dim")
     if not selected and not arguments.list:
         raise InputError(f"{path} has no {'quick ' if known else ''}model. {more.plain or 'Add one to models.toml.'}")
-    if arguments.tlc_cache:
-        tlc_cache.say_where_ignored(selected, terminal)
     has_twins = arguments.changed or (full and not arguments.export and not arguments.list)
     models = including_twins(selected) if has_twins else selected
     if arguments.pin and not arguments.export and not arguments.list:
@@ -278,7 +277,9 @@ def _check(
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(shown))
-    terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
+    if arguments.all or len(results) != 1:
+        terminal.show(*model_report.held_beside_undecided(results))
+    terminal.show(*model_report.messages(results), *model_report.on_deadlocks(results))
     if more:
         terminal.show(more)
     if arguments.distributed:

@@ -4,14 +4,13 @@ The module is the one with the same name next to the configuration; for `SenderC
 one named by the part before the underscore. For any other name, give the module too: `Ring.tla Small.cfg`. It can
 extend the modules of the specification, their bounded models, and the modules next to it. There is no expected result:
 the model holds or is violated according to its own properties.
-A deadlock is an error only with `CHECK_DEADLOCK TRUE`.
+Unless it has `CHECK_DEADLOCK`, `vsync.modelcheck.catalog.deadlocks` says whether a deadlock is an error.
 `vsync.modelcheck.tla.sources` says which file of a module is read.
 
 JSON: `models`, as for `vsync models`.
 """
 
 import argparse
-import contextlib
 import os
 import re
 from collections.abc import Iterator, Sequence
@@ -27,13 +26,13 @@ from vsync.errors import EngineError, InputError
 from vsync.jobs.cores import usable_cores
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
+from vsync.modelcheck.catalog.deadlocks import runs_end_by_design
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import (
     ModelResult,
     differences_from,
     modules_of,
-    refuse_doubtful_violation,
     refuse_empty,
     refuse_other_text,
     with_warnings_on,
@@ -75,11 +74,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         models = list(tlc_cache.turned_on(models))
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
-    advice = tlc_cache.CacheAdvice(terminal)
     results = []
     for model in models:
         try:
-            results.append(_check(model, arguments, terminal, advice))
+            results.append(_check(model, arguments, terminal))
         except (EngineError, InputError) as error:
             if len(models) == 1:
                 raise
@@ -102,8 +100,10 @@ def report(
     terminal.show(*map(_describe, results))
     if len(results) == 1:
         terminal.show(*model_report.scope(results[0]))
+    else:
+        terminal.show(*model_report.held_beside_undecided(results))
     terminal.show(*(Text(f"Note: {note}", style="yellow") for note in notes))
-    terminal.show(*model_report.messages(results), *model_report.unchecked_deadlocks(results))
+    terminal.show(*model_report.messages(results), *model_report.on_deadlocks(results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     if arguments.constant:
         fields["notes"] = list(notes)
@@ -159,6 +159,10 @@ def _model(module: Path, config: Path, directory: Path | None) -> Model:
     if directory and not directory.is_dir():
         raise InputError(f"--spec-directory {directory} is not a directory. Correct the name.")
     refuse_ignored(config)
+    sources = Sources.below(directory) if directory else Sources.beside(module)
+    deadlock = Configuration.read(config).checks_deadlock
+    if deadlock is None:
+        deadlock = not runs_end_by_design(module, sources.search_path(module_folders()))
     return Model(
         name=config.stem,
         module=module,
@@ -170,13 +174,13 @@ def _model(module: Path, config: Path, directory: Path | None) -> Model:
         by=None,
         states=None,
         depth=None,
-        deadlock=bool(Configuration.read(config).checks_deadlock),
+        deadlock=deadlock,
         verify=False,
         note=str(config),
         length="medium",
         heap_mb=HEAP_MB,
         new_constants=Configuration.read(config).valued,
-        sources=Sources.below(directory) if directory else Sources.beside(module),
+        sources=sources,
     ).with_snapshot()
 
 
@@ -192,20 +196,18 @@ def _alternatives(config: Path) -> str:
     return f"The directory has {', '.join(others[:5])}." if others else "Create it, or correct the name."
 
 
-def _check(
-    model: Model, arguments: argparse.Namespace, terminal: Terminal, advice: tlc_cache.CacheAdvice
-) -> ModelResult:
+def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> ModelResult:
     """Run TLC on a model. Raises InputError or EngineError, with the cause, if it gets no verdict."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
     events = basic_events(model, library)
-    with terminal.progress(model.name, None) as meter, contextlib.closing(advice):
-        advice.started(model)
+    with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
             model.module,
             model.checked_config,
             workers=arguments.cores or usable_cores(),
             heap_mb=model.heap_mb,
+            deadlock=model.deadlock,
             library=library,
             premises=events,
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
@@ -215,7 +217,6 @@ def _check(
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
-    refuse_doubtful_violation(model, tlc, library)
     tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
         model=model, tlc=tlc, reasons=differences_from(model, tlc), never_reached=never_reached(events, tlc)
@@ -224,7 +225,7 @@ def _check(
 
 def refuse_failure(model: Model, tlc: TlcResult, arguments: argparse.Namespace, terminal: Terminal) -> None:
     """If TLC could not check a model, show the run that leads to the error, and raise InputError with the cause."""
-    if tlc.verdict is TlcVerdict.HOLDS or tlc.verdict.violated:
+    if not tlc.verdict.is_error:
         return
     modules = modules_of(model, model.sources.search_path(module_folders()))
     failed = [ModelResult(model=model, tlc=with_warnings_on(modules, model, tlc), reasons=())]
@@ -269,11 +270,11 @@ def _parse_error(tlc: TlcResult) -> str:
 
 
 def _describe(result: ModelResult) -> Text:
-    sentences = [f"{result.model.name} {verdict_of(result)}.", *(() if result.tlc else result.reasons)]
+    sentences = [f"{result.model.name} {verdict_of(result)}.", *(() if result.has_verdict else result.reasons)]
     return Text(" ".join(sentences), style=model_report.style_of(result))
 
 
 def _exit(result: ModelResult) -> Exit:
-    if result.tlc is None:
+    if result.tlc is None or not result.has_verdict:
         return Exit.NOT_CHECKED
     return Exit.HOLDS if result.tlc.verdict is TlcVerdict.HOLDS else Exit.VIOLATED

@@ -4,7 +4,7 @@ People write `models.toml`, with a table for each model, and a few `.cfg` files.
 `results.toml`. A model passes through the modules in this order:
 
 1. `models` reads the tables into `Model` objects, and selects among them. Begin here: its top lists the keys.
-   `table_keys` checks them.
+   `table_keys` checks them. `deadlocks` decides whether a deadlock is an error, if a model does not say.
 2. `bases` generates the configuration of a model that is stated as another model and some differences.
 3. `twins` adds, for a planted bug, the same model without the bug.
    `selection` chooses the models of a quick check, by the `ranking` of what they find per second.

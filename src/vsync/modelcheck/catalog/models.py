@@ -15,11 +15,11 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
     spans = "channels that reorder"  # a case that the module claims, for which each quick check of an edit runs it
     theorem = 1                      # which THEOREM of it is checked: see `vsync.modelcheck.catalog.theorems`
-    deadlock = false                 # whether a state without successors is an error; false if left out
+    deadlock = false                 # whether a state without successors is an error; if left out, see `deadlocks`
     note = "3 processes, 1 crash"    # the bounds, in words
     length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
     heap_mb = 1024                   # bound on the Java heap, in megabytes; 1024 if left out
-    tlc_cache = false                # whether TLC's cache is on: see `vsync.modelcheck.tlc.tlc`; false if left out
+    tlc_cache = false                # for another jar: whether TLC's own cache is on; false if left out
 
     [MCSystemRandom]                 # too large to explore: TLC makes random runs, and no count is pinned
     ...
@@ -59,8 +59,10 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.folders import files_below, is_environment
+from vsync.locate import module_folders
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
+from vsync.modelcheck.catalog.deadlocks import runs_end_by_design
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, WITH_CACHE, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
@@ -96,8 +98,9 @@ class Model:
 
     `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
     `recorded` is that of the text on which it last gave its expected result. For a planted bug, `planted` has the
-    definitions that it replaces, and its base does not. `tlc_cache` turns TLC's cache on, and `pinned_with_cache` says
-    that it was on for the pinned result. `changed_constants` has the entries that `with_constants` has added.
+    definitions that it replaces, and its base does not. `tlc_cache` turns on the cache of a TLC other than the bundled
+    one, and `pinned_with_cache` says that it was on for the pinned result. `changed_constants` has the entries that
+    `with_constants` has added.
     """
 
     name: str
@@ -370,7 +373,7 @@ class _Catalog:
             unreached=tuple(map(str, table.get("unreached", ()))),
             witnessed=str(self._witnessed.get(name, {}).get("digest", "")) or None,
             recorded=str(self._counts.get(name, {}).get("digest", "")) or None,
-            deadlock=self._checks_deadlock(name),
+            deadlock=self._checks_deadlock(name, module),
             verify=table.get("verify", False),
             ci=table.get("ci", False),
             spans=table.get("spans", ""),
@@ -405,11 +408,13 @@ class _Catalog:
                 ]
             )
 
-    def _checks_deadlock(self, name: str) -> bool:
-        """Whether a deadlock is an error in a model, by its table or its configuration."""
+    def _checks_deadlock(self, name: str, module: Path) -> bool:
+        """Whether a deadlock is an error in a model, by its table, its configuration, or else its module."""
         in_table, configured = self.tables[name][1].get("deadlock"), self._configurations.content(name).checks_deadlock
         if {in_table, configured} == {True, False}:
             raise InputError(f"{name}: `deadlock` contradicts CHECK_DEADLOCK in its configuration: remove one of them")
+        if in_table is None and configured is None:
+            return not runs_end_by_design(module, self._library)
         return bool(in_table or configured)
 
     def _planted(self, name: str) -> tuple[str, ...]:
@@ -426,6 +431,10 @@ class _Catalog:
         if found := own if own.is_file() else self._modules.get(own.name):
             return found
         raise InputError(f"{name}: there is no {own.name} beside models.toml: add it or set `module`")
+
+    @cached_property
+    def _library(self) -> tuple[Path, ...]:
+        return self._sources.search_path(module_folders())
 
     @cached_property
     def _modules(self) -> dict[str, Path]:

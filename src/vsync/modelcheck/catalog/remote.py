@@ -20,7 +20,6 @@ from vsync.modelcheck.catalog.running import (
     ModelFinished,
     ModelResult,
     modules_of,
-    own_among,
     run_model,
 )
 from vsync.modelcheck.tla.sources import Sources
@@ -35,7 +34,6 @@ class _Task:
     texts: Mapping[Path, str]
     digest: str
     watches: bool
-    is_own: bool
 
 
 def run_on_cluster(
@@ -49,8 +47,7 @@ def run_on_cluster(
     """Like `run_models`, on the workers of the Dask scheduler at this address. Raises EngineError if all are lost."""
     models = [model.with_snapshot() for model in models]
     digests = model_digests(models, library)
-    own = {model.name for model in own_among(models)}
-    tasks = [_task(model, digests[model.name], library, watches, model.name in own) for model in models]
+    tasks = [_task(model, digests[model.name], library, watches) for model in models]
     by_name = {model.name: model for model in models}
     results: dict[str, ModelResult] = {}
 
@@ -65,14 +62,14 @@ def run_on_cluster(
     return [results[model.name] for model in models]
 
 
-def _task(model: Model, digest: str, library: Sequence[Path], watches: bool, is_own: bool) -> _Task:
+def _task(model: Model, digest: str, library: Sequence[Path], watches: bool) -> _Task:
     folders = model.sources.search_path(library)
     modules = modules_of(model, folders)
     if premises := next(filter(Path.is_file, (folder / f"{HISTORY_PREMISES}.tla" for folder in folders)), None):
         modules = [*modules_used(premises, folders).values(), *modules]
     portable = attrs.evolve(model, config=GeneratedConfig(name=model.name, text=model.config_text))
     texts = {each.path.absolute(): each.text for each in modules}
-    return _Task(model=portable, texts=texts, digest=digest, watches=watches, is_own=is_own)
+    return _Task(model=portable, texts=texts, digest=digest, watches=watches)
 
 
 def _check(task: _Task) -> ModelResult:
@@ -84,7 +81,7 @@ def _check(task: _Task) -> ModelResult:
         model = attrs.evolve(task.model, module=folder / task.model.module.name, sources=Sources(folders=(folder,)))
         if model_digests([model], ())[model.name] != task.digest:
             raise InputError(f"a worker would check {model.name} with another TLC: give all the same VSYNC_TLA2TOOLS")
-        result = run_model(model, on_event=_stop_if_cancelled, watches=task.watches, is_own=task.is_own)
+        result = run_model(model, on_event=_stop_if_cancelled, watches=task.watches)
     if result.tlc is None:
         return result
     originals = {path.name: path for path in task.texts}

@@ -18,19 +18,17 @@ import msgspec
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_doubtful_violation, with_warnings_on
+from vsync.modelcheck.catalog.running import ModelResult, modules_of, with_warnings_on
 from vsync.modelcheck.catalog.toml_files import replace_file
-from vsync.modelcheck.tlc.caveats import with_caveats
 from vsync.modelcheck.tlc.reached import Premise
 from vsync.modelcheck.tlc.tlc import TlcResult
 
 _FORMAT: Final = "vsync-own-result"
-_WITHOUT_WARNINGS: Final = "An earlier release saved this result without TLC's warnings. To see any, omit --resume."
 
 
 class _Saved(msgspec.Struct, kw_only=True):
     format: Literal["vsync-own-result"]
-    version: Literal[1, 2]
+    version: Literal[3]  # the results of earlier ones are from TLC without its repairs
     tlc: TlcResult
     reasons: tuple[str, ...]
     distributed: bool
@@ -52,19 +50,10 @@ class OwnResults:
         """Returns the saved result of a model. A file that cannot be read is no result."""
         try:
             saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
-            refuse_doubtful_violation(model, saved.tlc, self._library)  # an earlier release may have saved one
-        except (OSError, msgspec.MsgspecError, EngineError):
+        except (OSError, msgspec.MsgspecError):
             return None
-        is_constrained = model.configuration.constraints or model.configuration.action_constraints
-        if saved.version == 1 and (model.random or saved.distributed or is_constrained):
-            return None  # its check may have skipped the assumptions, or counted a case that a constraint excludes
-        tlc = saved.tlc
-        if saved.version == 1:
-            folders = model.sources.search_path(self._library)
-            tlc = attrs.evolve(tlc, warnings=(_WITHOUT_WARNINGS,))
-            tlc = with_caveats(tlc, model.module, model.configuration, folders, is_random=False)
         modules = modules_of(model, self._library)
-        tlc = with_warnings_on(modules, model, tlc)  # an edit of a comment keeps the digest
+        tlc = with_warnings_on(modules, model, saved.tlc)  # an edit of a comment keeps the digest
         files = tuple(module.path.resolve() for module in modules)
         return ModelResult(
             model=model.with_snapshot(),
@@ -83,7 +72,7 @@ class OwnResults:
             return
         saved = _Saved(
             format=_FORMAT,
-            version=2,
+            version=3,
             tlc=attrs.evolve(result.tlc, files=(), output=""),
             reasons=result.reasons,
             distributed=result.distributed,

@@ -19,23 +19,20 @@ from vsync.errors import EngineError, InputError
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
-from vsync.modelcheck.catalog.digests import model_digests, premise_digests, text_used_by
+from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_theorem
 from vsync.modelcheck.tla.older_copies import edited
 from vsync.modelcheck.tla.tla_source import Module, read_module
-from vsync.modelcheck.tlc.caveats import is_repeatable, shadowing_warnings
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.newer_features import advice_on, how_to_confirm, is_bundled, name_of_tlc
+from vsync.modelcheck.tlc.newer_features import advice_on
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
-from vsync.modelcheck.tlc.steps import doubt_about
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
 
 SHARING_MIN = 4
 """Fewer models than this do not repay the slower start of a shared JVM."""
-_CONSTANT_PART = "a condition on constants, or a quantifier over an empty set, under a temporal operator"
 
 
 @attrs.frozen(kw_only=True)
@@ -186,14 +183,9 @@ def run_models(
     return [results[model.name] for model in models if model.name in results]
 
 
-def run_model(
-    model: Model, *, on_event: Callable[[ModelEvent], None], watches: bool = False, is_own: bool | None = None
-) -> ModelResult:
-    """Checks one model in this thread, with one worker. The arguments are those of `run_models`.
-
-    This is for another host, which cannot tell whose model it is. So `is_own` tells it.
-    """
-    return _Runner(on_event=on_event, library=(), shares=False, watches=watches, is_own=is_own).run(model, 1)
+def run_model(model: Model, *, on_event: Callable[[ModelEvent], None], watches: bool = False) -> ModelResult:
+    """Checks one model in this thread, with one worker. The arguments are those of `run_models`."""
+    return _Runner(on_event=on_event, library=(), shares=False, watches=watches).run(model, 1)
 
 
 def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
@@ -234,47 +226,16 @@ def own_among(models: Sequence[Model]) -> list[Model]:
     ]
 
 
-def refuse_doubtful_violation(
-    model: Model,
-    tlc: TlcResult,
-    library: Sequence[Path],
-    stop: threading.Event | None = None,
-    is_own: bool | None = None,
-) -> None:
-    """Raises EngineError for a violation of liveness that a known fault of the bundled TLC can explain.
-
-    That needs a model of the user's own, a run that does not show the violation, and a cause: random runs, or a
-    constant part under a temporal operator of the property (tlaplus issue 604). A wrong run alone is not enough,
-    because TLC also prints wrong loops for real violations.
-
-    `is_own` is for a caller that knows better than `own_among`.
-    """
-    if tlc.verdict is not TlcVerdict.TEMPORAL or not is_bundled():
-        return
-    if is_own is None:
-        is_own = bool(own_among([model]))
-    if not is_own or not is_repeatable(model.configuration, text_used_by(model, library)):
-        return
-    folders = model.sources.search_path(library)
-    doubt = doubt_about(model.module, model.checked_config, tlc, library=folders, reaches=model.reaches, stop=stop)
-    if doubt.flaw and (tlc.is_random or doubt.has_constant_part):
-        cause = "liveness in random runs" if tlc.is_random else _CONSTANT_PART
-        raise EngineError(
-            f"{model.name} has no verdict: {name_of_tlc(tlc.version)} reports that {_names(tlc)} is violated, but its "
-            f"run does not show that. {doubt.flaw} This TLC has known wrong results for {cause}. "
-            f"{how_to_confirm(is_random=tlc.is_random)}"
-        )
-
-
 def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
-    """Returns a result with the warnings about the parts of its modules that TLC does not look at, or misreads."""
-    shadowing = shadowing_warnings(model.module.stem, modules, model.configuration)
-    warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules), *shadowing)
+    """Returns a result with the warnings about the parts of its modules that TLC does not look at."""
+    warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules))
     return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
 
 
 def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from what `model` expects; empty if it does not."""
+    if tlc.verdict is TlcVerdict.UNDECIDED:
+        return (tlc.message,)
     if model.verdict == "violated":
         return _violation_differences(model, tlc)
     if tlc.verdict is not TlcVerdict.HOLDS:
@@ -337,7 +298,7 @@ def _has_reached(model: Model, library: Sequence[Path]) -> bool:
 def _can_be_confirmed(model: Model) -> bool:
     """Whether a model suits a shared JVM, and its result is known exactly."""
     is_known = model.verdict == "violated" or None not in (model.states, model.depth)
-    has_usual_jvm = model.brief and model.heap_mb == HEAP_MB and not model.tlc_cache
+    has_usual_jvm = model.brief and model.heap_mb == HEAP_MB
     return is_known and has_usual_jvm and model.kind != "liveness" and not model.random
 
 
@@ -353,7 +314,6 @@ class _Runner:
     library: tuple[Path, ...]
     shares: bool
     watches: bool = False
-    is_own: bool | None = None
     jvms: dict[int, SharedJvm] = attrs.field(factory=dict)
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
@@ -419,11 +379,10 @@ class _Runner:
         )
         refuse_other_text(tlc, modules)
         refuse_empty(model, tlc)
-        refuse_doubtful_violation(model, tlc, library, self.stop, self.is_own)
         tlc = with_warnings_on(modules, model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
-        if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
+        if tlc.verdict.is_error:
             reasons = tuple(reason + advice_on(tlc.output, modules) for reason in reasons)
         return ModelResult(
             model=model,

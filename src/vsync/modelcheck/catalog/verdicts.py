@@ -13,14 +13,18 @@ from vsync.modelcheck.tlc.tlc import TlcVerdict
 def verdict_of(result: ModelResult) -> str:
     """Returns what TLC has found, as it follows the name of the model: "holds in all 82 states"."""
     model, tlc = result.model, result.tlc
-    if tlc is None or not (tlc.verdict is TlcVerdict.HOLDS or tlc.verdict.violated):
+    if tlc is None or tlc.verdict.is_error:
         return "was not checked"
+    if tlc.verdict is TlcVerdict.UNDECIDED:
+        return f"has no verdict on {', '.join(tlc.undecided)}"
     if tlc.verdict is TlcVerdict.DEADLOCK:
         return "reaches a deadlock"
     if tlc.verdict is TlcVerdict.ASSERTION:
         return "violates an assertion"
     if tlc.verdict.violated:
-        return f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"
+        violation = f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"
+        may_be_merged = tlc.verdict is TlcVerdict.TEMPORAL and "VIEW" in model.configuration.sections
+        return f"{violation} under its view" if may_be_merged else violation
     if not formulas_of(model) and not model.reaches:
         return (
             f"has {tlc.generated if model.random else tlc.distinct} states, but lists no invariant or property to check"
@@ -36,10 +40,29 @@ def verdict_of(result: ModelResult) -> str:
         extent = "its initial states, and checks nothing in later ones"
     elif tlc.initial_only:
         extent += f" ({', '.join(tlc.initial_only)} only in the initial states)"
+    conditions = _conditions_of_liveness(model) if tlc.has_liveness else ""
+    holds = f"holds {conditions}, in {extent}" if conditions else f"holds in {extent}"
     if not result.never_reached or tlc.distinct == 1:  # where nothing happens, a list of what does not says no more
-        return f"holds in {extent}"
+        return holds
     *others, last = result.never_reached
-    return f"holds in {extent}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"
+    return f"{holds}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"
+
+
+def _conditions_of_liveness(model: Model) -> str:
+    """Returns what may hide a violation of liveness: a constraint cuts runs off, and a view merges states."""
+    configuration, conditions = model.configuration, []
+    if constraints := (*configuration.constraints, *configuration.action_constraints):
+        conditions.append("within its constraint" if len(constraints) == 1 else "within its constraints")
+    if "VIEW" in configuration.sections:
+        conditions.append("under its view")
+    return " and ".join(conditions)
+
+
+def held_in(result: ModelResult) -> tuple[str, ...]:
+    """Returns the formulas that are known to hold. A violation ends the search, so then there are none."""
+    if result.tlc is None or result.tlc.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):
+        return ()
+    return tuple(name for name in formulas_of(result.model) if name not in result.tlc.undecided)
 
 
 def remark_on(result: ModelResult) -> str:

@@ -20,7 +20,6 @@ from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_he
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.newer_features import how_to_confirm
 from vsync.modelcheck.tlc.steps import Evaluation, Taken
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
@@ -165,8 +164,7 @@ class Counterexample:
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
         if evaluation.flaw:
             finding = f"TLC reports that {violated} is violated, but its run does not show that."
-            advice = how_to_confirm(is_random=self.tlc.is_random and self.tlc.verdict is TlcVerdict.TEMPORAL)
-            return without_formula(finding, evaluation.flaw, f"{_DOUBT} {advice}".rstrip())
+            return without_formula(finding, evaluation.flaw, _DOUBT)
         argument = FormulaArgument(
             evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
         )

@@ -14,7 +14,7 @@ The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 import difflib
 import re
 import textwrap
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, Self
 
@@ -220,9 +220,9 @@ def constants_of(config: Path) -> str:
     return "".join(f"{section.text}\n" for section in _sections(text_of(config)) if section.name == CONSTANTS)
 
 
-def with_only_property(text: str, name: str) -> str:
-    """Returns the text of a configuration with `name` as its only property."""
-    return f"{without_sections(text, 'PROPERTIES')}\nPROPERTY {name}\n"
+def with_properties(text: str, names: Iterable[str]) -> str:
+    """Returns the text of a configuration with these properties in place of its own."""
+    return without_sections(text, "PROPERTIES") + "".join(f"\nPROPERTY {name}\n" for name in names)
 
 
 def without_sections(text: str, *names: str) -> str:

@@ -4,7 +4,7 @@ Begin with `tlc.run_tlc`. It copies a module and its configuration into a scratc
 run Java there. That module ends the process and removes the directory however the run ends, also on Ctrl-C.
 `tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `unassigned`
 explains the errors that come from a variable without a value. `newer_features` deals with what this TLC is too old for.
-`installation` finds Java and the jar.
+`installation` finds Java and the jar, and the package `repairs` corrects the bundled one as it starts.
 
 These modules add to a plain run:
 
@@ -12,6 +12,7 @@ These modules add to a plain run:
   satisfies every guarantee about crashes.
 - `assertions` gets the run to a failed Assert, which TLC does not print.
 - `pluscal` warns of an algorithm that was not translated again, by the checksums from `pluscal_process`.
+- `liveness` withholds the verdict on liveness after random runs, or if the constraints leave no fair run.
 - `caveats` warns where a success says less than it seems to, as for an invariant that is listed as a property.
 - `steps` finds the action of each step of a counterexample, and the reason why its formula is false. It starts
   `evaluator_process`, which takes the formulas apart as `expressions`, and answers with `facts`. For a failed
@@ -20,10 +21,9 @@ These modules add to a plain run:
 - `distributed` runs TLC as a server with several workers.
 - `shared_jvm` runs many small models in one JVM, which lives in `shared_jvm_process`.
 
-TLC 2.15 can report success wrongly, and much of this package guards against that. With several workers it misses
-violations of temporal properties, so such a run is started again with one. Its distributed mode ignores temporal
-properties, so it is not used for them. That mode and random runs skip the assumptions, so `tlc.check_start` comes
-before them. Under SYMMETRY it also reports violations of liveness that are none, so these are checked again without.
-Success counts only if TLC's message and its exit code agree. The top of `tlc`
-lists the options of Java that are needed for the same reason.
+Even with the repairs, TLC can report success wrongly in some of its modes, and much of this package guards against
+that. With several workers or under SYMMETRY it misses violations of liveness, so such a run is started again without
+them. Its distributed mode ignores temporal properties, so it is not used for them. That mode and random runs skip the
+assumptions, so `tlc.check_start` comes before them. Success counts only if TLC's message and its exit code agree. The
+top of `tlc` lists the options of Java that are needed for the same reason.
 """

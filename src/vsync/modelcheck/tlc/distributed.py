@@ -1,8 +1,7 @@
 """Runs TLC in its distributed mode: a server keeps the states, and workers compute them, each in its own JVM.
 
-All of them run on this machine and communicate over 127.0.0.1. (As in the ordinary mode, Java's remote calls still
-listen on every network interface, which cannot be configured.) The workers start when the server is ready, and end with
-it.
+All of them run on this host, and communicate over 127.0.0.1. With the repairs of the bundled TLC, they listen on no
+other address. The workers start when the server is ready, and end with it.
 
 In TLC 2.15, this mode
 
@@ -111,7 +110,7 @@ def run_distributed(
         result = result_of(done, listed, workers, time.monotonic() - began)
         for output in of_workers:
             result = with_worker(result, output)
-        return with_start(attrs.evolve(result, cache=cache), start, is_random=False)
+        return with_start(attrs.evolve(result, cache=run.has_own_cache), start, is_random=False)
     named = run_tlc(
         module,
         config,
@@ -175,7 +174,7 @@ class _Cluster:
                         self.on_progress(progress)
 
             try:
-                return run_class(self.run, self.scratch, arguments, read, properties=self.properties)
+                return run_class(self.run, self.scratch, arguments, read, properties=self.properties, distributed=True)
             finally:
                 self.finished.set()
 
@@ -184,7 +183,7 @@ class _Cluster:
         directory = self.scratch / f"worker{number}"
         directory.mkdir()
         worker = attrs.evolve(self.run, stop=self.finished)
-        return run_class(worker, directory, (WORKER, ADDRESS), properties=self.properties)
+        return run_class(worker, directory, (WORKER, ADDRESS), properties=self.properties, distributed=True)
 
     def _check_workers(self) -> None:
         """Raise EngineError if a worker had ended before this output of the server, and that has no verdict."""

@@ -300,23 +300,3 @@ def defined(run: Run, name: str, index: int) -> Expression:
     """Returns the body of a definition of the root module, in the state at `index`."""
     body = run.tool.getSpecProcessor().getRootModule().getOpDef(name).getBody()
     return Expression(run, body, JClass("tlc2.util.Context").Empty, index)
-
-
-def liveness_of(tool: Any) -> list[Any]:
-    """Returns the temporal conjuncts of the configuration's properties, as TLC translates them for its search.
-
-    That expands definitions and quantifiers, and writes `~>` with `[]` and `<>`. It also replaces each part that it can
-    evaluate without a state by its value. The parser's levels do not tell these parts: an empty quantifier has the
-    level of its body.
-    """
-    parameters = map(JClass, ("tlc2.tool.ITool", "tla2sany.semantic.ExprNode", "tlc2.util.Context"))
-    translate = JClass("tlc2.tool.liveness.Liveness").class_.getDeclaredMethod("astToLive", *parameters)
-    translate.setAccessible(True)
-    return [translate.invoke(None, tool, each.pred, each.con) for each in tool.getImpliedTemporals()]
-
-
-def operands_of(formula: Any) -> list[Any]:
-    """Returns the operands of a formula of `liveness_of`; none if it has no temporal operator."""
-    if is_a(formula, "LNConj", "LNDisj"):
-        return [formula.getBody(index) for index in range(formula.getCount())]
-    return [formula.getBody()] if is_a(formula, "LNAll", "LNEven", "LNNeg") else []

@@ -94,15 +94,13 @@ class Answer(msgspec.Struct, frozen=True, kw_only=True):
     """For each state, the outermost definitions that are true of the step from it; and why the formula is false.
 
     `allowed` says for each step whether the next-state relation is true of it; None if TLC cannot tell. `holds` says
-    that the formula is true of the run after all. `has_constant_part` says that TLC reduces a part of a violated
-    property of liveness to TRUE or FALSE before its search, and that this part is under `[]`, `<>` or `~>`.
+    that the formula is true of the run after all.
     """
 
     steps: list[list[Call]]
     facts: list[Fact]
     allowed: list[bool | None] = []
     holds: bool = False
-    has_constant_part: bool = False
 
 
 class StuckTraces(msgspec.Struct, kw_only=True):

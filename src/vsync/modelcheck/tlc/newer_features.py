@@ -11,18 +11,12 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.modelcheck.tla.configurations import Configuration, without_sections
 from vsync.modelcheck.tla.tla_source import Module
+from vsync.modelcheck.tlc.installation import find_jar
+from vsync.modelcheck.tlc.repairs.class_path import is_repaired
 
 _NEWER_TLC: Final = (
     "The bundled TLC is version 2.15, of January 2020. For a newer one, download tla2tools.jar from "
     "https://github.com/tlaplus/tlaplus/releases, and set VSYNC_TLA2TOOLS to its path."
-)
-CONFIRM: Final = (
-    'To confirm a verdict, set VSYNC_TLA2TOOLS to a current tla2tools.jar: see "Known wrong results of TLC" in '
-    "docs/reference/models.md."
-)
-_CONFIRM_RANDOM: Final = (
-    "In random runs, a current TLC also errs on liveness. To confirm the verdict, check it in a full search: remove "
-    "`runs` from the model's table."
 )
 AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
 """The sections with formulas that TLC evaluates once, about its whole search."""
@@ -63,20 +57,14 @@ def advice_on(failure: str, modules: Iterable[Module]) -> str:
     return ""
 
 
-def how_to_confirm(*, is_random: bool) -> str:
-    """Returns what to do about a doubtful violation; nothing if the user has already chosen another TLC for it."""
-    if is_random:
-        return _CONFIRM_RANDOM
-    return CONFIRM if is_bundled() else ""
-
-
 def name_of_tlc(version: str) -> str:
     """Returns the words for the TLC in use, which has introduced itself with this line."""
     name = " ".join(["TLC", *re.findall(r"Version (\S+)", version)])
+    repairs = ", with vsync's repairs" if is_repaired(find_jar()) else ""
     if is_bundled():
-        return f"the bundled {name}"
+        return f"the bundled {name}{repairs}"
     revision = "".join(re.findall(r" \(rev: \w+\)", version))
-    return f"{name}{revision}, from {os.environ['VSYNC_TLA2TOOLS']}"
+    return f"{name}{revision}, from {os.environ['VSYNC_TLA2TOOLS']}{repairs}"
 
 
 def is_bundled() -> bool:

@@ -34,6 +34,9 @@ WATCH: Final = "VsyncWatches"
 NO_STATE: Final = "VsyncNoState"
 """A constraint in that module which no state satisfies. With it, TLC ends when it has checked the initial states."""
 
+NO_FAIR_RUN: Final = "VsyncNoFairRun"
+"""A property in that module which no run satisfies. So it holds only of a model without any fair run."""
+
 HISTORY_PREMISES: Final = "HistoryPremises"
 """A module that the formulas of premises can use under this name."""
 
@@ -85,6 +88,7 @@ def watching(
     formulas = {name: name for name in reaches} | {each.label: f"VsyncPremises!{each.label}" for each in premises}
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
     lines.append(f"{NO_STATE} == ~ ENABLED TRUE")  # TLC refuses a constraint that is the constant FALSE
+    lines.append(f"{NO_FAIR_RUN} == <>[]{NO_STATE}")
     lines.append(assertions.DEFINITION)
     config = []
     for number, (name, formula) in enumerate(formulas.items(), FIRST_REGISTER):

@@ -41,7 +41,6 @@ def test_only_ones_own_results_for_the_same_text_are_resumed(
     (spec / "results.toml").touch()
     (spec / ranking.FILE).touch()
     assert vsync("models", "CounterSmall", "--pin", "--spec-directory", spec) == 0
-    assert "Deadlocks were not checked in CounterSmall" in vsync.out
     assert list(ranking.read_record(spec / ranking.FILE).seconds) == ["CounterSmall"]
     assert resumed(0) == [False, False]
     assert "2 models will take about 1 minute" in vsync.err
@@ -129,9 +128,9 @@ def test_a_cluster_gives_the_same_results(vsync: CommandLine, spec: Path) -> Non
 @pytest.mark.parametrize(
     ("name", "old", "new", "exit_code", "words"),
     [
-        ("CounterSmall.cfg", "CONSTANT", "\ufeffCHECK_DEADLOCK\r\n  FALSE\r\nALIAS Small\r\nCONSTANT", 0, "holds"),
-        ("CounterSmall.cfg", "Small", "Small CHECK_DEADLOCK TRUE", 1, "reaches a deadlock"),
-        ("CounterSmall.cfg", "Small", "Small CHECK_DEADLOCK no", 2, "TRUE or FALSE"),
+        ("CounterSmall.cfg", "CHECK_DEADLOCK FALSE", "\ufeffCHECK_DEADLOCK\r\n  FALSE\r\nALIAS Small\r", 0, "holds"),
+        ("CounterSmall.cfg", "FALSE", "TRUE", 1, "reaches a deadlock"),
+        ("CounterSmall.cfg", "FALSE", "no", 2, "TRUE or FALSE"),
         ("CounterSmall.cfg", "Small", "Small POSTCONDITION Small", 2, "January 2020"),
         ("Counter.tla", "Naturals", "Naturals, TLCExt", 2, "VSYNC_TLA2TOOLS"),
         ("Counter.tla", "x < 3", "x \u2264 2", 2, "Unicode symbols need a newer TLC"),
@@ -159,13 +158,12 @@ def test_the_step_of_a_planted_bug_is_marked(vsync: CommandLine, spec: Path) -> 
 
 
 def test_a_configuration_of_any_name_and_encoding_is_checked_with_its_module(vsync: CommandLine, spec: Path) -> None:
-    """The counter stops at its limit, which plain TLC would report."""
+    """Here it is in UTF-16."""
     config = spec / "CounterSmall.cfg"
     config.write_text(config.read_text(), encoding="utf-16")
     assert vsync("models", config) == 2
     assert "Name its module too" in vsync.err
     assert vsync("models", spec / "Counter.tla", config, "--cores", "1") == 0
-    assert "Deadlocks were not checked" in vsync.out
 
 
 @pytest.mark.parametrize("name", sample(["CounterLarge.cfg", "Counter.CFG", "large.config", "large"], "Counter.CFG"))
@@ -200,7 +198,6 @@ def test_the_last_line_says_what_an_edit_has_done(vsync, spec, monkeypatch, limi
     assert vsync.out.splitlines()[-2].startswith("The counts have changed") == (limit == 1)
     assert "counts" not in vsync.out.splitlines()[-1]
     assert ("NOT AS EXPECTED" in vsync.out + vsync.err) == (limit == 3)
-    assert ("Deadlocks were not checked" in vsync.out) == (limit == 1)
 
 
 @pytest.mark.long

@@ -25,7 +25,7 @@ Tiny == x < 2
 def my(tmp_path: Path) -> Path:
     """A folder with a module, and a configuration under which it holds."""
     (tmp_path / "Small.tla").write_text(SMALL)
-    (tmp_path / "Small.cfg").write_text("SPECIFICATION Spec\n")
+    (tmp_path / "Small.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\n")
     return tmp_path
 
 
@@ -35,10 +35,10 @@ def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
     """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0
     assert "has 3 states, but lists no invariant" in vsync.out
-    (my / "Small.cfg").write_text("SPECIFICATION Spec\nPROPERTY Spec\n")
+    (my / "Small.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nPROPERTY Spec\n")
     assert vsync("models", my / "Small.cfg") == 0
     assert "holds in all 3 states" in vsync.out
-    (my / "Small_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Tiny\n")
+    (my / "Small_Tiny.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nINVARIANT Tiny\n")
     assert vsync("models", my / "Small_Tiny.cfg") == 1
     assert "violates Tiny" in vsync.out
     assert "2 Step: x = 1. 3 Step: x = 2." in " ".join(vsync.out.split())

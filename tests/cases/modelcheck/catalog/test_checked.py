@@ -9,8 +9,9 @@ import pytest
 from support.releases import for_a_release
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels
+from vsync.modelcheck.catalog.digests import edited_since
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.catalog.results import FILE
+from vsync.modelcheck.catalog.results import FILE, create_results
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tlc.tlc import find_jar
@@ -102,3 +103,18 @@ def test_an_assumption_counts_if_its_name_is_on_the_next_line(tmp_path: Path) ->
     """It then looks like a definition that nothing uses."""
     true, false = (record_in(tmp_path, "ASSUME 7", f"ASSUME\n  Positive == {number}").digests for number in (7, 0))
     assert true != false
+
+
+@pytest.mark.parametrize("checks", ["", "deadlock = false"])
+def test_a_pin_from_before_the_repairs_is_checked_again_and_is_no_edit(tmp_path: Path, checks: str) -> None:
+    """Release 0.12.0 has written this digest, when it did not check deadlocks by default."""
+    (tmp_path / "Old.tla").write_text("---- MODULE Old ----\nVARIABLE x\nSpec == x = 0 /\\ [][x' = 1]_x\n====\n")
+    (tmp_path / "Old.cfg").write_text("SPECIFICATION Spec\n")
+    table = '[Old]\nchecks = "Old"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\n'
+    (tmp_path / "models.toml").write_text(table + checks)
+    create_results(tmp_path / "results.toml", record := {"Old": "3737015f65e213b4"})
+    models = load_models(tmp_path)
+    assert CheckedModels(tmp_path, models, ()).changed() == models
+    assert edited_since(record, models, ()) == []
+    (tmp_path / "Old.cfg").write_text("SPECIFICATION Spec\nINVARIANT Spec\n")
+    assert edited_since(record, load_models(tmp_path), ()) != []

@@ -50,8 +50,8 @@ note = "it may stop"
 def clock(tmp_path: Path) -> Path:
     """A specification whose models are violated: one at the fourth state, one forever."""
     (tmp_path / "Clock.tla").write_text(CLOCK)
-    (tmp_path / "Clock.cfg").write_text("SPECIFICATION Spec\nINVARIANT Silent\n")
-    (tmp_path / "ClockStops.cfg").write_text("SPECIFICATION Spec\nPROPERTY Noon\n")
+    (tmp_path / "Clock.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nINVARIANT Silent\n")
+    (tmp_path / "ClockStops.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nPROPERTY Noon\n")
     (tmp_path / "models.toml").write_text(MODELS)
     return tmp_path
 

@@ -74,8 +74,10 @@ note = "one too few"
 def spec(tmp_path: Path) -> Path:
     """A specification with one module, one model that holds and one that must fail."""
     (tmp_path / "MCCounter.tla").write_text(COUNTER)
-    (tmp_path / "MCCounter.cfg").write_text("SPECIFICATION Spec\nINVARIANT Small\n")
-    (tmp_path / "MCCounter_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANTS Small Tiny NeverThree\n")
+    (tmp_path / "MCCounter.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nINVARIANT Small\n")
+    (tmp_path / "MCCounter_Tiny.cfg").write_text(
+        "CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nINVARIANTS Small Tiny NeverThree\n"
+    )
     (tmp_path / "models.toml").write_text(GOOD)
     return tmp_path
 
@@ -299,7 +301,7 @@ def test_models_are_run_and_reported(spec: Path) -> None:
 def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     """A model with `runs` is simulated: it ends although its states do not, and reaches only as far as `steps`."""
     (spec / "MCCounter.tla").write_text(COUNTER.replace("x < 3 /\\ ", "").replace("Never", "FarInv == x < 9\nNever"))
-    (spec / "MCCounter.cfg").write_text("SPECIFICATION Spec\n")
+    (spec / "MCCounter.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\n")
     path = edited(spec, "states = 4          # 0 to 3\ndepth = 4", 'runs = 2\nsteps = 5\nreaches = ["FarInv"]')
     path.write_text(f"{path.read_text()}runs = 1\nsteps = 20\n")
     short, bug = load_models(path)
@@ -316,7 +318,7 @@ def test_the_runs_that_reach_a_case_are_counted(spec: Path) -> None:
     """Each run counts once. A case that is reported again and again at the start of a run does not count more often."""
     cases = "FarInv == x < 9\nStartInv == x > 99\nNever"
     (spec / "MCCounter.tla").write_text(COUNTER.replace("x < 3 /\\ ", "").replace("Never", cases))
-    (spec / "MCCounter.cfg").write_text("SPECIFICATION Spec\n")
+    (spec / "MCCounter.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\n")
     keys = 'runs = 3\nsteps = 20\nreaching_runs = 4\nreaches = ["FarInv", "StartInv"]'
     model = load_models(edited(spec, "states = 4          # 0 to 3\ndepth = 4", keys))[0]
     [result] = run_models([model], cores=1)
@@ -347,7 +349,7 @@ def test_keys_of_random_runs_go_together(spec: Path, keys: str, problem: str) ->
 def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     """A wrong pin and a bug that is not found are reported, each with its reason."""
     path = edited(spec, "states = 4 ", "states = 40 ")
-    (spec / "MCCounter_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Small Tiny\n")
+    (spec / "MCCounter_Tiny.cfg").write_text("CHECK_DEADLOCK FALSE\nSPECIFICATION Spec\nINVARIANT Small Tiny\n")
     (spec / "MCCounter.tla").write_text(COUNTER.replace("Tiny == x < 3", "Tiny == x < 5"))
     models = load_models(path)
     assert not models[0].runs_alone

@@ -1,6 +1,5 @@
-"""The verdict on a user's own model names its TLC, and is withheld only if a known fault of that TLC explains it."""
+"""The verdict on a user's own model names its TLC, and its counterexample says if TLC's run does not show it."""
 
-import json
 import shutil
 import textwrap
 from pathlib import Path
@@ -9,16 +8,16 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine
-from vsync.locate import docs_directory, spec_directory
+from support.plain_tlc import another_jar
+from vsync.locate import spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tlc.installation import find_jar
-from vsync.modelcheck.tlc.steps import Doubt, doubt_about
+from vsync.modelcheck.tlc.steps import evaluated
 from vsync.modelcheck.tlc.tlc import run_tlc
 
 pytestmark = pytest.mark.java
 
-# AllFinish holds, but the bundled TLC mishandles its condition on constants. Broken never finishes.
+# AllFinish holds, but TLC without its repairs mishandles its condition on constants. Broken never finishes.
 WORK = r"""---- MODULE Work ----
 EXTENDS TLC
 CONSTANTS Workers, Broken
@@ -26,18 +25,15 @@ VARIABLE finished
 Finish(p) == p \notin Broken /\ finished' = finished \cup {p}
 Next == \E p \in Workers : Finish(p)
 Spec == finished = {} /\ [][Next]_finished /\ \A p \in Workers : WF_finished(Finish(p))
-AllFinish == \A p \in Workers : (p \notin Broken) ~> (p \in finished)  \* needs no TLCGet
+AllFinish == \A p \in Workers : (p \notin Broken) ~> (p \in finished)
 BrokenFinish == <>(Broken \subseteq finished)
 EvenBroken == (2 \in Broken) ~> (2 \in finished)
 FairToAll == WF_finished(finished' = Workers)
-Same == finished
-Early == TLCGet("level") \in {0, 1, 2, 3, 4}
-Drawn == {RandomElement({2})}
 Named == "TLCGet" # ""
-Least == (CHOOSE p \in Workers : TRUE) = 1
 ====
 """
 TABLE = '[Work]\nchecks = "Work"\nkind = "liveness"\ntier = "quick"\nnote = "-"\nlength = "brief"\n'
+ENDS = "CHECK_DEADLOCK FALSE\n"
 EXPECTS_VIOLATION = 'verdict = "violated"\nby = "AllFinish"\n'
 
 
@@ -49,7 +45,9 @@ def bundled_tlc(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 def work(folder, checks="PROPERTY AllFinish", broken="= {2}", expects=EXPECTS_VIOLATION):
     (folder / "Work.tla").write_text(WORK)
-    (folder / "Work.cfg").write_text(f"SPECIFICATION Spec\nCONSTANTS Workers = {{1, 2}} Broken {broken}\n{checks}\n")
+    (folder / "Work.cfg").write_text(
+        f"SPECIFICATION Spec\nCONSTANTS Workers = {{1, 2}} Broken {broken}\n{checks}\n{ENDS}"
+    )
     (folder / "models.toml").write_text(TABLE + expects)
     return folder / "Work.cfg"
 
@@ -58,15 +56,12 @@ def said(vsync):
     return " ".join((vsync.out + vsync.err).split())
 
 
-def test_the_report_names_the_bundled_tlc_and_a_passage_that_exists(vsync: CommandLine, tmp_path: Path) -> None:
+def test_the_report_names_the_bundled_tlc_and_its_repairs(vsync: CommandLine, tmp_path: Path) -> None:
     """It does so for a model that is named by its file, and for one in a table."""
     config = work(tmp_path, "INVARIANT Named", expects='verdict = "holds"\n')
     for arguments in ([config], ["--spec-directory", tmp_path]):
         assert vsync("models", *arguments, "--cores", "1") == 0
-        assert "Checked by the bundled TLC 2.15, which has known wrong results" in said(vsync)
-        assert "set VSYNC_TLA2TOOLS" in said(vsync)
-        assert '"Known wrong results of TLC" in docs/reference/models.md' in said(vsync)
-    assert "\n## Known wrong results of TLC\n" in (docs_directory() / "reference/models.md").read_text()
+        assert "Checked by the bundled TLC 2.15, with vsync's repairs." in said(vsync)
 
 
 def test_a_bundled_model_is_nobodys_own_even_in_a_copy(tmp_path: Path) -> None:
@@ -79,25 +74,10 @@ def test_a_bundled_model_is_nobodys_own_even_in_a_copy(tmp_path: Path) -> None:
     assert running.own_among(models) == [flush]
 
 
-def test_a_violation_that_its_run_does_not_show_is_no_verdict(vsync: CommandLine, tmp_path: Path) -> None:
-    """TLCGet in a comment, in a string or in an unused definition explains nothing."""
-    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANT Named"), "--cores", "1") == 2
-    assert "Work has no verdict" in said(vsync)
-    assert "AllFinish is true of this run" in said(vsync)
-    assert "set VSYNC_TLA2TOOLS" in said(vsync)
-
-
-def test_a_choice_in_a_model_with_strings_explains_nothing(vsync: CommandLine, tmp_path: Path) -> None:
-    """The message names the cause."""
-    assert vsync("models", work(tmp_path, "PROPERTY AllFinish INVARIANTS Least Named"), "--cores", "1") == 2
-    assert "Work has no verdict" in said(vsync)
-    assert "a condition on constants" in said(vsync)
-
-
 def with_goal(folder, text, goal, constants):
     config = work(folder, expects='verdict = "holds"\n')
     config.with_suffix(".tla").write_text(text.replace("====", f"Goal == {goal}\n===="))
-    config.write_text(f"SPECIFICATION Spec\nCONSTANTS {constants}\nPROPERTY Goal\n")
+    config.write_text(f"SPECIFICATION Spec\nCONSTANTS {constants}\nPROPERTY Goal\n{ENDS}")
     return config
 
 
@@ -112,12 +92,11 @@ def with_goal(folder, text, goal, constants):
     ],
     ids=["empty", "empty around <>", "in a definition", "given a value", "replaced"],
 )
-def test_a_correct_property_with_a_constant_part_has_no_verdict(vsync: CommandLine, tmp_path, goal, replaced) -> None:
-    """The bundled TLC calls each of them violated."""
+def test_a_correct_property_with_a_constant_part_holds(vsync: CommandLine, tmp_path, goal, replaced) -> None:
+    """Without its repairs, TLC calls each of them violated."""
     text = WORK.replace("====", "IsIdle == finished = {}\nIsAlone == Workers = {1}\n====")
     config = with_goal(tmp_path, text, goal, f"Workers = {{1, 2}} Broken = {{2}} {replaced}")
-    assert vsync("models", config, "--cores", "1") == 2
-    assert "Work has no verdict" in said(vsync)
+    assert vsync("models", config, "--cores", "1") == 0
 
 
 def test_a_violation_stands_if_choose_picks_a_computed_string(vsync: CommandLine, tmp_path: Path) -> None:
@@ -151,7 +130,7 @@ Settles == <>[](x \in {1, 3} => [](x \in {0, 1}))
 
 @pytest.mark.parametrize("where", ["file", "table", "cluster"])
 def test_a_real_violation_with_a_wrong_loop_stands(vsync: CommandLine, tmp_path, monkeypatch, where) -> None:
-    """Its counterexample has a note. A condition on constants in the fairness is no cause for doubt."""
+    """Its counterexample has a note."""
     config = with_goal(tmp_path, WALK, "Settles", "Fair = TRUE")
     if where == "cluster":
         run_seeds = remote.run_seeds
@@ -163,69 +142,10 @@ def test_a_real_violation_with_a_wrong_loop_stands(vsync: CommandLine, tmp_path,
         assert "TLC reports that Goal is violated, but its run does not show that" in said(vsync)
 
 
-@pytest.mark.parametrize(
-    "goal",
-    ["Fair => Settles", "[]Fair /\\ Settles", r"<>[]((Fair /\ x \in {1, 3}) => [](x \in {0, 1}))"],
-    ids=["outside the temporal operators", "an invariant", "within a condition on the state"],
-)
-def test_a_constant_that_tlc_handles_rightly_is_no_cause(tmp_path: Path, goal) -> None:
-    """The run is wrong, and the violation is real."""
-    config = with_goal(tmp_path, WALK, goal, "Fair = TRUE")
-    (result,) = running.run_models(load_models(tmp_path), cores=1)
-    assert result.refutes
-    assert doubt_about(config.with_suffix(".tla"), config, result.tlc).flaw
-
-
-def test_random_runs_without_a_verdict_call_for_a_full_search(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
-    """A newer TLC would not help."""
-    monkeypatch.setattr(running, "doubt_about", lambda *_, **__: Doubt(flaw="A flaw."))
-    work(tmp_path, "PROPERTY BrokenFinish")
-    table = TABLE.replace("liveness", "safety")
-    (tmp_path / "models.toml").write_text(f'{table}verdict = "holds"\nruns = 20\n')
-    assert vsync("models", "--spec-directory", tmp_path) == 2
-    assert "check it in a full search" in said(vsync)
-    assert "VSYNC_TLA2TOOLS" not in said(vsync)
-
-
-def test_a_table_does_not_pass_on_it_even_with_a_saved_result(
-    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Earlier releases saved such a violation as the expected result."""
-    work(tmp_path)
-    with monkeypatch.context() as earlier:
-        earlier.setattr(running, "doubt_about", lambda *_, **__: Doubt())
-        assert vsync("models", "--full", "--spec-directory", tmp_path) == 0
-    assert vsync("models", "--resume", "--spec-directory", tmp_path, "--json") == 2
-    (model,) = json.loads(vsync.out)["models"]
-    assert model["verdict"] is None
-    assert "set VSYNC_TLA2TOOLS" in model["reasons"][0]
-
-
-def test_a_table_does_not_pass_on_it_on_a_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The task runs in this process, as it would on a worker."""
-    work(tmp_path)
-    run_seeds = remote.run_seeds
-    monkeypatch.setattr(remote, "run_seeds", lambda *given, scheduler, **more: run_seeds(*given, cores=1, **more))
-    (result,) = remote.run_on_cluster(load_models(tmp_path), "", on_event=lambda _: None)
-    assert not result.has_verdict
-    assert "AllFinish is true of this run" in result.reasons[0]
-
-
-@pytest.mark.parametrize(
-    ("checks", "broken"),
-    [
-        ("PROPERTY BrokenFinish", "= {2}"),
-        ("PROPERTY EvenBroken", "= {2}"),
-        ("PROPERTY FairToAll", "= {2}"),
-        ("PROPERTY AllFinish VIEW Same", "= {2}"),
-        ("PROPERTY AllFinish CONSTRAINT Early", "= {2}"),
-        ("PROPERTY AllFinish", "<- Drawn"),
-    ],
-    ids=["shown", "shown, with a constant part", "not evaluated", "view", "TLCGet", "random"],
-)
-def test_a_violation_stands_if_it_is_shown_or_explained_or_not_evaluated(tmp_path: Path, checks, broken) -> None:
-    """Only a fault of TLC can explain the run that is refused."""
-    work(tmp_path, checks, broken, expects='verdict = "holds"\n')
+@pytest.mark.parametrize("violated", ["BrokenFinish", "EvenBroken", "FairToAll"])
+def test_a_real_violation_of_liveness_is_found(tmp_path: Path, violated) -> None:
+    """That includes one with a condition on constants, and one of a fairness."""
+    work(tmp_path, f"PROPERTY {violated}", expects='verdict = "holds"\n')
     (result,) = running.run_models(load_models(tmp_path), cores=1)
     assert result.refutes
 
@@ -290,19 +210,19 @@ def test_a_loop_that_no_action_closes_is_a_flaw(tmp_path: Path) -> None:
     """Here TLC's run is made to return to its first state, although no worker can start anew."""
     config = work(tmp_path, "PROPERTY BrokenFinish", expects='verdict = "holds"\n')
     tlc = attrs.evolve(run_tlc(config.with_suffix(".tla"), config, brief=True), loops_to=1)
-    assert doubt_about(config.with_suffix(".tla"), config, tlc).flaw.startswith("No action leads from the last state")
+    assert evaluated(config.with_suffix(".tla"), config, tlc).flaw.startswith("No action leads from the last state")
 
 
 def test_the_verdict_of_another_tlc_stands_under_its_name(
     vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Any jar that the user has chosen counts as another one."""
-    monkeypatch.setenv("VSYNC_TLA2TOOLS", jar := str(find_jar()))
+    """This one has the fault about conditions on constants."""
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", jar := another_jar(tmp_path))
     assert vsync("models", work(tmp_path), "--cores", "1") == 1
     assert "Checked by TLC 2.15 (rev: " in said(vsync)
     assert jar in "".join(vsync.out.split())
     assert "its run does not show that" in said(vsync)
-    assert "VSYNC_TLA2TOOLS" not in said(vsync)
+    assert "repairs" not in said(vsync)
 
 
 def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
@@ -315,7 +235,7 @@ def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
     config.write_text("SPECIFICATION Spec\nPROPERTY Stays\n")
     tlc = run_tlc(module, config, brief=True)
     off, on = sorted(tlc.counterexample[:2], key=lambda state: state.text)
-    assert doubt_about(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)).flaw == ""
+    assert evaluated(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)).flaw == ""
 
 
 def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_path: Path) -> None:
@@ -337,7 +257,7 @@ def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: Command
     installed = tmp_path / name / "lib"
     installed.mkdir(parents=True)
     work(installed)
-    (installed / "Work.tla").write_text(WORK.replace("Same ==", "Other =="))
+    (installed / "Work.tla").write_text(WORK.replace("Named ==", "Other =="))
     assert vsync("models", "--spec-directory", tmp_path, "--list") == 2
     assert "Work appears twice" in said(vsync)
     (tmp_path / name / "pyvenv.cfg").touch()

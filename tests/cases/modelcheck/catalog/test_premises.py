@@ -19,7 +19,7 @@ from vsync_dev.renewal import RENEW
 FILES = {
     "Clock.tla": "---- MODULE Clock ----\nEXTENDS Naturals\nCONSTANT Top\nVARIABLE x\nLate == x > 6\n"
     "Spec == x = 0 /\\ [][x < Top /\\ x' = x + 1]_x\nEveningInv == x > 6 => x < 24\n====\n",
-    "Clock.cfg": "CONSTANT Top = 5\nSPECIFICATION Spec\nINVARIANT EveningInv\n",
+    "Clock.cfg": "CHECK_DEADLOCK FALSE\nCONSTANT Top = 5\nSPECIFICATION Spec\nINVARIANT EveningInv\n",
     "models.toml": '[Clock]\nchecks = "Clock"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\n'
     'length = "brief"\n',
     "premises.toml": '[Clock]\nguarantees.EveningInv = ["Evening", "Noon", "Tick"]\n'

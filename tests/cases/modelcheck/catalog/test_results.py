@@ -11,10 +11,12 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.apalache.symbolic_models import load_symbolic_models
 from vsync.modelcheck.catalog.checked import CheckedModels, convert_checked_toml, forget_removed
+from vsync.modelcheck.catalog.digests import edited_since
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.results import MODELS, read_results, update_results
 
 KEYS = 'module = "Counter"\nchecks = "Counter"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "a note"\n'
+KEYS += "deadlock = false\n"
 FILES = {
     "Counter.tla": "---- MODULE Counter ----\nEXTENDS Naturals\nCONSTANT Limit\nVARIABLE x\n"
     "Spec == x = 0 /\\ [][x < Limit /\\ x' = x + 1]_x\n====\n",
@@ -70,13 +72,14 @@ def test_a_change_of_the_base_counts_only_where_it_is_inherited(spec: Path) -> N
     assert first != digest(FILES["Small.cfg"] + "INVARIANT Spec")
 
 
-def test_the_record_of_an_earlier_release_still_counts(spec: Path) -> None:
-    """A `results.toml` of another program is not taken for a record."""
+def test_the_record_of_an_earlier_release_still_opens(spec: Path) -> None:
+    """Its results are from before the repairs of TLC. A `results.toml` of another program is not taken for a record."""
     (spec / "checked.toml").write_text(OLD_RECORD)
     (spec / "results.toml").write_text("score = 3\n")
-    assert CheckedModels(spec, load_models(spec), ()).changed() == ()
-    (spec / "Small.cfg").write_text(FILES["Small.cfg"].replace("2", "3"))
-    assert len(CheckedModels(spec, load_models(spec), ()).changed()) == 1
+    record = CheckedModels(spec, load_models(spec), ())
+    assert len(record.changed()) == 1
+    (spec / "checked.toml").write_text(OLD_RECORD.replace("25499dc9a7162de5", record.digests["Small"]))
+    assert record.changed() == ()
 
 
 def test_the_record_of_an_earlier_release_is_converted_with_those_below_it(spec: Path) -> None:
@@ -86,8 +89,9 @@ def test_the_record_of_an_earlier_release_is_converted_with_those_below_it(spec:
     (spec / "below" / "checked.toml").write_text('[digests]\nOther = "0123456789abcdef"\n')
     convert_checked_toml(spec)
     assert list(spec.rglob("checked.toml")) == []
-    assert CheckedModels(spec, load_models(spec), ()).changed() == ()
-    assert read_results(spec / "results.toml")[MODELS]["Other"] == {"digest": "0123456789abcdef"}
+    converted = read_results(spec / "results.toml")[MODELS]
+    assert edited_since({"Small": converted["Small"]["digest"]}, load_models(spec), ()) == []
+    assert converted["Other"] == {"digest": "0123456789abcdef"}
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,12 @@
-"""TLC's cache is off unless the user turns it on, and then the report and the pin say so."""
+"""The cache of another TLC is off unless the user turns it on, and then the report and the pin say so."""
 
-import json
 import tomllib
 
-import attrs
 import pytest
 
-from vsync.cli.modelcheck import tlc_cache
+from support.plain_tlc import another_jar
 from vsync.locate import docs_directory, spec_directory
-from vsync.modelcheck.catalog import remote, running
+from vsync.modelcheck.catalog import remote
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tlc.tlc import NO_CACHE, run_tlc
 
@@ -26,12 +24,11 @@ Stays == Once /\ x = 0
 """
 TABLE = '[{}]\nmodule = "Draw"\nchecks = "Draw"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\n'
 RESTS = "rests on TLC's cache"
-ADVICE = "can be far faster with --tlc-cache"
 
 
 @pytest.fixture(autouse=True)
-def own_state(monkeypatch, tmp_path):
-    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+def another_tlc(monkeypatch, tmp_path, tmp_path_factory):
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path_factory.mktemp("jar")))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / ".state"))
 
 
@@ -54,7 +51,7 @@ def test_the_cache_is_off_unless_the_option_turns_it_on(vsync, tmp_path):
     assert "cache" not in said(vsync).replace(str(tmp_path), "")
     assert vsync("models", config, "--cores", "1", "--tlc-cache") == 0
     assert f"The verdict on Draw {RESTS}" in said(vsync)
-    assert "\n## TLC's cache\n" in (docs_directory() / "reference/models.md").read_text()
+    assert "\n## Another TLC\n" in (docs_directory() / "reference/models.md").read_text()
 
 
 @pytest.mark.parametrize(
@@ -63,12 +60,11 @@ def test_the_cache_is_off_unless_the_option_turns_it_on(vsync, tmp_path):
         ("tlc_cache = true", ["--cores", "1"]),
         ("", ["--cores", "1", "--tlc-cache"]),
         ("runs = 2", ["--cores", "1", "--tlc-cache"]),
-        ("", ["--cores", "2", "--tlc-cache", "--distributed"]),
     ],
-    ids=["key", "option", "random runs", "distributed"],
+    ids=["key", "option", "random runs"],
 )
 def test_a_model_in_a_table_gets_the_cache(vsync, tmp_path, keys, options):
-    """So it does in each mode of TLC."""
+    """So it does in random runs."""
     draw(tmp_path, keys=keys)
     assert vsync("models", "--spec-directory", tmp_path, *options) == 0
     assert RESTS in said(vsync)
@@ -83,21 +79,11 @@ def test_a_model_gets_the_cache_on_a_cluster(tmp_path, monkeypatch):
     assert result.as_expected
 
 
-def test_a_model_with_the_cache_shares_no_jvm(tmp_path, monkeypatch):
-    """The shared JVM has the cache off, and would confirm this expected violation."""
-    monkeypatch.setattr(running, "SHARING_MIN", 1)
-    draw(tmp_path, keys="tlc_cache = true")
-    (model,) = load_models(tmp_path)
-    (result,) = running.run_models([attrs.evolve(model, verdict="violated", by="Once")], cores=1)
-    assert result.tlc.verdict == "holds"
-
-
 def test_the_bundled_models_stay_without_it(vsync, tmp_path):
-    """No table of theirs has the key, and the option says that it is ignored."""
+    """No table of theirs has the key, and the option does not apply to them."""
     assert not any(model.tlc_cache or model.pinned_with_cache for model in load_models(spec_directory()))
     assert vsync("models", "MCFlush", "--tlc-cache", "--export", tmp_path, "--json") == 0
     assert NO_CACHE in vsync.json["commands"][0]
-    assert "--tlc-cache is ignored for MCFlush" in said(vsync)
 
 
 def test_an_exported_command_follows_the_choice(vsync, tmp_path):
@@ -128,6 +114,11 @@ Guarded == Few /\ Roll
 """
 
 
+@pytest.fixture
+def bundled_tlc(monkeypatch, another_tlc):
+    monkeypatch.delenv("VSYNC_TLA2TOOLS")
+
+
 def dice(folder, action):
     (folder / "Dice.tla").write_text(DICE)
     (folder / "Dice.cfg").write_text(f"INIT Init\nNEXT {action}\nINVARIANT Few\n")
@@ -135,12 +126,12 @@ def dice(folder, action):
 
 
 @pytest.mark.parametrize(("action", "verdict"), [("Roll", "holds"), ("Guarded", "invariant violated")])
-def test_only_a_choice_within_a_conjunction_is_drawn_in_each_step(tmp_path, action, verdict):
+def test_only_a_choice_within_a_conjunction_is_drawn_in_each_step(bundled_tlc, tmp_path, action, verdict):
     """The manual says so. At the head of an action, TLC draws one number for its whole search."""
     assert dice(tmp_path, action).verdict == verdict
 
 
-def test_a_search_with_one_worker_makes_the_same_random_choices_each_time(tmp_path):
+def test_a_search_with_one_worker_makes_the_same_random_choices_each_time(bundled_tlc, tmp_path):
     """The counterexample has three of a thousand numbers."""
     assert dice(tmp_path, "Guarded").counterexample == dice(tmp_path, "Guarded").counterexample
 
@@ -159,11 +150,11 @@ Full == stock[7] = 1
 """
 
 
-def test_a_step_with_a_recursive_condition_is_explained(vsync, tmp_path):
-    """Without the cache, the search for the action of that step would double its work with each shelf, and give up."""
+def test_a_step_with_a_recursive_condition_is_explained(bundled_tlc, vsync, tmp_path):
+    """Without a cache, the search for the action of that step would double its work with each shelf, and give up."""
     (tmp_path / "Shelves.tla").write_text(SHELVES)
     (tmp_path / "Shelves.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Full\n")
-    assert vsync("models", tmp_path / "Shelves.cfg", "--cores", "1", "--tlc-cache") == 1
+    assert vsync("models", tmp_path / "Shelves.cfg", "--cores", "1") == 1
     assert "A customer empties the shelf 7" in said(vsync)
 
 
@@ -200,24 +191,17 @@ def test_a_result_with_the_cache_does_not_stand_for_one_without(vsync, tmp_path)
     assert vsync.json["models"][0]["tlc_cache"] is False
 
 
-@pytest.mark.parametrize("by_file", [True, False], ids=["files", "tables"])
-def test_long_models_name_the_option_once(vsync, tmp_path, monkeypatch, by_file):
-    """The advice goes to standard error, so the JSON stays valid."""
-    monkeypatch.setattr(tlc_cache, "LONG_SECONDS", 0)
-    config = draw(tmp_path, checks="", names=("Draw", "Draw_Again"))
-    arguments = [config, config.with_stem("Draw_Again")] if by_file else ["--spec-directory", tmp_path]
-    assert vsync("models", *arguments, "--cores", "1", "--json") == 0
-    assert said(vsync).count(ADVICE) == 1
-    assert len(json.loads(vsync.out)["models"]) == 2
-
-
-def test_no_advice_comes_with_the_cache_or_for_a_bundled_model(vsync, tmp_path, monkeypatch):
-    """The option would change nothing there."""
-    monkeypatch.setattr(tlc_cache, "LONG_SECONDS", 0)
-    assert vsync("models", draw(tmp_path), "--cores", "1", "--tlc-cache") == 0
-    assert ADVICE not in said(vsync)
-    assert vsync("models", "MCVirtualSynchronySmall", "--cores", "1") == 0
-    assert ADVICE not in said(vsync)
+def test_the_option_changes_nothing_for_the_bundled_tlc(bundled_tlc, vsync, tmp_path):
+    """Its safe cache is always on. A table and a pin with the keys for the cache still open."""
+    draw(tmp_path, keys="tlc_cache = true\npinned_with_tlc_cache = true")
+    (tmp_path / "results.toml").touch()
+    changed = ("models", "--spec-directory", tmp_path, "--cores", "1", "--changed")
+    assert vsync(*changed, "--pin") == 0
+    assert RESTS not in said(vsync)
+    draw(tmp_path)
+    assert vsync(*changed, "--json") == 0
+    assert vsync.json["models"] == []
+    assert vsync("models", tmp_path / "Draw.cfg", "--cores", "1") == 0
 
 
 def test_apalache_has_no_such_cache(vsync):

@@ -1,7 +1,6 @@
 """A report has all that TLC says about a model, and claims only what TLC has checked."""
 
 import contextlib
-import json
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +14,6 @@ from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.findings import story_of
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.reports import results_table
-from vsync.modelcheck.catalog.resuming import OwnResults
 from vsync.modelcheck.catalog.running import ModelResult, run_models
 from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.tla_source import outline
@@ -84,13 +82,12 @@ def test_each_way_to_run_tlc_gives_the_same_warning(tmp_path: Path) -> None:
 @pytest.mark.parametrize("random", [None, RUNS])
 @pytest.mark.parametrize("constraint", ["CONSTRAINT NotRedInv", "ACTION_CONSTRAINT NotRedStep"])
 def test_a_constraint_limits_what_is_shown(tmp_path: Path, constraint: str, random: RandomRuns | None) -> None:
-    """The first and the last state within it are reached, but nothing beyond it. Liveness gets a warning."""
+    """The first and the last state within it are reached, but nothing beyond it."""
     cases = ["NotGreenInv", "NotAmberInv", "NotRedInv", "NotRedStep"]
-    files = light(tmp_path, f"Spec {constraint} PROPERTY NeverBlueProp")
+    files = light(tmp_path, f"Spec {constraint}")
     result = run_tlc(*files, reaches=cases, random=random, brief=True)
     assert result.verdict is TlcVerdict.HOLDS, result.message
     assert set(reached_in(result.printed)) == {"NotGreenInv", "NotAmberInv"}
-    assert "liveness" in result.warnings[-1].lower()
 
 
 @pytest.mark.java
@@ -144,24 +141,6 @@ def test_a_temporal_operator_is_found_through_definitions_and_replacements(formu
     """An empty sequence and the arms of a CASE only look like one."""
     modules = {"Light": outline(Path("Light.tla"), f"{LIGHT}  Claim == {formula}\n====\n")}
     assert is_temporal("Claim", modules, {"NotAmberInv": "Spec"}) is expected
-
-
-@pytest.mark.java
-@pytest.mark.parametrize(("config", "counts"), [("Spec", True), ("Spec CONSTRAINT NotRedInv", False)])
-def test_a_result_of_version_1_is_resumed_unless_it_may_be_wrong(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, config: str, counts: bool
-) -> None:
-    """It may have counted a case beyond a constraint."""
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    light(tmp_path, config)
-    models = load_models(tmp_path)
-    own = OwnResults(models, ())
-    own.save(*run_models(models, cores=1))
-    (path,) = own.directory.iterdir()
-    saved = json.loads(path.read_text()) | {"version": 1}
-    del saved["tlc"]["warnings"], saved["tlc"]["initial_only"]
-    path.write_text(json.dumps(saved))
-    assert (own.earlier(*models) is not None) is counts
 
 
 @pytest.mark.java
@@ -231,25 +210,6 @@ def test_a_theorem_that_is_not_counted_gets_a_warning(tmp_path: Path) -> None:
     more = 'Inv == i # "blue"\nTHEOREM Safety == Spec => []NotRedInv\nTHEOREM Spec => []Inv'
     (warning,) = checked(tmp_path, "Spec INVARIANT Inv", more, theorem=1).warnings
     assert "THEOREM Spec => []Inv" in warning
-
-
-@pytest.mark.java
-def test_a_resumed_result_of_version_1_claims_no_more_than_a_new_one(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """It also says that TLC's warnings were not saved."""
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    result = checked(tmp_path, "Spec PROPERTY NotRedInv")
-    own = OwnResults([result.model], ())
-    own.save(result)
-    (path,) = own.directory.iterdir()
-    saved = json.loads(path.read_text()) | {"version": 1}
-    del saved["tlc"]["warnings"], saved["tlc"]["initial_only"]
-    path.write_text(json.dumps(saved))
-    resumed = own.earlier(result.model)
-    assert resumed is not None
-    assert verdict_of(resumed) == verdict_of(result)
-    assert "without TLC's warnings" in resumed.warnings[0]
 
 
 @pytest.mark.java
@@ -326,37 +286,13 @@ def test_the_distributed_mode_reports_a_failed_assertion(tmp_path: Path) -> None
 
 
 @pytest.mark.java
-def test_liveness_under_a_view_gets_a_warning(tmp_path: Path) -> None:
-    """The light stays red, but the view takes red for green, so TLC sees a cycle."""
-    files = light(tmp_path, "Spec VIEW NotAmberInv PROPERTY Returns", 'Returns == []<>(i = "amber")')
-    (warning,) = run_tlc(*files, brief=True).warnings
-    assert "VIEW" in warning
-
-
-@pytest.mark.java
-@pytest.mark.parametrize(("spec", "verdict"), [("Fair", TlcVerdict.HOLDS), ("Serves", TlcVerdict.TEMPORAL)])
-def test_a_violation_of_liveness_counts_only_without_symmetry(tmp_path: Path, spec: str, verdict: TlcVerdict) -> None:
-    """With fairness, each who waits is served. Under the symmetry, TLC loses track of who that is."""
-    clients = r"""CONSTANT Clients
-Go(c, old, new) == i[c] = old /\ i' = [i EXCEPT ![c] = new]
-Serves == i = [c \in Clients |-> "idle"] /\ [][\E c \in Clients : Go(c, "idle", "waits") \/ Go(c, "waits", "done")]_i
-Fair == Serves /\ \A c \in Clients : WF_i(Go(c, "waits", "done"))
-Served == \A c \in Clients : i[c] = "waits" ~> i[c] = "done"
-Alike == Permutations(Clients)"""
-    files = light(tmp_path, f"{spec} CONSTANT Clients = {{a, b}} SYMMETRY Alike PROPERTY Served", clients)
-    result = run_tlc(*files, brief=True)
-    assert result.verdict is verdict
-    assert "without SYMMETRY" in result.warnings[-1]
-
-
-@pytest.mark.java
 def test_a_loop_that_no_action_closes_is_not_told_as_a_counterexample(tmp_path: Path) -> None:
-    """The property holds, but the view takes red for green. The evaluation does not know fairness, hence a warning."""
+    """The property holds, but the view takes red for green."""
     result = checked(tmp_path, "Spec VIEW NotAmberInv PROPERTY Stays", 'Stays == <>[](i = "red")')
     conclusion = story_of(result).conclusion
     assert "its run does not show that" in conclusion.finding
     assert "No action leads from the last state back" in conclusion.argument[0]
-    assert "VIEW" in result.warnings[-1]
+    assert verdict_of(result) == "violates Stays under its view"
 
 
 @pytest.mark.java

@@ -29,7 +29,9 @@ def counter(folder: Path, name: str, *, top: int = 2, bound: int = 2, more: str 
 def test_only_an_unexpected_result_gets_its_own_jvm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A false invariant is found, although earlier modules had a true one of the same name."""
     table = 'checks = "A"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\nlength = "brief"\n'
-    (tmp_path / "models.toml").write_text("".join(f"[{name}]\n{table}states = 3\ndepth = 3\n" for name in "ABCD"))
+    (tmp_path / "models.toml").write_text(
+        "".join(f"[{name}]\n{table}states = 3\ndepth = 3\ndeadlock = false\n" for name in "ABCD")
+    )
     for name in "ABCD":
         counter(tmp_path, name, bound=1 if name == "C" else 2)
     started = []

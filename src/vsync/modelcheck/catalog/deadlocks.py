@@ -1,0 +1,29 @@
+"""Decides whether a deadlock is an error in a model whose configuration and table do not say.
+
+It is, as in plain TLC, because a configuration that was written for TLC relies on that. The bundled models are the
+exception. Each has bounds, such as a number of multicasts, and its runs end when they have used these up. So do the
+runs of a user's module that extends one.
+"""
+
+from collections.abc import Sequence
+from functools import cache
+from pathlib import Path
+
+from vsync.modelcheck.tla.older_copies import releases
+from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.tla_source import extended, modules_used
+
+
+def runs_end_by_design(module: Path, library: Sequence[Path]) -> bool:
+    """Whether a module is, or extends, one with the name of a bundled model's module."""
+    if module.stem in names_of_bundled_models():
+        return True
+    own = extended(module.stem, modules_used(module, library)).values()
+    return any(name in names_of_bundled_models() for each in own for name in each.extends)
+
+
+@cache
+def names_of_bundled_models() -> frozenset[str]:
+    """Returns the modules that bundled models run. Those of earlier releases count, since a user may have a copy."""
+    released = (file.removesuffix(".tla") for files in releases().values() for file in files if file.endswith(".tla"))
+    return frozenset(name for name in (*bundled_modules(), *released) if name.startswith("MC"))

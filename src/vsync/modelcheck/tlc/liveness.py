@@ -1,0 +1,70 @@
+"""Withholds the verdict on liveness where TLC cannot know it.
+
+A property of liveness is about infinite runs, which TLC finds as fair cycles among all states. In two cases its answer
+means nothing:
+
+- Random runs are finite. TLC joins their pieces to cycles, and so both misses violations and reports false ones.
+- A constraint may cut off every fair run, as `n < 4` does for a counter that must keep counting. Any property is then
+  true of all fair runs that are left, even `<>(n < 0)`.
+
+The other formulas of such a model are still checked, and a violation of one of them is the verdict.
+"""
+
+from collections.abc import Sequence
+from typing import Final, Protocol
+
+import attrs
+
+from vsync.errors import EngineError
+from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tlc.reached import NO_FAIR_RUN
+from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
+
+_RANDOM: Final = (
+    "Random runs are finite, so they cannot decide liveness. Check it in a full search, in a table without `runs`."
+)
+_NO_FAIR_RUN: Final = (
+    "The constraints cut off every fair run, so any property of liveness would hold. "
+    "Bound the model by conditions in its actions instead."
+)
+
+
+class Recheck(Protocol):
+    """Checks the same model with these properties in place of its own; with `only_start`, just its initial states."""
+
+    def __call__(self, properties: Sequence[str], *, only_start: bool = False) -> TlcResult: ...
+
+
+def without_unknown_liveness(result: TlcResult, configuration: Configuration, recheck: Recheck) -> TlcResult:
+    """Returns a result as it is, or as undecided if TLC cannot know its liveness. Errors: as for `run_tlc`."""
+    if not result.has_liveness or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.TEMPORAL):
+        return result
+    properties = configuration.listed.properties
+    if result.is_random:
+        of_liveness = _of_liveness(properties, recheck)
+        if result.verdict is TlcVerdict.TEMPORAL:  # TLC has stopped there, so the other formulas lack some runs
+            result = recheck([name for name in properties if name not in of_liveness])
+        return _undecided(result, of_liveness, _RANDOM) if result.verdict is TlcVerdict.HOLDS else result
+    is_constrained = configuration.constraints or configuration.action_constraints
+    if result.verdict is TlcVerdict.HOLDS and is_constrained and not _has_fair_run(recheck):
+        return _undecided(result, _of_liveness(properties, recheck), _NO_FAIR_RUN)
+    return result
+
+
+def _has_fair_run(recheck: Recheck) -> bool:
+    """Whether TLC finds a run that violates a property which is false of all runs."""
+    result = recheck([NO_FAIR_RUN])
+    if result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.TEMPORAL):
+        raise EngineError(f"TLC cannot tell whether the constraints leave a fair run: {result.message}")
+    return result.verdict is TlcVerdict.TEMPORAL
+
+
+def _of_liveness(properties: Sequence[str], recheck: Recheck) -> tuple[str, ...]:
+    """Returns the properties for which TLC looks for cycles. It says that only of a whole configuration."""
+    if len(properties) == 1:
+        return tuple(properties)
+    return tuple(name for name in properties if recheck([name], only_start=True).has_liveness)
+
+
+def _undecided(result: TlcResult, properties: tuple[str, ...], reason: str) -> TlcResult:
+    return attrs.evolve(result, verdict=TlcVerdict.UNDECIDED, undecided=properties, message=reason)

@@ -1,0 +1,222 @@
+"""For each repair, the models that the bundled TLC gets wrong without it.
+
+Some have a variable `last`, which gets its value last. Once all variables have one, TLC evaluates the rest of an action
+in another way, which does not have the fault.
+"""
+
+import textwrap
+from pathlib import Path
+
+import attrs
+
+from vsync.modelcheck.tlc.repairs import evaluation, temporal, values
+from vsync.modelcheck.tlc.tlc import TlcVerdict
+
+HOLDS, VIOLATED, NOT_LIVE = TlcVerdict.HOLDS, TlcVerdict.INVARIANT, TlcVerdict.TEMPORAL
+ERROR = TlcVerdict.EVALUATION_ERROR
+SAFETY = "INIT Init NEXT Next INVARIANT Inv"
+LIVENESS = "SPECIFICATION Spec PROPERTY Prop"
+
+
+@attrs.frozen(kw_only=True)
+class Fault:
+    """A model, with its `right` verdict, and the `wrong` one of TLC without the `repair`; None if that crashes.
+
+    `inner` is a second module. `plain_cache` turns on the cache of that TLC. A refusal `says` something.
+    """
+
+    repair: str
+    model: str
+    right: TlcVerdict
+    wrong: TlcVerdict | None
+    config: str = SAFETY
+    inner: str = ""
+    plain_cache: bool = False
+    workers: int = 1
+    says: str = ""
+
+    @property
+    def can_share_a_jvm(self) -> bool:
+        return "PROPERTY" not in self.config and self.workers == 1
+
+    def write(self, folder: Path) -> tuple[Path, Path]:
+        for name, text in (("Model", self.model), ("Inner", self.inner)):
+            header = f"---- MODULE {name} ----\nEXTENDS Naturals, Sequences, FiniteSets, TLC"
+            (folder / f"{name}.tla").write_text(f"{header}{textwrap.dedent(text)}\n====\n")
+        (folder / "Model.cfg").write_text(self.config)
+        return folder / "Model.tla", folder / "Model.cfg"
+
+
+def true_formula(repair: str, formula: str) -> Fault:
+    """A formula that TLC calls false. It may use x, which is 1."""
+    model = f"\nVARIABLE x\nInit == x = 1\nNext == UNCHANGED x\nInv == x = 1 /\\ {formula}"
+    return Fault(repair=repair, model=model, right=HOLDS, wrong=VIOLATED)
+
+
+def true_property(repair: str, formula: str) -> Fault:
+    """A property that TLC calls violated. It may use x, which is 0 and 1 in turn."""
+    model = f"\nVARIABLE x\nSpec == x = 0 /\\ [][x' = 1 - x]_x /\\ WF_x(x' = 1 - x)\nProp == {formula}"
+    return Fault(repair=repair, model=model, config=LIVENESS, right=HOLDS, wrong=NOT_LIVE)
+
+
+def misread(definitions: str) -> Fault:
+    """A model that holds, unless TLC takes its variable v, which is 0, for what the module Inner calls v."""
+    model = r"""
+        VARIABLES x, v, last
+        I == INSTANCE Inner
+        Init == v = 0 /\ x \in {1, 2} /\ I!Begin /\ last = 0
+        Next == I!Step /\ UNCHANGED <<v, last>>
+        Inv == x = 1"""
+    inner = f"\nVARIABLE x\n{definitions}"
+    repair = evaluation.DEFINITION_NAMED_LIKE_A_VARIABLE
+    return Fault(repair=repair, model=model, inner=inner, right=HOLDS, wrong=VIOLATED)
+
+
+def ignored(conjunct: str) -> Fault:
+    """A specification with a conjunct that keeps x below 3."""
+    model = rf"""
+        VARIABLE x
+        Below(n) == [](x < n)
+        Spec == x = 0 /\ [][x < 5 /\ x' = x + 1]_x /\ {conjunct}
+        Inv == x < 4"""
+    config, says = "SPECIFICATION Spec INVARIANT Inv", "add P to the initial predicate"
+    return Fault(
+        repair=temporal.ALWAYS_IN_SPECIFICATION, model=model, config=config, right=ERROR, wrong=VIOLATED, says=says
+    )
+
+
+def guarded(step: str, invariant: str = "x = 0", start: str = "TRUE") -> Fault:
+    """A model in which x can become 1, unless TLC misjudges a function that it applies as a condition."""
+    model = rf"""
+        VARIABLES x, last
+        Only(n) == [[p \in (0..1) \X {{0}} |-> FALSE] EXCEPT ![<<n, 0>>] = TRUE]
+        Reached == [n \in 0..1 |-> x = n]
+        Init == (x = 0 \/ (x = 1 /\ {start})) /\ last = 0
+        Next == {step} /\ UNCHANGED last
+        Inv == {invariant}"""
+    return Fault(repair=values.FUNCTION_AS_CONDITION, model=model, right=VIOLATED, wrong=HOLDS)
+
+
+def outside_the_view(value: str, invariant: str, wrong: TlcVerdict | None) -> Fault:
+    """A model with so many states in its queue that some go to the disk. Its variable `last` is not in the view."""
+    model = rf"""
+        VARIABLES n, last, seen
+        Pairs == {{0, 1}} \X {{0}}
+        Init == n = 0 /\ last = Pairs /\ seen = 0
+        Next == \/ n = 0 /\ n' \in 1..17000 /\ last' = {value} /\ UNCHANGED seen
+                \/ n > 0 /\ seen = 0 /\ n' = 1 /\ UNCHANGED last /\ seen' = IF {invariant} THEN 1 ELSE 2
+        Inv == seen # 2
+        Seen == <<n, seen, Pairs>>"""
+    return Fault(repair=values.FORMULA_ON_DISK, model=model, config=f"{SAFETY} VIEW Seen", right=HOLDS, wrong=wrong)
+
+
+FAULTS = {
+    "Tail of an EXCEPT": true_formula(
+        values.SEQUENCE_WITH_EXCEPT, r"Tail([[i \in 1..3 |-> 0] EXCEPT ![2] = x])[1] = 1"
+    ),
+    "an EXCEPT in a guard": guarded("Only(x)[<<x, 0>>] /\\ x' = 1", start="FALSE"),
+    "an EXCEPT in the initial predicate": guarded("UNCHANGED x", start="Only(x)[<<1, 0>>]"),
+    "an EXCEPT within ENABLED": guarded("UNCHANGED x", "~ ENABLED (Only(x)[<<x, 0>>] /\\ x' = 1)", start="FALSE"),
+    "a primed function in a guard": guarded("x' = 1 /\\ Reached'[1]", start="FALSE"),
+    "an EXCEPT in a temporal formula": true_property(
+        values.FUNCTION_AS_CONDITION,
+        r"<>(x = 1) /\ <>([[p \in {0} \X {0} |-> FALSE] EXCEPT ![<<0, 0>>] = TRUE][<<0, 0>>])",
+    ),
+    "two functions with one EXCEPT": Fault(
+        repair=values.SHARED_EXCEPT,
+        model=r"""
+            VARIABLES main, copy
+            Links == {1, 2} \X {1, 2}
+            Init == /\ main = [[l \in Links |-> 0 :> 0] EXCEPT ![<<1, 2>>] = 0 :> 5]
+                    /\ copy = [main EXCEPT ![<<2, 1>>] = 0 :> 7]
+            Next == UNCHANGED <<main, copy>>
+            Inv == Cardinality(DOMAIN main) = 4 /\ Cardinality(DOMAIN copy) = 4""",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "an EXCEPT after TLCEval": true_formula(
+        values.EXCEPT_OVER_INTERVAL, "[TLCEval(<<0, 0, 0>>) EXCEPT ![1] = x] = <<1, 0, 0>>"
+    ),
+    "printing a function": true_formula(
+        values.PRINTED_FUNCTION, r"\E f \in {2 :> 5 @@ 1 :> x} : PrintT(f) /\ f[1] = 1"
+    ),
+    "functions over nothing": true_formula(values.EQUAL_SETS_OF_FUNCTIONS, "[{} -> {x}] = [{} -> {2}]"),
+    "functions into nothing": true_formula(values.EQUAL_SETS_OF_FUNCTIONS, "[{x} -> {}] = [{2} -> {}]"),
+    "a set on the disk": outside_the_view(r"{p \in Pairs : p[1] = n}", "last = {<<0, 0>>}", wrong=VIOLATED),
+    "a function on the disk": outside_the_view(r"[p \in {0} \X {0} |-> n]", "last[0, 0] = 0", wrong=None),
+    "a definition named like a variable": misread("v == x\nBegin == x = 1\nStep == x' = v"),
+    "an operator named like a variable": misread("LOCAL v(i) == x\nBegin == x = 1\nStep == x' = v(0)"),
+    "a LET in an action": misread("Begin == x = 1\nStep == LET v == x IN x' = v"),
+    "a LET in the initial predicate": misread("Begin == LET v == x IN x > 0 /\\ v # 2\nStep == x' = x"),
+    "SelectSeq within ENABLED": Fault(
+        repair=evaluation.OPERATOR_WITHIN_ENABLED,
+        model=r"""
+            VARIABLES done, last, queue
+            Worker == INSTANCE Inner WITH job <- done, done <- last
+            Init == done = 0 /\ last = 0 /\ queue = <<1>>
+            Next == UNCHANGED <<done, last, queue>>
+            Inv == Worker!CanTake""",
+        inner=r"""
+            VARIABLES job, done, queue
+            Take == done' = 9 /\ job' = 1 /\ queue' = SelectSeq(queue, LAMBDA j : j # job') /\ queue' # <<>>
+            CanTake == ENABLED Take""",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "a value that is kept too long": Fault(
+        repair=evaluation.CACHE,
+        model=r"""
+            VARIABLES x, y
+            Both(one, other) == one \in {0, 1} /\ other = one
+            Choose(first, second) == Both(first, second)
+            Init == x = 0 /\ y = 0
+            Next == Choose(x', y')
+            Inv == x = y""",
+        plain_cache=True,
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a random LET": true_formula(evaluation.CACHE, r"\A i \in 1..9 : LET r == RandomElement(x..99) IN r = r"),
+    "a random argument": Fault(
+        repair=evaluation.CACHE,
+        model=r"""
+            VARIABLES x, y, n
+            Put(r) == x' = r /\ y' = r
+            Init == x = 1 /\ y = 1 /\ n = 0
+            Next == n < 20 /\ n' = n + 1 /\ Put(RandomElement(1..6))
+            Inv == x = y""",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "two workers with one argument": Fault(
+        repair=evaluation.SHARED_ARGUMENT,
+        model=r"""
+            VARIABLES node, seen
+            Init == node \in 1..4 /\ seen = 0
+            Count(keys) == seen = 0 /\ seen' = Cardinality(keys) /\ UNCHANGED node
+            Next == Count({(i * 7919) % 20011 : i \in 1..20000})
+            Inv == seen \in {0, 20000}""",
+        workers=2,
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a condition on constants": true_property(temporal.FALSE_IN_TABLEAU, r"(2 \notin {2}) ~> (x = 2)"),
+    "a temporal assumption": true_property(
+        temporal.NEGATED_TEMPORAL_FORMULA, "[](<>(x = 1) => <>[](x = 0)) => <>(x = 2)"
+    ),
+    "36 strong fairnesses": Fault(
+        repair=temporal.TOO_MANY_CASES,
+        model=r"""
+            VARIABLE at
+            Hop(a, b) == at = a /\ at' = b
+            Spec == at = 1 /\ [][\E a, b \in 1..6 : Hop(a, b)]_at
+            Prop == []<>(at > 0) /\ ((\A a, b \in 1..6 : SF_at(Hop(a, b))) => <>[](at = 1))""",
+        config=LIVENESS,
+        right=ERROR,
+        wrong=HOLDS,
+        says="each strong fairness doubles them",
+    ),
+    "[]P in the specification": ignored("[](x < 3)"),
+    "[]P behind a quantifier and a definition": ignored(r"\A n \in {3, 4} : Below(n)"),
+    "a second [][A]_x behind a quantifier": ignored(r"\A n \in {3} : [][x' < n]_x"),
+}

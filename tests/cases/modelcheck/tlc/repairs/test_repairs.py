@@ -1,0 +1,167 @@
+"""The bundled TLC gets each model of `faults` right with the repairs, and wrong without them."""
+
+import contextlib
+import os
+import subprocess
+import sys
+import zipfile
+
+import pytest
+
+from support.plain_tlc import another_jar
+from vsync.errors import EngineError
+from vsync.modelcheck.tlc.installation import find_jar, find_java
+from vsync.modelcheck.tlc.repairs.class_path import REPAIRS, class_path
+from vsync.modelcheck.tlc.shared_jvm import SharedJvm, jvm_library
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+
+from .faults import FAULTS, HOLDS, SAFETY, Fault
+
+pytestmark = pytest.mark.java
+
+SHARING = [name for name, fault in FAULTS.items() if fault.can_share_a_jvm]
+ALONE = [name for name in FAULTS if name not in SHARING]
+
+
+@pytest.fixture(autouse=True)
+def bundled_tlc(monkeypatch):
+    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+
+
+@pytest.fixture
+def jvm():
+    with contextlib.closing(SharedJvm()) as jvm:
+        yield jvm
+
+
+def test_each_repair_has_a_model():
+    """Those of the network have tests of their own."""
+    assert {fault.repair for fault in FAULTS.values()} == set(REPAIRS)
+
+
+def test_the_models_of_safety_get_the_right_verdict(tmp_path, jvm):
+    """They share a JVM, since starting one takes ten times as long as they do."""
+    for name in SHARING:
+        result = run_tlc(*FAULTS[name].write(tmp_path), brief=True, jvm=jvm)
+        assert result.verdict is FAULTS[name].right, name
+        assert FAULTS[name].says in result.message, name
+
+
+@pytest.mark.parametrize("name", ALONE)
+def test_a_model_with_liveness_or_several_workers_gets_the_right_verdict(tmp_path, name):
+    """It needs a JVM of its own."""
+    result = run_tlc(*FAULTS[name].write(tmp_path), brief=True, workers=FAULTS[name].workers)
+    assert result.verdict is FAULTS[name].right
+    assert FAULTS[name].says in result.message
+
+
+def test_another_jar_runs_as_it_is(tmp_path, monkeypatch, jvm):
+    """So each model does show its fault."""
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path))
+    for name in SHARING:
+        fault = FAULTS[name]
+        if fault.wrong and not fault.plain_cache:
+            assert run_tlc(*fault.write(tmp_path), brief=True, jvm=jvm).verdict is fault.wrong, name
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [name for name, fault in FAULTS.items() if fault.workers == 1])
+def test_each_model_shows_its_fault_in_a_jvm_of_its_own(tmp_path, monkeypatch, name):
+    """The race of two workers is left out, since it need not happen."""
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path))
+    fault = FAULTS[name]
+    with contextlib.nullcontext() if fault.wrong else pytest.raises(EngineError, match="TLC gave no verdict"):
+        assert run_tlc(*fault.write(tmp_path), brief=True, cache=fault.plain_cache).verdict is fault.wrong
+
+
+RIGHT_ALREADY = {
+    "a recursion over a set": r"""
+        RECURSIVE Total(_)
+        Total(S) == IF S = {} THEN 0 ELSE LET s == CHOOSE t \in S : TRUE IN x + Total(S \ {s})
+        Next == x' = (Total(1..40) + 1) % 3 /\ y' = y
+        Inv == Total(1..40) = 40 * x""",
+    "a recursion over a function that is built in each round": r"""
+        RECURSIVE Sum(_)
+        Sum(s) == IF Len(s) = 0 THEN 0 ELSE s[1] + Sum([i \in 1..Len(s) - 1 |-> s[i + 1]])
+        Next == x' = 1 /\ y' = Sum([i \in 1..40 |-> 1])'
+        Inv == y = 40 * x""",
+    "a function that reads a variable which gets its value later": r"""
+        Use(f) == x' = f[1] /\ y' = f[2]
+        Next == Use([i \in 1..2 |-> IF i = 1 THEN 1 - x ELSE x'])
+        Inv == x = y""",
+    "one argument before and after the step": r"""
+        Grows(v) == v < 2 /\ x' = v + 1 /\ y' = v'
+        Next == Grows(x + 0)
+        Inv == x = y""",
+}
+
+
+def test_the_cache_is_quick_and_keeps_no_value_too_long(tmp_path, jvm):
+    """Without a cache, each recursion would take 2^40 steps."""
+    for name, text in RIGHT_ALREADY.items():
+        model = "\n        VARIABLES x, y\n        Init == x = 0 /\\ y = 0" + text
+        files = Fault(repair="", model=model, config=SAFETY, right=HOLDS, wrong=None).write(tmp_path)
+        result = run_tlc(*files, brief=True, jvm=jvm, timeout_seconds=200)
+        assert result.verdict is HOLDS, f"{name}: {result.message}"
+        assert result.distinct > 1, name
+
+
+def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
+    """They too begin with []."""
+    model = "\nVARIABLE x\nSpec == x = 0 /\\ [][x' = 1 - x]_x /\\ []<>(x = 1) /\\ [](x = 1 => <>(x = 0)) /\\ []TRUE"
+    files = Fault(repair="", model=model, config="SPECIFICATION Spec", right=HOLDS, wrong=None).write(tmp_path)
+    assert run_tlc(*files, brief=True).verdict is HOLDS
+
+
+@pytest.mark.parametrize("distributed", [False, True])
+def test_java_accepts_the_repaired_classes(tmp_path, distributed):
+    """vsync turns Java's verifier off for a quicker start. Here it checks each class as that is loaded."""
+    classes = class_path(find_jar(), tmp_path, distributed=distributed)
+    with zipfile.ZipFile(classes.split(os.pathsep)[0]) as repairs:
+        names = [name.removesuffix(".class") for name in repairs.namelist()]
+    program = (
+        "import sys, jpype\n"
+        "jpype.startJVM('-Xverify:all', jvmpath=sys.argv[1], classpath=sys.argv[2].split(sys.argv[3]))\n"
+        "for name in sys.argv[4:]:\n"
+        "    jpype.JClass(name.replace('/', '.'))\n"
+    )
+    command = [sys.executable, "-c", program, jvm_library(find_java()), classes, os.pathsep, *names]
+    done = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, check=False)
+    assert done.returncode == 0, done.stderr
+
+
+def test_a_temporary_directory_that_java_would_split_is_refused(tmp_path):
+    """Java would skip both halves of its name, and run TLC without the repairs."""
+    with pytest.raises(EngineError, match="set TMPDIR"):
+        class_path(find_jar(), tmp_path / f"a{os.pathsep}b")
+
+
+@pytest.mark.parametrize("name", ["36 strong fairnesses", "[]P in the specification"])
+def test_a_refusal_says_what_to_do_and_promises_nothing_of_a_newer_tlc(vsync, tmp_path, name):
+    """A newer one refuses these too."""
+    _, config = FAULTS[name].write(tmp_path)
+    assert vsync("models", config, "--cores", "1") == 2
+    assert FAULTS[name].says in " ".join(vsync.err.split())
+    assert "newer" not in vsync.err
+
+
+def test_the_story_of_a_counterexample_is_evaluated_with_the_repairs(vsync, tmp_path):
+    """Without them, the formula would be true of TLC's run."""
+    model = (
+        "\nVARIABLE x\nInit == x = 1\nNext == UNCHANGED x\nInv == Tail([[i \\in 1..3 |-> 0] EXCEPT ![2] = x])[1] = 0"
+    )
+    _, config = Fault(repair="", model=model, right=TlcVerdict.INVARIANT, wrong=None).write(tmp_path)
+    assert vsync("models", config, "--cores", "1") == 1
+    assert "Inv is violated. It says" in " ".join(vsync.out.split())
+
+
+@pytest.mark.sockets
+def test_the_workers_of_the_distributed_mode_have_the_repairs(vsync, tmp_path):
+    """They evaluate the actions."""
+    FAULTS["a definition named like a variable"].write(tmp_path)
+    table = (
+        '[Model]\nchecks = "Model"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "-"\nlength = "brief"\n'
+    )
+    (tmp_path / "models.toml").write_text(table)
+    assert vsync("models", "--spec-directory", tmp_path, "--distributed", "--cores", "2", "--json") == 0
+    assert vsync.json["models"][0]["distributed"]
