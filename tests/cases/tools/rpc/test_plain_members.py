@@ -8,6 +8,7 @@ import vsync
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
+from vsync.testing import simulate
 
 
 class Indifferent:
@@ -42,6 +43,22 @@ async def test_a_plain_member_leaves_a_service_before_any_call(live: Live) -> No
             if isinstance(event, vsync.Message):
                 break
         assert event.body == "still here"
+
+
+def test_a_plain_member_that_was_not_told_leaves_at_the_first_update(monkeypatch) -> None:
+    """The oldest member does not notice one that joins in the same view as a service."""
+    monkeypatch.setattr("vsync.tools.members.member.Member._greet_plain_joiner", lambda self, view: None)
+
+    async def main(node):
+        map = build(service := tools.Service(node, "s"))
+        async with service, node.spawn() as plain, plain.join("s"):
+            await asyncio.sleep(1)
+            before = len(service.members)
+            await map.put("k", 1)
+            await asyncio.sleep(1)
+            return before, len(service.members)
+
+    assert simulate(main, nodes=1).results[1] == (2, 1)
 
 
 @cluster_test(2, worlds=("virtual",))
