@@ -18,6 +18,8 @@ UTF_8: Final = "utf-8-sig"
 """The codec of UTF-8 that skips a byte-order mark."""
 _KEEP_BYTES: Final = "vsync-keep-bytes"
 _FIRST_KEPT: Final = 0xEF00
+KEPT_BYTES: Final = f"{_FIRST_KEPT:c}-{_FIRST_KEPT + 0xFF:c}"
+"""The characters that stand for bytes, as a range in a regular expression. Most of those bytes were letters."""
 
 
 def encoding_of(start: bytes) -> str:

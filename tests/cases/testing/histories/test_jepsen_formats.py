@@ -77,6 +77,15 @@ def test_foreign_lines_of_a_log_are_skipped(tmp_path):
     assert check_jepsen(path)
 
 
+@pytest.mark.parametrize("error", [":délai", '"délai"', "[délai]", "échec/dû", "#échec {}", "#:é{:a 1}", "\\é"])
+def test_a_history_in_a_local_code_page_is_read(tmp_path, error):
+    write = "{:process 0, :f :write, :value 1"
+    (path := tmp_path / "history").write_text(
+        f"{write}, :type :invoke}}\n{write}, :type :ok, :error {error}}}\n", "latin-1"
+    )
+    assert check_jepsen(path)
+
+
 def test_two_runs_in_a_log_are_not_one(tmp_path):
     """The second starts with an empty register."""
     (path := tmp_path / "log").write_text(2 * history_text("0 read; 0 write 1", "log"))

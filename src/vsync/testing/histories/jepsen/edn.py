@@ -18,6 +18,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from vsync.testing.histories.values import SET, hashable, named, shorten
+from vsync.text_files import KEPT_BYTES
 from vsync.traces.files import LINE_BYTES_MAX
 
 DEPTH_MAX: Final = 100
@@ -53,8 +54,8 @@ _NUMBER_START: Final = re.compile(r"[-+.]?[0-9]")
 _INTEGER: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]*|0x[0-9a-fA-F]+)N?")
 _FLOAT: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?M?")
 _RATIO: Final = re.compile(r"[-+]?[0-9]+/0*[1-9][0-9]*")
-_SYMBOL: Final = re.compile(r"(?:#')?[\w.*+!?$%&=<>/-][\w.*+!?$%&=<>/:#'-]*")
-_TAG: Final = re.compile(r"#:?[^\W\d_]")
+_SYMBOL: Final = re.compile(rf"(?:#')?[\w{KEPT_BYTES}.*+!?$%&=<>/-][\w{KEPT_BYTES}.*+!?$%&=<>/:#'-]*")
+_TAG: Final = re.compile(rf"#:?(?:[^\W\d_]|[{KEPT_BYTES}])")
 
 _CLOSING: Final = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 _CLOSERS: Final = frozenset(_CLOSING.values())
