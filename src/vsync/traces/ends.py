@@ -56,7 +56,7 @@ class EarlyEnd(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 def end_mark(process: str | int = "log", *, is_continued: bool = False) -> dict[str, Any]:
-    """Returns the last line of a log. It has the form of an ordinary mark, so that earlier releases can read it."""
+    """Returns the last line of a log. It has the form of an ordinary mark."""
     return {"event": "mark", "process": process, "label": NEXT_PART if is_continued else END_OF_LOG}
 
 

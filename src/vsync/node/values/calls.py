@@ -251,7 +251,7 @@ class Ready(_Tagged, frozen=True):
     """The process has started. ``system`` names this run of the cluster, within which addresses are unique.
 
     ``era`` is that of the last forced quorum. A later one comes with ``About``. ``unread_seconds_max`` is the setting
-    of the node, or 0 from an older release.
+    of the node, or 0 in an old journal.
     """
 
     process: Address
