@@ -11,7 +11,9 @@ SHOWN_MAX: Final = 120
 def counterexample_note(source: str) -> str:
     """Returns which formula a counterexample violates, given the `source` in its header; "" for any other trace."""
     match source.split(", ", 2):
-        case ["TLC" | "Apalache", model, formula] if formula != "None":  # the model could not be evaluated
+        case ["TLC", model, "None"]:
+            return f"A counterexample of the model {model}, for which TLC has named no formula, as in a deadlock."
+        case ["TLC" | "Apalache", model, formula]:
             return f"A counterexample of the model {model}: it violates {formula}."
     return ""
 

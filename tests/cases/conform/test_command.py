@@ -145,7 +145,10 @@ def test_the_profile_and_the_faults_decide_what_is_demanded(vsync, program):
     command = program()
     assert vsync("conform", "--level", "total", "--without", "Causal", "--json", "--", *command) == 1
     assert vsync.json["failure"]["rule"] == "WeakTotalOrder"
-    assert vsync("conform", "--level", "total", "--profile", "fifo", "--runs", "20", "--", *command) == 0
+    as_fifo = ("conform", "--level", "total", "--profile", "fifo", "--runs", "20")
+    assert vsync(*as_fifo, "--json", "--", *command) == 1
+    assert vsync.json["failure"]["rule"] == "StrongTotalOrder"
+    assert vsync(*as_fifo, "--without", "StrongTotalOrder", "--", *command) == 0
     command = program(("            self.links.resend()", "            pass"))
     assert (
         vsync("conform", "--level", "fifo", "--faults", "delay,reorder,duplicate", "--runs", "20", "--", *command) == 0

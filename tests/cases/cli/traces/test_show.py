@@ -74,3 +74,5 @@ def test_a_counterexample_names_the_formula_that_it_violates(vsync, tmp_path) ->
         assert vsync("show", path, "-o", tmp_path / "run.html") == 1
         assert "it violates AgreementInv" in " ".join(vsync.out.split())
         assert "it violates AgreementInv" in (tmp_path / "run.html").read_text(encoding="utf-8")
+    assert vsync("explain", tmp_path / "t.jsonl") == 2
+    assert "it violates AgreementInv" in " ".join(vsync.out.split())
