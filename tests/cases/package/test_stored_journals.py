@@ -1,5 +1,6 @@
 """Each journal that a release has written opens. Its replay gives the recorded result, or has no verdict."""
 
+import asyncio
 import json
 import runpy
 import shutil
@@ -12,11 +13,13 @@ import pytest
 from support.command_line import unwrapped
 from support.old_programs import corrected_faults
 from support.paths import DATA, of_each_release
+from vsync import Node
 from vsync.errors import InputError
 from vsync.node.client.journal_format import entries_of, head_of
 from vsync.node.values import calls
 from vsync.testing import replay, search, simulate
 from vsync.testing.journals import JournalReplay
+from vsync.testing.local import free_addresses
 
 FIRST_VERSIONS = ["0.1.0-2/shop", "0.2.0/mail", "0.3.0/registry", "0.3.0/till"]
 """The journals of versions 1 and 2."""
@@ -127,6 +130,16 @@ async def in_a_task(node):
         asyncio.create_task(check())
         await asyncio.sleep(100)
 
+async def passes(node):
+    async with node.join("g"):
+        pass
+
+async def fails_at_the_end(node):
+    await passes(node)
+    for _ in range(5):
+        await asyncio.sleep(0)
+    await check()
+
 async def too_early(node):
     await check()
 """
@@ -149,6 +162,12 @@ def test_an_error_that_has_ended_the_recorded_main_is_still_a_failure(failing, v
     assert vsync("replay", "n.journal", "--main", "app.py:too_early") == 2
 
 
+def test_an_error_after_the_last_call_of_a_main_that_has_returned_gets_no_verdict(failing, vsync):
+    """The steps have shifted, so the replay does not miss the wait that follows a return."""
+    simulate(failing["passes"], nodes=1, journal="n.journal")
+    assert vsync("replay", "n.journal", "--main", "app.py:fails_at_the_end") == 2
+
+
 def test_an_error_that_a_search_has_saved_is_still_a_failure(failing, vsync):
     """Without the search's trace, nothing shows that the recorded task has failed."""
     with pytest.raises(AssertionError, match="overdrawn"):
@@ -157,6 +176,20 @@ def test_an_error_that_a_search_has_saved_is_still_a_failure(failing, vsync):
     assert vsync("replay", journal.parent, "--main", "app.py:in_a_task") == 1
     assert vsync("replay", journal, "--main", "app.py:in_a_task") == 1
     assert vsync("replay", shutil.copy(journal, "."), "--main", "app.py:in_a_task") == 2
+
+
+@pytest.mark.sockets
+def test_a_journal_of_a_program_that_opens_its_node_itself_replays(failing, vsync):
+    """Unlike `vsync.run`, it does not wait at its end until no other node needs this one."""
+
+    async def run():
+        (address,) = free_addresses(1)
+        async with Node(address=address, cluster=[address], journal="n.journal") as node:
+            await node.ready()
+            await failing["passes"](node)
+
+    asyncio.run(run())
+    assert vsync("replay", "n.journal", "--main", "app.py:passes") == 0, vsync.out
 
 
 @pytest.mark.parametrize("name", FIRST_VERSIONS)

@@ -312,7 +312,7 @@ class Journal:
 
     async def stay_while_needed(self) -> None:
         """Wait while other nodes need this one."""
-        await self._recorder.awaited("stay", self._access.stay_while_needed, None)
+        await self._recorder.awaited(entries.STAY, self._access.stay_while_needed, None)
 
     async def close(self) -> None:
         """Close the file first, so that a replay does not mistake the shutdown for an exclusion."""

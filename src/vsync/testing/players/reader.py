@@ -17,7 +17,18 @@ from msgspec import Raw
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node.client.journal_format import READ, Closed, Entry, Fired, Opened, Sample, entries_of, redacted
+from vsync.node.client.journal_format import (
+    READ,
+    STAY,
+    Closed,
+    Entry,
+    Fired,
+    Opened,
+    Resumed,
+    Sample,
+    entries_of,
+    redacted,
+)
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in, encoded
 from vsync.testing.players.bursts import Bursts
@@ -60,6 +71,7 @@ class Reader:
         opened: The first entry of a journal of version 3; None for versions 1 and 2, which can only be listed.
         about: The description of the node when it was opened.
         closed: The last entry, once it has been read. The journal of a killed process has none.
+        has_returned: Whether the entries so far show that the recorded ``main`` has returned.
         is_foreign: Whether another release or another Python has written it.
         names: The names of the groups that the process knows so far.
         pairs: The requests of the node's own process and of each spawned one, once it has started.
@@ -95,6 +107,7 @@ class Reader:
         self.head = self.bursts.head
         self.seconds, self.step = 0.0, 0  # of the last entry that was taken
         self.closed: Closed | None = None
+        self.has_returned = False
         self.names: dict[Address, str] = {}
         self.pairs: dict[int, RequestPairs] = {}
         self._lookups: dict[tuple[int, int], str] = {}  # the group of each unanswered one, by process and id
@@ -125,6 +138,8 @@ class Reader:
         match what := entry.what:
             case Closed():
                 self.closed = what
+            case Resumed(name) if name == STAY:
+                self.has_returned = True
             case calls.Ready(process):
                 self.pairs[entry.spawn] = RequestPairs(process)
                 if self.is_foreign and not self._is_alone:
