@@ -52,9 +52,7 @@ def run_cancelling(victim):
 
 
 @pytest.mark.parametrize("victim", ["main", "helper"])
-def test_any_cancellation_ends_the_program_and_a_stray_one_is_logged(victim, caplog):
-    """Any code may cancel ``main``. The ``CancelledError`` of another task may be a mistake, so its line is named."""
-    assert run_cancelling(victim) is None
-    strays = [each for each in caplog.records if "main raised CancelledError" in each.getMessage()]
-    assert len(strays) == (victim == "helper")
-    assert all("await helper" in each.fields["traceback"] for each in strays)
+def test_a_cancellation_without_a_signal_is_a_failure(victim):
+    """The rest of ``main`` has not run, so a supervisor must not take its end for a success."""
+    with pytest.raises(asyncio.CancelledError):
+        run_cancelling(victim)
