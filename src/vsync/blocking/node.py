@@ -53,8 +53,10 @@ class Node:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, kind: object = None, error: object = None, *_: object) -> None:
+        is_success = kind is None or (isinstance(error, SystemExit) and not error.code)
+        with contextlib.nullcontext() if is_success else contextlib.suppress(Excluded):
+            self.close()
 
     def run(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> T:
         """Run ``await work(node)`` in the node's thread, and wait for it. This gives access to the whole asyncio API.
@@ -83,9 +85,15 @@ class Node:
         return self.run(status_of)
 
     def close(self) -> None:
-        """End the calls in progress, wait until earlier multicasts have arrived, and disconnect until the next call."""
+        """End the calls in progress, wait until earlier multicasts have arrived, and disconnect until the next call.
+
+        Raises:
+            Excluded: A ``send`` may be lost, because the node has lost its majority or has been excluded.
+        """
         if (thread := _stop(self._threads)) and not thread.is_current:
             thread.join(self._timeout)
+            if thread.loss:
+                raise thread.loss
 
     def _submit(self, work: Work[T]) -> Call[T]:
         process = this_process()

@@ -42,6 +42,7 @@ class NodeThread:
 
     def __init__(self, settings: Settings) -> None:
         self.ended = Outcome[None]()  # it fails with the error for the calls that are left
+        self.loss: Excluded | None = None  # what closing the node has raised
         self._settings = settings
         self._join: Callable[[float | None], object] = lambda timeout: None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -161,7 +162,10 @@ class NodeThread:
         await asyncio.sleep(0)  # calls that were submitted before have begun by now
         await asyncio.gather(*self._end_calls(CLOSED), return_exceptions=True)
         if node := self._opened():
-            await node.__aexit__(None)
+            try:
+                await node.__aexit__(None)
+            except Excluded as error:
+                self.loss = error
 
 
 async def awaited(outcome: Outcome[T]) -> T:

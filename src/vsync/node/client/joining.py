@@ -224,4 +224,6 @@ async def _leave(process: Process, membership: Membership | None) -> None:
     with contextlib.suppress(TimeoutError, Excluded):
         async with time_limit(LEAVE_SECONDS):
             if membership and process.memberships.get(membership.name) is membership:
-                await process.answer(process.abandon_group(membership.name), wait_for_majority=False)
+                done = await process.answer(process.abandon_group(membership.name), wait_for_majority=False)
+                if done is not None:
+                    process.note_leave(membership.address)
