@@ -12,6 +12,7 @@ from collections import defaultdict
 from types import SimpleNamespace
 
 from support.virtual_time import virtual_within
+from vsync.node.client.conduct import Conduct
 from vsync.node.client.state import paced
 from vsync.node.durability.marks import Mark, position
 from vsync.node.storage.disk_space import DiskSpace
@@ -264,6 +265,7 @@ class World:
             status=lambda: {"sites": dict(enumerate(NODES)), **self.status},
             lookup=lookup,
             _lookup=lookup,
+            _conduct=Conduct(),
             _directory=directory,
             join=join,
             _running=process,

@@ -64,7 +64,7 @@ def search(
 
     In each run, nodes crash, lose power or are partitioned, one at a time. The ``state`` that members pass to ``join``
     is compared at each view, and at the end where each two members had last read the same events. An exception of
-    ``main`` or ``at_end``, such as a failed ``assert``, fails the run too, except that ``Excluded`` restarts ``main``.
+    ``main`` or ``at_end``, such as a failed ``assert``, fails the run too, unless ``vsync.run`` would restart ``main``.
     A run does not wait for ``main`` to return. If none ever has, a line on standard error says where they were waiting.
 
     A failing run is shrunk until no single fault can be left out, or for about 30 seconds of CPU time. It is saved in

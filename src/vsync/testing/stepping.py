@@ -60,7 +60,7 @@ class SteppedCluster:
         """Call a function with the ``Cluster``. If its result is awaitable, run the nodes until that is done.
 
         An exception of ``main`` at any node is raised by the step in which it occurs, and by all later ones.
-        ``Excluded`` restarts ``main`` instead, as in ``vsync.run``.
+        ``Excluded`` restarts ``main`` instead, if ``vsync.run`` would.
 
         Args:
             action: The function, such as ``lambda cluster: cluster.crash(1)`` or ``Cluster.ready``.

@@ -13,6 +13,7 @@ group, where it waits until the application reads it. Begin with ``group``, and 
   that hangs altogether, in ``vsync.node.server.client_connection``.)
 - ``joining``: joins and leaves a group, and retries a join whose state transfer has failed, a limited number of times.
 - ``exclusions``: makes a call of the node raise if the program has lost its groups, and has not heard of that.
+- ``conduct``: notes what decides whether ``vsync.run`` may call ``main`` again after an exclusion.
 
 Sending:
 

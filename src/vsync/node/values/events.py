@@ -151,7 +151,7 @@ class Excluded(VsyncError):
     """The other members consider this process failed, and have removed it from all its groups.
 
     Its last multicasts may be lost, and every further call on those groups raises this error. The application can join
-    again with a fresh state; ``vsync.run`` does that by calling ``main`` again.
+    again with a fresh state; ``vsync.run`` does that by calling a member's ``main`` again.
     """
 
     def __init__(self, *args: object, **keywords: object) -> None:

@@ -65,6 +65,7 @@ class News(Generic[T]):
         Raises:
             Excluded: This process has failed.
         """
+        self.node._conduct.note_belonging()
         async with contextlib.AsyncExitStack() as block:
             async with until_next_loss(self.node):
                 caller = Caller.of(await self.node._running())

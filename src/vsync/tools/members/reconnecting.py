@@ -47,6 +47,7 @@ async def holding(
 
     The wait and the release are calls in the named or the enclosing session.
     """
+    node._conduct.note_belonging()
     async with contextlib.AsyncExitStack() as stack:
         with outside_lost_sessions(node) if is_lock and named is None else naming(named):
             async with until_lost(node):

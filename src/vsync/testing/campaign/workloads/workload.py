@@ -57,6 +57,7 @@ class Workload(ABC):
 
     async def main(self, node: Node) -> None:
         """The application of each node. It runs until it is cancelled or excluded."""
+        node._conduct.note_belonging()  # each start makes other calls, so a mere client may restart too
         name = f"n{node.number}/{self.history.unique()}"
         session = Session(self, node, name, Random(f"{self._seed} {name}"))
         session.record("start", len(node.cluster))

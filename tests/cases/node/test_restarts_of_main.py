@@ -1,0 +1,84 @@
+"""After an exclusion, `main` is called again unless that would only repeat a client's writes."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from vsync import tools
+from vsync.testing import simulate
+
+
+async def in_session(client):
+    async with tools.Session(client.node):
+        await tools.Map(client, "m").put("a", 1)
+
+
+async def commit(client):
+    async with tools.Store(client, "store").transaction() as transaction:
+        await transaction.put("a", 1)
+
+
+async def from_another_process(client):
+    async with client.node.spawn() as other:
+        await tools.Client(other, "s").call("pay")
+
+
+async def under_a_lock(client):
+    async with tools.Semaphores(client).hold("lock"):
+        await client.call("pay")
+
+
+async def as_a_member(client):
+    async with client.node.join("g"):
+        await client.call("pay")
+
+
+async def reading(client):
+    await tools.Map(client, "m").get("a")
+    await tools.Election(client.node, "e").leader()
+    await tools.Clock(client).now()
+
+
+WRITERS = {
+    "call": lambda client: client.call("pay"),
+    "send": lambda client: client.send("pay"),
+    "put": lambda client: tools.Map(client, "m").put("a", 1),
+    "set": lambda client: tools.Configuration(client, "c", int, 0).set(1),
+    "multicast": lambda client: client.node.cbcast(client.node._process.address, 1),
+    "session": in_session,
+    "commit": commit,
+    "spawn": from_another_process,
+}
+OTHERS = {
+    "reader": reading,
+    "holder": under_a_lock,
+    "member": as_a_member,
+    "key": lambda client: tools.Map(client, "m").put("a", 1, ephemeral=True),
+}
+
+
+@pytest.mark.parametrize("name", [*WRITERS, *OTHERS])
+def test_only_a_mere_writer_is_not_restarted(name):
+    starts = []
+
+    async def main(node):
+        if node.number == 1:
+            service = tools.Service(node, "s")
+            service.entry(lambda request: True, name="pay")
+            tools.Map(service, "m")
+            tools.Configuration(service, "c", int, 0)
+            tools.Semaphores(service)
+            tools.Store(service, "store")
+            tools.Clock(service)
+            await service.serve()
+        starts.append(node.number)
+        if len(starts) == 1:
+            await asyncio.sleep(0.5)
+            await (WRITERS | OTHERS)[name](tools.Client(node, "s", wait=True))
+            raise vsync.Excluded("a partition")
+
+    with pytest.raises(vsync.Excluded, match="not called again") if name in WRITERS else contextlib.nullcontext():
+        simulate(main, nodes=2, seconds=2)
+    assert len(starts) == (1 if name in WRITERS else 2)
