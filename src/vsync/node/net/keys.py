@@ -48,7 +48,7 @@ def write_key(path: Path) -> None:
 
 
 class Keys:
-    """The keys in these files. Raises ``InputError`` if one cannot be loaded.
+    """The keys in these files. Raises ``InputError`` if one cannot be loaded, or every user can read it.
 
     ``listening`` and ``dialling`` are the TLS contexts for new connections, or None without keys. ``fingerprints``
     identify the accepted keys, beginning with the one that is presented.
@@ -59,7 +59,7 @@ class Keys:
         self.listening: ssl.SSLContext | None = None
         self.dialling: ssl.SSLContext | None = None
         self.fingerprints: list[str] = []
-        self._contents: list[bytes] | None = None
+        self._seen: tuple[list[bytes], list[str]] | None = None  # the contents, and the files that all can read
         self.reload()
 
     def reload(self) -> bool:
@@ -67,18 +67,18 @@ class Keys:
 
         Raises ``InputError``, once for each change, if they cannot be loaded. The earlier keys then stay in use.
         """
-        before, self._contents = self._contents, [*map(_content_of, self.files)]
-        if before == self._contents:
+        contents = [*map(_content_of, self.files)]
+        exposed = [*filter(_is_readable_by_all, self.files)]
+        if self._seen == (contents, exposed):
             return False
+        self._seen = contents, exposed
         contexts = context_of(self.files, listening=True), context_of(self.files, listening=False)
+        if exposed:
+            raise InputError(f"every user of this host can read the key {exposed[0]}: run `chmod o-r` on it")
         self.listening, self.dialling = contexts
-        certificates = [found for content in self._contents for found in _CERTIFICATE.findall(content)]
+        certificates = [found for content in contents for found in _CERTIFICATE.findall(content)]
         self.fingerprints = [_fingerprint(b"".join(each.split())) for each in certificates]
         return True
-
-    def readable_by_all(self) -> list[str]:
-        """Return the files that every user of this host may read."""
-        return [file for file in self.files if os.name == "posix" and os.stat(file).st_mode & stat.S_IROTH]
 
 
 def context_of(keys: Sequence[str], *, listening: bool) -> ssl.SSLContext | None:
@@ -120,6 +120,13 @@ def _content_of(file: str) -> bytes:
             return opened.read(KEYS_BYTES_MAX)
     except OSError:  # loading it reports why
         return b""
+
+
+def _is_readable_by_all(file: str) -> bool:
+    try:
+        return os.name == "posix" and bool(os.stat(file).st_mode & stat.S_IROTH)
+    except OSError:  # loading it reports why
+        return False
 
 
 def _new_key() -> bytes:

@@ -95,7 +95,7 @@ async def test_a_node_without_a_key_is_told_that_it_has_none(live: Live) -> None
 async def test_keys_rotate_without_a_restart(live: Live) -> None:
     """A file that cannot be loaded changes nothing. A key that is removed also loses the connections that it has."""
     old, new, files = live.folder / "old.key", live.folder / "new.key", [live.folder / "1.key", live.folder / "2.key"]
-    for key in (old, new):
+    for key in (old, new, *files):
         write_key(key)
 
     def install(number: int, *keys: Path) -> None:
@@ -131,7 +131,7 @@ async def test_keys_rotate_without_a_restart(live: Live) -> None:
 async def test_a_key_is_removed_during_handshakes(live: Live) -> None:
     """The node has accepted two connections, but does not know their keys yet. Only one of them may go on."""
     old, new, file = (live.folder / name for name in ("old.key", "new.key", "cluster.key"))
-    for key in (old, new):
+    for key in (old, new, file):
         write_key(key)
     file.write_bytes(old.read_bytes() + new.read_bytes())
     await live.start(keys=[file])
@@ -153,7 +153,7 @@ async def test_a_key_is_removed_during_handshakes(live: Live) -> None:
 async def test_a_rotation_replaces_connections_one_at_a_time(live: Live) -> None:
     """That happens when a node presents the new key. So the removal of the old one closes none."""
     old, new, file = (live.folder / name for name in ("old.key", "new.key", "cluster.key"))
-    for key in (old, new):
+    for key in (old, new, file):
         write_key(key)
 
     def connections() -> list[Connection]:
@@ -192,12 +192,11 @@ async def test_a_client_skips_notices_of_a_later_release(live: Live) -> None:
 
 
 @pytest.mark.sockets
-def test_a_node_runs_under_uvloop_and_outside_the_main_thread(tmp_path: Path, monkeypatch, caplog) -> None:
-    """The clock still counts from 1970. A key that everybody can read is reported."""
+def test_a_node_runs_under_uvloop_and_outside_the_main_thread(tmp_path: Path, monkeypatch) -> None:
+    """The clock still counts from 1970."""
     uvloop = pytest.importorskip("uvloop", reason="uvloop does not run on this system")
     monkeypatch.setattr(asyncio.events, "new_event_loop", uvloop.new_event_loop)
     write_key(key := tmp_path / "key")
-    key.chmod(0o644)
     one, two = free_addresses(2)
 
     async def application(node: vsync.Node) -> float:
@@ -210,7 +209,25 @@ def test_a_node_runs_under_uvloop_and_outside_the_main_thread(tmp_path: Path, mo
     with ThreadPoolExecutor() as threads:
         runs = [threads.submit(vsync.run, application, address=a, cluster=[one, two], keys=[key]) for a in (one, two)]
         assert [run.result(60) for run in runs] == 2 * [pytest.approx(time.time(), abs=60)]
-    assert "every user of this host can read the key" in {each.event for each in caplog.records}
+
+
+def test_a_key_that_every_user_can_read_is_refused(tmp_path: Path) -> None:
+    """At a start, and once at a rotation, which keeps the old key until the mode is corrected. A group may read it."""
+    old, new = tmp_path / "old.key", tmp_path / "new.key"
+    write_key(old)
+    write_key(new)
+    keys = Keys([str(old)])
+    before = keys.fingerprints
+    new.chmod(0o644)
+    new.replace(old)
+    for load in (lambda: Keys([str(old)]), keys.reload):
+        with pytest.raises(InputError, match="every user of this host can read the key"):
+            load()
+    assert not keys.reload()
+    assert keys.fingerprints == before
+    old.chmod(0o640)
+    assert keys.reload()
+    assert keys.fingerprints != before
 
 
 @cluster_test(worlds=EMBEDDED)

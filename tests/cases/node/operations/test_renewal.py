@@ -107,6 +107,7 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
         began["rotate"] = time.monotonic()
         before, after = hosts.key.read_text(), (tmp_path / "new.key").read_text()
         for keys in ((before, after), (after, before), (after,)):
+            (tmp_path / "next.key").touch(0o600)
             (tmp_path / "next.key").write_text("".join(keys))
             (tmp_path / "next.key").replace(hosts.key)
             await hosts.all_have("keys", Network([str(hosts.key)]).keys.fingerprints.__eq__)
