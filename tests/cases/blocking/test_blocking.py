@@ -783,7 +783,7 @@ def test_a_member_that_an_error_has_ended_calls_as_a_client(socket: str) -> None
 def test_a_member_calls_its_service_as_a_member(socket: str) -> None:
     """So ``check_senders`` trusts it, unlike a client at its node."""
     with serving(socket), blocking.Node(socket=socket) as node:
-        service = blocking.Service(node, "closed")
+        service = blocking.Service(node, "closed", credentials="sesame")
         service.add(lambda inner: tools.Replicated(inner, "n", Counter))
         service.add(lambda inner: tools.check_senders(inner, lambda request: False))
         with service:

@@ -244,6 +244,7 @@ async def test_it_is_refused_where_a_client_is(live: Live) -> None:
 
     def build(service) -> None:
         Tools(service)
+        service.credentials = "sesame"
         tools.check_senders(service, lambda request: request.entry not in forbidden)
 
     await services(live, build, 2)

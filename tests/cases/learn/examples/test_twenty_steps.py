@@ -53,7 +53,7 @@ def test_four_nodes_answer_for_each_column_and_take_updates_only_from_the_truste
 def test_killed_members_are_replaced(step):
     async def client(node, cluster):
         killed = await node.lookup(NAME)
-        await node.kill(NAME)
+        await node.kill(NAME, credentials="twenty" if step >= 5 else "")
         await asyncio.sleep(3)
         return len(set(await node.lookup(NAME)) - set(killed))
 

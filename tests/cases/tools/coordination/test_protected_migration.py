@@ -10,7 +10,7 @@ def test_a_replaced_member_may_stay_after_its_successor_has_left():
     """No member has a rank then, so the tools' own requests get only null replies."""
 
     def vault(node):
-        service = tools.Service(node, "vault")
+        service = tools.Service(node, "vault", credentials="sesame")
         tools.check_senders(service, lambda request: request.entry == "migrate")
         return service, tools.Migration(service)
 

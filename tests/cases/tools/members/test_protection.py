@@ -132,7 +132,7 @@ def test_a_check_admits_only_on_a_true_answer(guard: str) -> None:
         return check(*arguments)
 
     def build(node: vsync.Node) -> Service:
-        service = Service(node, "s")
+        service = Service(node, "s", credentials="sesame" if guard == "check_senders" else "")
         service.entry(lambda request: 42, name="secret")
         if guard == "check_joins":
             tools.check_joins(service, check_later)
@@ -317,3 +317,20 @@ async def test_a_group_that_began_with_the_check_relies_on_its_credentials_alone
         before.stop()
         await before.task
     assert not announced
+
+
+@pytest.mark.parametrize("kind", ["plain", "logged", "rejoining", "joined"])
+def test_a_service_that_checks_only_its_senders_is_refused(kind: str) -> None:
+    """A refused client could join it, and would get the state. A logged one does not first wait for the other nodes."""
+
+    async def main(node: vsync.Node) -> None:
+        if node.number == 1:
+            service = Service(node, "s", rejoin=kind == "rejoining")
+            if kind == "logged":
+                tools.Recovery(service)
+            async with service if kind == "joined" else contextlib.nullcontext():
+                tools.check_senders(service, lambda request: False)
+                await service.serve()
+
+    with pytest.raises(vsync.Refused, match="any process may join it"):
+        simulate(main, directories=True, seconds=3)

@@ -268,7 +268,11 @@ async def test_a_holder_that_a_restarted_service_refuses_does_not_wait_for_its_r
     async def restart() -> None:
         member.stop()
         await asyncio.sleep(1)
-        serving(member.node, lambda new: (tools.Semaphores(new), tools.check_senders(new, lambda _: False)))
+        serving(
+            member.node,
+            lambda new: (tools.Semaphores(new), tools.check_senders(new, lambda _: False)),
+            credentials="sesame",
+        )
         await asyncio.sleep(5)
 
     async with tools.Session(client.node) as session:

@@ -29,6 +29,7 @@ class Server(step4.Server):
         del self.service.states["relation"]  # the tool transfers its own state
         self.item = Replicated(self.service, "relation", Relation, updates="gbcast")
         check_senders(self.service, self.trusts)
+        self.service.credentials = "twenty"  # or anybody could join, and be trusted as a member
 
     def rows(self) -> list[Row]:
         return self.item.data.rows

@@ -22,6 +22,7 @@ class Hooks:
 
     # -- Joining --------------------------------------------------------------------------------
 
+    checks: list[Callable[[], object]] = Factory(list)  # each raises ``Refused`` if the tools do not fit together
     # The block of the service, in place of ``serving``. ``Recovery`` first decides whether to join or to restart.
     enter: Callable[[], AbstractAsyncContextManager[object]] | None = None
     # In place of the plain join (``check_joins``, ``Election``). Its argument says whether it may create the group.
