@@ -327,3 +327,24 @@ def test_an_action_that_fails_after_a_lost_lock_has_ended_its_block_is_left_to_t
 
     simulate(main, faults=outage, seconds=12)
     assert succeeded == [5, 5.5, 6]
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_an_action_of_another_type_waits_for_a_member_that_can_run_it(live: Live) -> None:
+    """It holds up no other."""
+    ran = []
+
+    def by_name(user: str) -> None:
+        ran.append(user)
+
+    (old,), client = await services(live, lambda service: tools.Scheduler(tools.Clock(service), "x", by_name), 1)
+    scheduler = tools.Scheduler(tools.Clock(client), "x")
+    await scheduler.set("first", 0, 17)
+    await scheduler.set("second", 1, "Ann")
+    await asyncio.sleep(3)
+    assert await scheduler.pending() == {"first": 0}
+    new = serving(client.node, lambda service: tools.Scheduler(tools.Clock(service), "x", ran.append))
+    await until(lambda: new.is_open)
+    old.stop()
+    await asyncio.sleep(3)
+    assert ran == ["Ann", 17]

@@ -130,7 +130,7 @@ class MaybeTagged(msgspec.Struct):
     ],
 )
 def test_a_partial_runs_although_msgspec_cannot_decode_a_part_of_its_annotation(kind, argument, expected) -> None:
-    """As an entry, and as an action, which would be deleted from its schedule. The other parts still count."""
+    """As an entry, and as an action, which would never run. The other parts still count."""
     got = []
 
     def act(got, job: kind) -> None:
