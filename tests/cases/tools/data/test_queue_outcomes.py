@@ -95,9 +95,10 @@ async def test_a_put_with_a_key_says_whether_it_has_added_the_job(live: Live) ->
     """Its result is still an id, which can be stored and passed on."""
     (a,), client = await services(live, lambda service: (build(service), tools.Map(service, "m", int)), 1)
     queue = build(client)
-    first, while_queued = await queue.put("job", key="k"), await queue.put("other", key="k")
+    first, while_queued = await queue.put("job", key="k", remember=300), await queue.put("other", key="k")
     await finish(queue)
-    while_remembered, changed = await queue.put("job", key="k"), await queue.put("other", key="k")
+    while_remembered = await queue.put("job", key="k", remember=300)
+    changed = await queue.put("other", key="k", remember=300)
     assert [each.added for each in (first, while_queued, while_remembered, changed)] == [True, False, False, True]
     assert first == while_queued == while_remembered != changed
     assert (type(await queue.put("plain")), (await queue.put("plain", key="")).added) == (int, True)
@@ -113,14 +114,14 @@ async def test_only_a_waiting_job_can_be_cancelled(live: Live) -> None:
     failed, backing_off = await queue.put("failed", attempts=1), await queue.put("backs off")
     await fail(queue)
     await fail(queue)
-    taken, ready = await queue.put("taken"), await queue.put("ready", key="r")
-    delayed = await queue.put("delayed", key="d", delay=1)
+    taken, ready = await queue.put("taken"), await queue.put("ready", key="r", remember=300)
+    delayed = await queue.put("delayed", key="d", delay=1, remember=300)
     async with queue.take():
         ids = (backing_off, ready, delayed, delayed, failed, taken, 999)
         assert [await queue.cancel(id) for id in ids] == [True] * 3 + [False] * 4
     await asyncio.sleep(2)
     assert await queue.counts() == (0, 0, 1)
-    assert [(await queue.put(body, key=body[0])).added for body in ("ready", "delayed")] == [True, True]
+    assert [(await queue.put(body, key=body[0], remember=300)).added for body in ("ready", "delayed")] == [True, True]
     with pytest.raises(vsync.Refused, match=r"job\.id"):
         await queue.cancel("r")
 
@@ -163,7 +164,7 @@ def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -
         while len(waited) < 2:
             body = (await finish(queue)).body
             waited[body] = now() - put[body]
-        added.append((await queue.put("early", key="early")).added)
+        added.append((await queue.put("early", key="early", remember=9)).added)
 
     restarting(work, every=6, seconds=30, log_bytes=log_bytes)
     assert [10 <= waited[body] < 20 for body in put] == [True, True]

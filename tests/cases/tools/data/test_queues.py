@@ -177,9 +177,9 @@ async def test_delays_double_and_pass_to_a_joiner(live: Live) -> None:
     old.stop()
     assert (again := await finish(queue), again.token > job.token) == (("mail", id, 1), True)
     assert (await queue.put("third", key="k"), (await finish(queue)).body) == (id + 7, "other")
-    assert await queue.put("other", key="k") == id + 7
+    assert await queue.put("other", key="k", remember=15) == id + 7
     await asyncio.sleep(15)
-    assert await queue.put("other", key="k") > id + 7
+    assert await queue.put("other", key="k", remember=15) > id + 7
     for wrong in (queue.put("", delay=-1), queue.put("", key="k", remember=None), fail(queue, backoff=float("nan"))):
         with pytest.raises(vsync.Refused, match="seconds"):
             await wrong
@@ -218,8 +218,10 @@ async def test_a_put_that_remembers_nothing_forgets_the_last_job_of_its_key(live
     _, client = await services(live, build, 1)
     queue = build(client)
     assert await runs("a")
-    assert all([await runs("a", remember=0), await runs("a"), await runs("b", remember=0), await runs("a")])
-    assert not await runs("a")
+    assert await runs("a"), "the default is to remember nothing"
+    for body, remember in ("a", 300), ("a", 0), ("a", 300), ("b", 0), ("a", 300):
+        assert await runs(body, remember=remember)
+    assert not await runs("a", remember=300)
 
 
 @cluster_test(1, worlds=("virtual",))

@@ -120,7 +120,7 @@ def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout) 
             if node.number == 2:
                 async with tools.Session(node, timeout=timeout) if timeout else contextlib.nullcontext() as session:
                     await map.put("k", 1, ephemeral=session or True)
-                    await queue.put("job", key="once")
+                    await queue.put("job", key="once", remember=300)
                     async with queue.take(session=session):
                         block(12)
                     await asyncio.sleep(1)

@@ -67,7 +67,7 @@ def test_a_program_that_is_stopped_gets_all_that_it_had_at_once_after_the_restar
         async with service:
             began = now()
             async with tools.Election(locks, "leader").lead():
-                await jobs.put(0, key="only one")
+                await jobs.put(0, key="only one", remember=300)
                 while await keys.get("leader"):
                     await asyncio.sleep(0.1)
                 await keys.put("leader", 1, ephemeral=True)

@@ -325,15 +325,6 @@ async def test_no_space_stays_a_refusal_if_a_member_fails_before_it_answers(live
     keeping.cancel()
 
 
-@one_node
-async def test_a_put_that_may_come_too_late_for_its_job_warns_once(live: Live) -> None:
-    _, client = await services(live, Kit, 1)
-    queue = Kit(client).queue
-    for remember, warnings in ((0, 0), (300, 0), (0, 1), (0, 1)):
-        await queue.put("user 17", key="17", remember=remember)
-        assert live.caplog.text.count("remember=0 has added nothing") == warnings
-
-
 @three_nodes
 async def test_a_wait_that_is_never_repeated_also_ends_with_its_session(live: Live) -> None:
     """The node is still away, so only the loss of the session can end it."""

@@ -55,16 +55,16 @@ async def take_in_order(queue, life, last_id):
 
 
 async def use_keys(queue, life):
-    ids = {"done": await queue.put("a", key="done")}
+    ids = {"done": await queue.put("a", key="done", remember=300)}
     await _work(queue, life)
-    ids["delayed"] = await queue.put("a", key="delayed", delay=LONG_SECONDS)
+    ids["delayed"] = await queue.put("a", key="delayed", delay=LONG_SECONDS, remember=300)
     ids["ready"] = await queue.put("a", key="ready", remember=0)
     return ids
 
 
 async def repeat_keys(queue, life, ids):
     for key, body in ("done", "a"), ("delayed", "b"), ("ready", "b"):
-        id = await queue.put(body, key=key)
+        id = await queue.put(body, key=key, remember=300)
         assert (id, id.added) == (ids[key], False), f"the key of the job that is {key} is free"
     async with queue.take(session=life.session) as job:
         assert await queue.put("b", key=job.key, remember=0) == ids["ready"]
@@ -73,9 +73,9 @@ async def repeat_keys(queue, life, ids):
     assert (await queue.put("b", key="done", remember=0.2)).added, "another job is taken for a repetition"
     await _work(queue, life)
     assert await queue.cancel(ids["delayed"])
-    assert (await queue.put("a", key="delayed")).added, "a cancelled job keeps its key"
+    assert (await queue.put("a", key="delayed", remember=300)).added, "a cancelled job keeps its key"
     await asyncio.sleep(1)
-    assert (await queue.put("b", key="done")).added, "a key is remembered for too long"
+    assert (await queue.put("b", key="done", remember=300)).added, "a key is remembered for too long"
 
 
 async def give_back_four_times(queue, life):
