@@ -171,15 +171,15 @@ def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -
     assert added[0]
 
 
-@pytest.mark.parametrize("resume_ttl", [True, None])
-def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minute(resume_ttl) -> None:
+@pytest.mark.parametrize("options", [{}, {"resume_ttl": False}])
+def test_a_long_lifetime_continues_after_a_restart_by_default_but_leaves_a_minute(options) -> None:
     """Both keys have had 40 seconds when the only member stops."""
     ended = {}
 
     async def main(node: vsync.Node) -> None:
         for is_first in (True, False):
             async with node.spawn() as process:
-                map = tools.Map(service := tools.Service(process, "s"), "m", int, resume_ttl=resume_ttl)
+                map = tools.Map(service := tools.Service(process, "s"), "m", int, **options)
                 tools.Recovery(service, log_bytes=1)
                 with contextlib.suppress(TimeoutError):
                     async with service, asyncio.timeout(40 if is_first else 90):
@@ -191,7 +191,7 @@ def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minut
 
     simulate(main, nodes=1, directories=True, seconds=140)
     assert 99 < ended["short"] < 102
-    assert 110 <= ended["long"] < 125 if resume_ttl else "long" not in ended
+    assert "long" not in ended if options else 110 <= ended["long"] < 125
 
 
 def test_a_job_for_each_revision_misses_no_change() -> None:
