@@ -12,7 +12,7 @@ from vsync.testing import block, simulate
 
 
 @pytest.mark.parametrize("is_transaction", [False, True])
-@pytest.mark.parametrize("options", [{}, {"ephemeral": False}, {"keep_lifetime": False}])
+@pytest.mark.parametrize("options", [{"ephemeral": False}, {"keep_lifetime": False}])
 def test_a_confirmed_reservation_is_permanent(is_transaction, options):
     """Whether a ttl or a session has held it."""
 

@@ -130,6 +130,11 @@ async def test_an_edit_keeps_the_owner_and_the_lifetime_of_a_key(live: Live) -> 
         await operator.transact({}, {"timed": 1, "timed too": 1}, ttl=2)
         records = {key: await operator.record(key) for key in await operator.scan()}
         assert (bool(records["put"].owner), records["put"].ttl, records["timed"].ttl) == (True, None, 2)
+        for record in (records["edited"], records["timed"], tools.Record(*records["made"])):
+            with pytest.raises(vsync.Refused, match="would make it permanent"):
+                await operator.compare_and_set(record.key, record, 2)
+            with pytest.raises(vsync.Refused, match="would make it permanent"):
+                await build(client).transact({record.key: record}, {record.key: 2})
         assert await operator.compare_and_set("edited", records["edited"], 2, keep_lifetime=True)
         assert await operator.compare_and_set("timed", records["timed"], 2, keep_lifetime=True)
         assert await operator.compare_and_set("made", tools.Record(*records["made"]), 2, keep_lifetime=True)
@@ -143,7 +148,7 @@ async def test_an_edit_keeps_the_owner_and_the_lifetime_of_a_key(live: Live) -> 
         assert await operator.compare_and_set("by value", 1, 2)
         await operator.put("put", 2)
         assert (edited := await operator.record("edited")).owner == records["edited"].owner
-    assert not await operator.compare_and_set("edited", edited, 3)
+    assert not await operator.compare_and_set("edited", edited, 3, keep_lifetime=True)
     assert list(await operator.scan()) == ["by value", "new", "put", "released", "timed", "timed too"]
     await asyncio.sleep(3)
     assert list(await operator.scan()) == ["by value", "new", "put", "released"]

@@ -62,7 +62,7 @@ async def renew_at_the_last_moment(map, life):
 
 async def _rewrite(map):
     await map.put("put", 0)
-    assert await map.compare_and_set("set", await map.record("set"), 0)
+    assert await map.compare_and_set("set", await map.record("set"), 0, keep_lifetime=False)
     assert await map.compare_and_set("kept", await map.record("kept"), 0, keep_lifetime=True)
     made_by_hand = tools.Record(*await map.record("edited"))
     assert await map.transact({"edited": made_by_hand}, {"edited": 0}, keep_lifetime=True)
