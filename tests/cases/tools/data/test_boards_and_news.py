@@ -1,11 +1,12 @@
 """Boards, news and monitors."""
 
 import asyncio
+from functools import partial
 
 import pytest
 
 from support.node_clusters import Live, cluster_test, until
-from support.services import services
+from support.services import logged_services, services
 from vsync import tools
 
 
@@ -123,3 +124,23 @@ async def test_the_wait_of_a_client_does_not_delay_a_stop(live: Live) -> None:
         assert await posted == 1
         with pytest.raises(tools.Unanswered):
             await never
+
+
+@pytest.mark.parametrize("is_logged", [True, False])
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_a_change_waits_for_the_members_only_in_a_logged_service(live: Live, is_logged: bool) -> None:
+    members, client = await (logged_services if is_logged else services)(
+        live, lambda service: tools.Board(service, "b")
+    )
+    replicas = [each.tool._item.data for each in members]
+    for board in (members[0].tool, tools.Board(client, "b")):
+        await board.read()
+        for change in (
+            partial(board.post, "topic", 1),
+            partial(board.add, "list", 1),
+            partial(board.post, "topic", None),
+        ):
+            before = replicas[1].values.copy()
+            await change()
+            assert (replicas[1].values != before) == is_logged
+            await asyncio.sleep(1)

@@ -277,9 +277,9 @@ async def test_long_polls_are_held_back_only_if_their_answers_are_overdue(live: 
     for each in others:
         each.stop()
         await each.task
-    await board.post("t", 1)
-    with pytest.raises(TimeoutError):
-        await asyncio.wait_for(values.put("k", 1), 0.5)
+    for write in (board.post("t", 1), values.put("k", 1)):
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(write, 0.5)
     await poll()
     await asyncio.sleep(10)
     held = len(survivor._member.gate._held)

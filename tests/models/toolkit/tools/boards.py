@@ -1,4 +1,4 @@
-"""A `Board` has a value for each topic, and a list of postings. Its writes do not wait."""
+"""A `Board` has a value for each topic, and a list of postings. Its writes need not wait."""
 
 from __future__ import annotations
 
