@@ -181,3 +181,22 @@ def test_a_block_that_outlasts_the_task_that_entered_it_is_warned_of(by_gather: 
 
     simulate(main, nodes=1)
     assert caplog.text.count("has entered a block has ended") == by_gather
+
+
+def test_an_entry_that_updates_is_called_in_total_order_unless_another_is_asked_for() -> None:
+    """It still accepts the CBCAST by which a client of the last release calls it."""
+
+    def kind(request: Request) -> str:
+        return request._ask.kind
+
+    async def main(node) -> list[str]:
+        service = tools.Service(node, "s")
+        service.entry(kind, name="book", updates=True)
+        service.entry(kind, name="add", updates=True, requires="cbcast")
+        service.entry(kind, name="look")
+        async with service, node.spawn() as other:
+            for caller in (service, tools.Client(other, "s"), tools.Destinations(other, ["s"])):
+                assert [await caller.call(name) for name in ("book", "add", "look")] == ["abcast", "cbcast", "cbcast"]
+            return [await tools.Client(other, "s").call("book", by=by) for by in ("cbcast", "gbcast")]
+
+    assert simulate(main, nodes=1).results[1] == ["cbcast", "gbcast"]
