@@ -103,19 +103,36 @@ async def test_a_leader_need_not_publish_a_value(live: Live) -> None:
     assert await second is None
 
 
-def test_two_kinds_of_election_with_one_name_are_reported(caplog) -> None:
-    """Each has a leader. Another name is not."""
+def test_an_election_on_semaphores_gives_way_to_its_namesake() -> None:
+    """It waits for one that leads, and yields to one that comes later. Another name does not count."""
+    events = []
+
+    async def lead_without_a_service(node: vsync.Node, begin: float, seconds: float) -> None:
+        await asyncio.sleep(begin)
+        async with node.spawn() as other, tools.Election(other, "cron").lead():
+            events.append("old begins")
+            await asyncio.sleep(seconds)
+            events.append("old ends")
+
+    async def lead_until_the_other_comes(locks: tools.Semaphores, tasks: asyncio.TaskGroup) -> None:
+        async with tools.Election(locks, "cron").lead():
+            events.append("new begins")
+            tasks.create_task(lead_without_a_service(locks.service.node, 0, 7))
+            await asyncio.sleep(6)
 
     async def main(node: vsync.Node) -> None:
         locks = tools.Semaphores(service := tools.Service(node, "s"))
-        async with service, tools.Election(locks, "cron").lead(), tools.Election(locks, "other").lead():
+        async with service, asyncio.TaskGroup() as tasks:
+            tasks.create_task(lead_without_a_service(node, 0, 3))
             await asyncio.sleep(1)
-            async with tools.Election(node, "cron").lead():
-                await asyncio.sleep(11)
+            async with tools.Election(locks, "other").lead():
+                events.append("another leads")
+            with pytest.raises(tools.LockLost, match="without a service"):
+                await lead_until_the_other_comes(locks, tasks)
+            events.append("new ends")
 
-    simulate(main, nodes=1)
-    (warning,) = [each.getMessage() for each in caplog.records if "two elections" in each.getMessage()]
-    assert "cron" in warning
+    simulate(main, nodes=1, seconds=20)
+    assert events == ["old begins", "another leads", "old ends", "new begins", "old begins", "new ends", "old ends"]
 
 
 def test_candidates_that_stand_in_both_kinds_exclude_those_of_either() -> None:
