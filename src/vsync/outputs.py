@@ -20,6 +20,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.traces.files import has_node_steps, is_misnamed_trace, is_trace
+from vsync.traces.headers import JOINED
 from vsync.whole_files import is_replaceable, write_files
 
 IsOurs = Callable[[Path], bool]
@@ -52,7 +53,7 @@ is_page: Final = beginning_with(
 )
 is_picture: Final = beginning_with(rb'<svg class="vsync" xmlns=')
 is_any_trace: Final = beginning_with(rb'.*"format":"vsync-trace"')
-_is_merged: Final = beginning_with(rb'.*"format":"vsync-trace".*\n.*"origin":')
+_is_merged: Final = beginning_with(rb'(?=.*"format":"vsync-trace").*"%b":' % JOINED.encode())
 _is_journal_or_recording: Final = beginning_with(rb'vsync journal |\{"format":"vsync-(recording|history)"')
 
 

@@ -96,6 +96,17 @@ def test_a_page_is_replaced_by_that_of_another_trace(vsync):
     assert "Violated" in Path("a.html").read_text()
 
 
+def test_a_merged_trace_is_told_from_a_log_by_its_header(vsync):
+    """A merged trace may begin with any line, and the events of an imported log have origins too."""
+    Path("logs/a.jsonl").write_text(log_of("a").replace(HEADER, HEADER + "\n"))
+    for _ in range(2):
+        assert vsync("check", "--merge", "logs", "-o", "all.jsonl") != 2, vsync.err
+    assert vsync("import", "patterns.toml", "logs/a.log", "-o", "a.jsonl") != 2, vsync.err
+    before = contents_of()
+    assert vsync("check", "--merge", "-o", "a.jsonl", "logs/b.jsonl") == 2
+    assert contents_of() == before
+
+
 def test_a_slide_is_replaced_unless_the_teacher_has_made_it(vsync):
     """An editor of pictures saves a file in its own form."""
     assert vsync("learn", "--copy", "all") == 0
