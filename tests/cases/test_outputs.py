@@ -88,6 +88,16 @@ def test_a_file_that_nobody_has_named_is_replaced_only_if_vsync_wrote_it(words, 
         assert vsync(*shlex.split(words)) != 2, vsync.err
 
 
+def test_a_failing_run_is_replaced_after_its_trace_was_moved_away(vsync):
+    """The user keeps that for a test. A trace of the user's own in its place stays."""
+    words = shlex.split(f"conform --level fifo -o out {FAILING_PROGRAM}")
+    assert vsync(*words) == 1
+    Path("out/run.jsonl").rename("kept.jsonl")
+    assert vsync(*words) == 1, vsync.err
+    Path("out/run.jsonl").write_text(log_of("a"))
+    assert vsync(*words) == 2
+
+
 def test_a_page_is_replaced_by_that_of_another_trace(vsync):
     """So it is recognized as ours, and not only as equal."""
     assert vsync("show", "run/a.jsonl") == 0

@@ -20,12 +20,12 @@ from vsync.conform.log.rules import first_violation
 from vsync.conform.log.timeline import timeline
 from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
 from vsync.conform.packets import mechanism_of
-from vsync.conform.protocol import LOG_VERSION, VERSION, Packet, encode
+from vsync.conform.protocol import LOG_VERSION, PROTOCOL, VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
-from vsync.outputs import check_unnamed, trace_of, write_unnamed
+from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
 from vsync.traces.format import CONFORM, Header, open_trace
 
 TRACE: Final = "run.jsonl"
@@ -153,8 +153,10 @@ def save_trace(result: RunResult, folder: Path) -> Path:
 
 
 def has_saved_run(folder: Path) -> bool:
-    """Return whether a folder has the trace of a run. Only that shows that the other files of a run are ours."""
-    return trace_of("vsync conform")(folder / TRACE)
+    """Return whether the files of a run in a folder are ours. Its trace shows that, or without one its steps."""
+    if os.path.lexists(folder / TRACE):
+        return trace_of("vsync conform")(folder / TRACE)
+    return beginning_with(rb'(?s).*"protocol":"%b"' % PROTOCOL.encode())(folder / STEPS)
 
 
 def _replace_run(folder: Path, files: dict[str, bytes]) -> None:
