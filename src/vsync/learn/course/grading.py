@@ -32,8 +32,8 @@ BUILD: Final = 0
 OUTPUT_LINES: Final = 30
 WRAP_UP_SECONDS: Final = 10
 _WORKER: Final = "worker"
-_NOT_FOUND: Final = re.compile(r"line \d+: (?:exec: )?([\w.+-]+): (?:command )?not found")
-"""What bash says of a missing command. A sandbox has no other language than English."""
+_NOT_FOUND: Final = re.compile(r"(?<![\w.+/-])([\w.+-]+)['\u2019]?: (?:(?:command )?not found|No such file)")
+"""What a shell, `env` or `make` says of a missing command. A sandbox has no other language than English."""
 
 
 class Task(msgspec.Struct, frozen=True):
@@ -179,7 +179,7 @@ def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: 
         if result != PASSED:
             check_room(exam.scratch, name)
             if exam.sandbox:
-                _check_commands(exam.sandbox, _NOT_FOUND.findall(result.details)[:1])
+                _check_commands(exam.sandbox, [*dict.fromkeys(_NOT_FOUND.findall(result.details))])
         return result
 
     results: dict[int, StageResult] = {}

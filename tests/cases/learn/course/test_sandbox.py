@@ -162,9 +162,13 @@ def test_a_command_that_only_the_sandbox_lacks_is_not_the_students_fault(vsync, 
     hand_in_build("ada", "rare-compiler")
     write("class/bob/run.sh", "exec rare-compiler")
     hand_in_build("cy", "misspelt-compiler")
+    callers = {"dan": "sh -c rare-compiler", "eve": "cat no-such-file; env rare-compiler"}
+    for student, script in callers.items():
+        hand_in_build(student, script)
     assert vsync(*GRADE) == 2
     assert "no points were given to ada (the program needs rare-compiler" in unwrapped(vsync.err)
-    assert "needs rare-compiler" in failures()["bob"]
+    for student in ("bob", *callers):
+        assert "needs rare-compiler" in failures()[student]
     assert "the build fails" in failures()["cy"]
 
 
