@@ -156,6 +156,12 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
 
 
 def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Grade:
+    if looks_like_a_class(source, exam.assignment.kind, folder):  # one of its programs would run without a sandbox
+        typed = command("vsync", "grade", exam.assignment.name, source, "--csv", "grades.csv")
+        raise InputError(
+            f"{source} has several programs, as a class has. To test your own, name its folder, or call it "
+            f"{' or '.join(exam.assignment.kind.names)}. To grade a class, run: {typed}"
+        )
     check_report_folder(folder)
     with terminal.progress("grading", None):
         grade = _grade_and_report(exam, folder, (readable(source.resolve().name), source, exam.scratch / "report"))
@@ -169,9 +175,6 @@ def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Gr
         advice = "To repeat it" if source == Path() else ""
         terminal.show(Text(), Text(next(_failures(grade, folder, advice)), no_wrap=True))
         terminal.show(Text(f"The whole report is {folder / REPORT}."))
-    if looks_like_a_class(source, exam.assignment.kind, folder):
-        typed = command("vsync", "grade", exam.assignment.name, source, "--csv", "grades.csv")
-        terminal.say(f"{source} has several programs, but was graded as one submission. To grade a class, run: {typed}")
     return grade
 
 

@@ -264,10 +264,13 @@ def unpack_class(archive: Path, target: Path) -> Path:
 
 
 def looks_like_a_class(source: Path, kind: Kind, reports: Path) -> bool:
-    """Return whether a folder or an archive has no program of its own, but several entries that have one."""
+    """Return whether a folder or an archive has several entries with a program, and nothing of a student at its top.
+
+    That would be a program with a usual name, or the manual that `vsync assignment` writes.
+    """
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch, contextlib.suppress(InputError, EngineError, OSError):
         folder = unpack_class(source, Path(scratch, "class")) if is_archive(source) else source
-        if any((folder / name).is_file() for name in kind.names):
+        if any((folder / name).is_file() for name in (*kind.names, "manual/students.md")):
             return False
         programs = 0
         for entry in folder.iterdir():

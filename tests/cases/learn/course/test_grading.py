@@ -501,14 +501,28 @@ def test_an_extreme_run_excuses_traffic_but_no_hang(statement, passes, tmp_path,
 
 
 def test_a_class_without_csv_is_told_how_to_grade_it(vsync):
-    for student in ("ada", "bo"):
-        write(f"class/{student}/node.py", BEST_EFFORT)
-    vsync("grade", "causal", "class")
+    """No program runs, since it would have no sandbox. Ada's is nearest to the top, and so would be chosen."""
+    for folder in ("ada", "bo/week1"):
+        write(f"class/{folder}/node.py", f"open({str(Path('ran').absolute())!r}, 'w')")
+    assert vsync("grade", "causal", "class") == 2
     assert "vsync grade causal class --csv grades.csv" in " ".join(vsync.err.split())
+    assert [*Path().iterdir()] == [Path("class")]
     write_zip("class.zip", {"ada.py": BEST_EFFORT, "bo/node.py": BEST_EFFORT})
     write("class/ada/backup.py", BEST_EFFORT)
     assert looks_like_a_class(Path("class.zip"), NODE, Path("reports"))
     assert not looks_like_a_class(Path("class/ada"), NODE, Path("reports"))
+
+
+@pytest.mark.parametrize("name", ASSIGNMENTS)
+def test_the_folder_of_an_assignment_is_no_class(name, vsync):
+    """The student has moved the program, and has packed it to hand it in."""
+    kind = ASSIGNMENTS[name].kind
+    assert vsync("assignment", name, "-o", "mine") == 0
+    (starter,) = Path("mine").glob("*.py")
+    write(f"mine/src/{starter.name}", "mine")
+    write_zip("mine/ada.zip", {starter.name: "mine"})
+    starter.unlink()
+    assert not looks_like_a_class(Path("mine"), kind, Path("reports"))
 
 
 def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
