@@ -13,7 +13,7 @@ import pytest
 from support.command_line import unwrapped
 from support.old_programs import corrected_faults
 from support.paths import DATA, of_each_release
-from vsync import Node
+from vsync import Node, run
 from vsync.errors import InputError
 from vsync.node.client.journal_format import entries_of, head_of
 from vsync.node.values import calls
@@ -136,8 +136,7 @@ async def passes(node):
 
 async def fails_at_the_end(node):
     await passes(node)
-    for _ in range(5):
-        await asyncio.sleep(0)
+    await asyncio.sleep(0)
     await check()
 
 async def too_early(node):
@@ -162,9 +161,11 @@ def test_an_error_that_has_ended_the_recorded_main_is_still_a_failure(failing, v
     assert vsync("replay", "n.journal", "--main", "app.py:too_early") == 2
 
 
+@pytest.mark.sockets
 def test_an_error_after_the_last_call_of_a_main_that_has_returned_gets_no_verdict(failing, vsync):
     """The steps have shifted, so the replay does not miss the wait that follows a return."""
-    simulate(failing["passes"], nodes=1, journal="n.journal")
+    (address,) = free_addresses(1)
+    run(failing["passes"], address=address, cluster=[address], journal="n.journal")
     assert vsync("replay", "n.journal", "--main", "app.py:fails_at_the_end") == 2
 
 
@@ -182,13 +183,13 @@ def test_an_error_that_a_search_has_saved_is_still_a_failure(failing, vsync):
 def test_a_journal_of_a_program_that_opens_its_node_itself_replays(failing, vsync):
     """Unlike `vsync.run`, it does not wait at its end until no other node needs this one."""
 
-    async def run():
+    async def record():
         (address,) = free_addresses(1)
         async with Node(address=address, cluster=[address], journal="n.journal") as node:
             await node.ready()
             await failing["passes"](node)
 
-    asyncio.run(run())
+    asyncio.run(record())
     assert vsync("replay", "n.journal", "--main", "app.py:passes") == 0, vsync.out
 
 
