@@ -131,8 +131,8 @@ async def in_a_task(node):
         await asyncio.sleep(100)
 
 async def passes(node):
-    async with node.join("g"):
-        pass
+    async with node.join("g") as group:
+        await group.abcast(1)
 
 async def fails_at_the_end(node):
     await passes(node)
