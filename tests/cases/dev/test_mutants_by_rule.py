@@ -92,7 +92,7 @@ def tank(tmp_path):
             "verdict": "holds",
             "note": "small",
         }
-        tables += [f"[{name}]", *(f'{key} = "{value}"' for key, value in keys.items())]
+        tables += [f"[{name}]", "deadlock = false", *(f'{key} = "{value}"' for key, value in keys.items())]
     (folder / "models.toml").write_text("\n".join(tables))
     return tmp_path / "spec"
 

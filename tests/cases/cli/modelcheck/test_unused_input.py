@@ -134,7 +134,7 @@ def test_the_distributed_mode_does_not_skip_the_cases_to_reach(vsync: CommandLin
 def with_theorems(spec: Path, text: str, number: int) -> Model:
     """Returns a model that lists the property `Listed` of this text, and stands for one of its theorems."""
     (spec / "Counter.tla").write_text(f"---- MODULE Counter ----\n{text}\n====\n")
-    (spec / "CounterSmall.cfg").write_text("SPECIFICATION Spec\nPROPERTY Listed\n")
+    (spec / "CounterSmall.cfg").write_text("SPECIFICATION Spec\nPROPERTY Listed\nCHECK_DEADLOCK FALSE\n")
     return attrs.evolve(select(load_models(spec), ["CounterSmall"])[0], theorem=number)
 
 

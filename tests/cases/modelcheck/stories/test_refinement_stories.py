@@ -86,7 +86,8 @@ def test_only_what_matters_of_a_refinement_is_told(vsync: CommandLine, tmp_path:
     """The stuttering step and the actions of other clients are false as well, but are beside the point."""
     (tmp_path / "Bank.tla").write_text(BANK)
     (tmp_path / "Branch.tla").write_text(BRANCH)
-    (tmp_path / "Branch.cfg").write_text(f"CONSTANTS a = a b = b c = c\nSPECIFICATION {bug}\nPROPERTY Refines\n")
+    config = f"CONSTANTS a = a b = b c = c\nSPECIFICATION {bug}\nPROPERTY Refines\nCHECK_DEADLOCK FALSE\n"
+    (tmp_path / "Branch.cfg").write_text(config)
     assert vsync("models", tmp_path / "Branch.cfg", "--cores", "1", "--variables") == 1
     told = " ".join(vsync.out.split())
     assert [each for each in ENDINGS[bug] if each not in told] == [], vsync.out

@@ -122,7 +122,7 @@ def test_random_runs_without_a_step_get_a_warning(tmp_path: Path) -> None:
 @pytest.mark.java
 def test_a_property_of_the_initial_states_is_not_said_to_hold_in_all(vsync: CommandLine, tmp_path: Path) -> None:
     """The report says where to list it instead."""
-    assert vsync("models", light(tmp_path, "Spec PROPERTY NotRedInv")[1], "--cores", "1") == 0
+    assert vsync("models", light(tmp_path, "Spec PROPERTY NotRedInv CHECK_DEADLOCK FALSE")[1], "--cores", "1") == 0
     assert "holds in its initial states" in vsync.out
     assert "INVARIANT" in vsync.out
 
@@ -180,7 +180,8 @@ def test_the_line_of_a_module_does_not_count_a_violated_model_as_holding(tmp_pat
 @pytest.mark.java
 def test_the_line_of_a_module_does_not_count_a_model_without_formulas_as_holding(tmp_path: Path) -> None:
     """Nor does the model's own line."""
-    assert "nothing to check" in shown(*model_report.of_modules([checked(tmp_path, "Spec")]))
+    result = checked(tmp_path, "Spec CHECK_DEADLOCK FALSE")
+    assert "nothing to check" in shown(*model_report.of_modules([result]))
 
 
 @pytest.mark.java
