@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from types import FrameType, TracebackType
 from typing import Any, Final, Protocol
 
@@ -239,34 +239,22 @@ class Assertions:
         as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [error])
         return self._may_be_caught(as_group, group._parent_task, group)
 
-    def _may_be_caught(self, error: BaseException, first: Any, group: object = None) -> bool:
-        for task in with_awaiting_tasks(first):
-            if frame := catching_frame(error, task, group):
-                if not is_own(frame):  # the tool decides whether anybody learns of it
-                    self._bound_for_tools[task] = error
-                if task is not first:
-                    self._awaited.append(error)
-                    record_of(task).is_expected_to_catch = True
-                return True
+    def _may_be_caught(self, error: BaseException, task: Any, group: object = None) -> bool:
+        raised_in, first = error.__traceback__, task
+        while task is not None:
+            frames = frames_of(task)
+            for frame, line in reversed(_places_outside(group, _down_to_application(frames))):
+                lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
+                if may_catch(error, [(frame, each) for each in lines]):
+                    if not is_own(frame):  # the tool decides whether anybody learns of it
+                        self._bound_for_tools[task] = error
+                    if task is not first:
+                        self._awaited.append(error)
+                        record_of(task).is_expected_to_catch = True
+                    return True
+            is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
+            task = record_of(task).creator() if is_awaited else None
         return False
-
-
-def with_awaiting_tasks(task: Any) -> Iterator[asyncio.Task[Any]]:
-    """Yield a task; then, if it is awaited, the task that has started it; and so on."""
-    while task is not None:
-        yield task
-        is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
-        task = record_of(task).creator() if is_awaited else None
-
-
-def catching_frame(error: BaseException, task: asyncio.Task[Any], group: object = None) -> FrameType | None:
-    """Return the innermost frame of a waiting task that has a handler for this error, outside the block of a group."""
-    raised_in = error.__traceback__
-    for frame, line in reversed(_places_outside(group, _down_to_application(frames_of(task)))):
-        lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
-        if may_catch(error, [(frame, each) for each in lines]):
-            return frame
-    return None
 
 
 def _includes(outer: BaseException, error: BaseException) -> bool:

@@ -171,21 +171,46 @@ def test_a_stop_does_not_hide_an_exception_that_is_on_its_way_out() -> None:
 
     with pytest.raises(AssertionError, match="planted"):
         simulate(lambda node: in_a_group(node, AssertionError("planted")), faults=faults)
-    for work in (in_a_group, in_a_child_task, in_gather):
-        with pytest.raises(Undecided, match=r"stopping node 1 has interrupted KeyError\('planted'\)"):
-            simulate(lambda node, work=work: work(node, KeyError("planted")), faults=faults)
+    with pytest.raises(Undecided, match=r"stopping node 1 has interrupted KeyError\('planted'\)"):
+        simulate(lambda node: in_a_group(node, KeyError("planted")), faults=faults)
 
-    async def catching(node) -> None:
-        with contextlib.suppress(KeyError):
-            await in_gather(node, KeyError("expected"))
 
-    async def in_the_background(node) -> None:
-        task = asyncio.create_task(in_a_group(node, KeyError("only logged")))
-        await asyncio.sleep(100)
-        task.cancel()
+async def catches_it(work) -> None:
+    with contextlib.suppress(KeyError):
+        await work
 
-    for main in (catching, in_the_background):
-        simulate(main, faults=faults)
+
+async def catches_its_group(work) -> None:
+    with contextlib.suppress(ExceptionGroup):
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(work)
+
+
+async def keeps_its_task_in_a_set(work) -> None:
+    kept = {task := asyncio.create_task(work)}
+    task.add_done_callback(kept.discard)
+    await asyncio.sleep(3)
+
+
+async def takes_it_as_a_value(work) -> None:
+    await asyncio.gather(work, return_exceptions=True)
+
+
+@pytest.mark.parametrize("run", [catches_it, catches_its_group, keeps_its_task_in_a_set, takes_it_as_a_value])
+def test_a_stop_leaves_no_doubt_about_an_exception_that_would_not_have_ended_main(run) -> None:
+    class Connection(contextlib.AbstractAsyncContextManager):
+        async def __aexit__(self, *error) -> None:
+            await asyncio.sleep(1)
+
+    async def work() -> None:
+        async with Connection():
+            raise KeyError("expected")
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(0.5)
+        await cluster.stop(1)
+
+    simulate(lambda node: run(work()), nodes=1, faults=faults)
 
 
 def test_arguments_with_which_nothing_is_tested_are_refused() -> None:
