@@ -40,6 +40,7 @@ class MachineSearch:
         has_found: Whether Hypothesis has found a failing run, and all further runs are for shrinking it.
         calls: How many calls of ``NodesMachine.call`` all runs have made.
         calls_returned: How many of those have returned.
+        has_checked: Whether the machine has checks of its own, or ``main`` has returned in a run.
     """
 
     def __init__(
@@ -50,7 +51,7 @@ class MachineSearch:
         *,
         is_shown: bool,
     ) -> None:
-        self.has_found = False
+        self.has_found = self.has_checked = False
         self.calls = self.calls_returned = 0
         self._machine = machine
         self._settings = hypothesis.settings(
@@ -88,6 +89,9 @@ class MachineSearch:
         if self.calls and not self.calls_returned and not evidence.has_success:
             remedy = "give call more seconds=, or let at_end start the nodes and make a call"
             raise Undecided(f"no call has returned in any run, so no result was checked: {remedy}")
+        if not self.has_checked:
+            remedy = "add a rule that uses call, an invariant or at_end; or compare states with vsync.testing.search"
+            raise Undecided(f"the machine checked nothing: it has only faults, and main has never returned: {remedy}")
 
     def run_begins(self) -> None:
         """End Hypothesis's part if a run has failed, or if the time is over."""

@@ -185,8 +185,8 @@ class NodesMachine(RuleBasedStateMachine):
             progress: Whether to show the progress on standard error, also while pytest captures it.
 
         Raises:
-            Undecided: No run has failed, but a checker of histories has seen no successful operation in any of them,
-                or no function of ``call`` has returned.
+            Undecided: No run has failed, but a checker of histories has seen no successful operation in any of them;
+                or no function of ``call`` has returned; or the machine adds only a ``main``, which has never returned.
         """
         __tracebackhide__ = True
         settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
@@ -260,7 +260,10 @@ class NodesMachine(RuleBasedStateMachine):
         with OwnFrames(), self._stepped:
             self.wait(0)
             asserted("at_end", self.at_end())  # type: ignore[func-returns-value]
+            # A ``main`` may also return because it catches a crash.
+            has_returned = any(number in self.cluster.nodes for number in self.cluster.results)
         if self._machine_search:
+            self._machine_search.has_checked |= has_returned or self._has_own_checks()
             self._machine_search.run_passed()
 
     def __enter__(self) -> Self:
@@ -478,6 +481,13 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(then=START_SECONDS + then)
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    @classmethod
+    def _has_own_checks(cls) -> bool:
+        described = cls.setup_state()
+        rules: list[Any] = [*described.initializers, *described.rules, *described.invariants]
+        functions = [cls.at_end, cls.teardown, *(each.function for each in rules)]
+        return any(each.__module__ != __name__ for each in functions)
 
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)

@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 from hypothesis import settings
+from hypothesis.stateful import invariant, rule
 
 from vsync.testing import COUNTER, History, Undecided, check_linearizable, check_mutual_exclusion, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
@@ -132,3 +133,20 @@ def test_a_machine_passes_with_a_call_that_returns_or_with_a_client_that_records
 
     machine_with(lambda self: self.call(1, returns)).search(FEW_RUNS)
     machine_with(lambda self: self.call(1, client)).search(FEW_RUNS)
+
+
+def search_a_machine(main, **methods) -> None:
+    type("Machine", (NodesMachine,), {"nodes": 1, "faults": ("crash",), "main": main, **methods}).search(FEW_RUNS)
+
+
+@pytest.mark.parametrize("main", [hangs, hangs_until_it_is_killed])
+def test_a_machine_with_only_a_main_that_never_returns_is_undecided(main) -> None:
+    with pytest.raises(Undecided, match=r"checked nothing.* an invariant or at_end"):
+        search_a_machine(main)
+
+
+def test_a_machine_passes_with_a_rule_or_an_invariant_or_at_end_or_a_main_that_returns() -> None:
+    search_a_machine(hangs, look=rule()(lambda self: None))
+    search_a_machine(hangs, look=invariant()(lambda self: None))
+    search_a_machine(hangs, at_end=lambda self: None)
+    search_a_machine(returns, faults=())
