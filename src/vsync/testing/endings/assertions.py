@@ -28,7 +28,8 @@ from vsync.testing.waiting_tasks import errors_leaving_blocks, frames_of, is_own
 
 NOT_RAISED_AGAIN: Final = (
     "This assertion ended a task, and the program never raised it again. If you expect it, catch it in that task, or "
-    "around an await of the task; exception() and gather(return_exceptions=True) do not count."
+    "around an await of the task. exception(), gather(return_exceptions=True) and an ExceptionGroup that you raise "
+    "do not count."
 )
 
 

@@ -237,6 +237,15 @@ def test_an_assertion_that_is_only_taken_as_a_value_fails_the_run(main, run: str
         RUNS[run](main)
 
 
+def test_the_error_says_that_raising_an_assertion_in_a_group_does_not_count() -> None:
+    async def main(node) -> None:
+        with contextlib.suppress(ExceptionGroup):
+            raise ExceptionGroup("invalid orders", await asyncio.gather(check_later(), return_exceptions=True))
+
+    with pytest.raises(AssertionError, match=r"(?s)overdrawn.*ExceptionGroup that you raise"):
+        RUNS["simulate"](main)
+
+
 @pytest.mark.parametrize("run", RUNS)
 @pytest.mark.parametrize("main", [raises_the_value, asks_after_catching, asks_in_a_task_group])
 def test_an_assertion_that_is_raised_again_and_caught_passes(main, run: str) -> None:
