@@ -14,7 +14,8 @@ Logs whose headers name the same run belong together. Those that name none are p
 5. A log without views and deliveries belongs to the run without a name in whose folder it lies.
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
-Runs that are left over, and may yet be one, are undecided: each side of a split brain would pass by itself.
+Runs that are left over, and may yet be one, are undecided: each side of a split brain would pass by itself. That is
+asked of each folder, so that another run with the same processes, in another folder, does not hide it.
 """
 
 from collections import Counter
@@ -121,17 +122,23 @@ def runs_among(logs: Sequence[LogFile]) -> list[Run]:
 def doubts_of(runs: Sequence[Run]) -> dict[LogFile, str]:
     """Returns why runs might also be parts of a single one, by their first logs. Checked apart, they are undecided."""
     active = [run for run in runs if any(log.groups or log.has_deliveries for log in run) and not run[0].stands_alone]
-    unnamed = [run for run in active if not name_of(run)]
     names = Counter(run[0].run for run in active if len(run) == 1)
     doubts = {
         log: f"several logs of the run {log.run} have one process, so they were checked apart: {_ONE_OR_SEVERAL}"
         for log, *others in active
         if log.run and not others and names[log.run] > 1
     }
-    for some in (active, unnamed) if len(active) == len(unnamed) + 1 else (unnamed,):
-        if len(some) > 1 and _may_be_one_run([log for run in some for log in run]):
-            doubt = f"no view connects {len(some)} runs, as in a split brain: {_ONE_OR_SEVERAL}"
-            return doubts | {run[0]: doubt for run in some}
+    below: dict[Path, list[Run]] = {}
+    for run in active:
+        folder = folder_of(run)
+        for each in (folder, *folder.parents):
+            below.setdefault(each, []).append(run)
+    for _, inside in sorted(below.items(), reverse=True):  # an outer folder comes last, and has the highest count
+        unnamed = [run for run in inside if not name_of(run)]
+        for some in (unnamed, inside) if len(inside) == len(unnamed) + 1 else (unnamed,):
+            if len(some) > 1 and _may_be_one_run([log for run in some for log in run]):
+                doubt = f"no view connects {len(some)} runs, as in a split brain: {_ONE_OR_SEVERAL}"
+                doubts |= {run[0]: doubt for run in some}
     return doubts
 
 

@@ -298,6 +298,15 @@ def test_the_report_says_that_unconnected_runs_may_be_a_split_brain(vsync, in_a_
     assert vsync("check", ".", "--merge") == vsync("check", filed(logs, run="monday")) == 1
 
 
+@pytest.mark.parametrize("layout", ["{}/{}", "{}/{}/trace"])
+@pytest.mark.parametrize("other", [("p 1:pq", "q 1:pq"), ("p 1:p", "q 1:q")])
+def test_another_run_with_the_same_processes_hides_no_split_brain(vsync, in_a_folder, layout, other) -> None:
+    filed({layout.format("monday", log[0]): log for log in other})
+    filed({layout.format("tuesday", log[0]): log for log in ("p 1:p", "q 1:q")})
+    assert vsync("check", "tuesday") == vsync("check", ".") == 2
+    assert check_file(".").verdict.startswith("undecided: no view connects 2 runs")
+
+
 def test_a_merged_trace_beside_its_logs_does_not_keep_them_apart(vsync, in_a_folder) -> None:
     assert vsync("check", filed({"p": "p 1:pq", "q": "q 1:pq"}), "--merge", "-o", "all.jsonl") == 0
     assert vsync("check", ".") == 0
