@@ -71,5 +71,5 @@ class LiveChecker:
             notes=notes,
             unknown=dict(self._reader.unknown),
             unused=unknown_events(self._reader),
-            doubts=doubts_of_header(self._reader.header),
+            doubts=doubts_of_header(self._reader),
         )

@@ -1,6 +1,7 @@
 """Finds the input that the check of a trace could not use, and describes each cause in a phrase."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from difflib import get_close_matches
 from typing import Final
 
 from vsync.check.guarantees.properties import GUARANTEES
@@ -9,7 +10,7 @@ from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import CHECKED_KINDS, KINDS, Header, TraceReader
-from vsync.traces.headers import ignored_when_joined, not_shared, release_order, unknown_phrases
+from vsync.traces.headers import ignored_when_joined, not_shared, release_order, unknown_phrases, unknown_when_joined
 from vsync.traces.rotated import LateStart
 from vsync.version import __version__
 
@@ -23,6 +24,10 @@ TO_A_LIST: Final = "a missing multicast was to a list of processes"
 IN_A_GAP: Final = "a gap in a log hides events that your guarantee needs"
 IN_A_MISSING_LOG: Final = "a missing log has events that your guarantee needs"
 NAMED_MAX: Final = 3
+ASKING_FIELDS: Final = ("profile", "promises", "guarantees", "records")
+"""The fields of a header without which less may be checked."""
+ALIKE_MIN: Final = 0.85
+"""One letter more, less or out of place makes a name that much alike to one of those. "recorded" is less so."""
 
 
 def unused_input(
@@ -96,15 +101,22 @@ def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
     return f"Ignored in the header: {'; '.join(phrases)}." if phrases else ""
 
 
-def doubts_of_header(header: Header, asked: Collection[str] = ()) -> tuple[str, ...]:
-    """Returns a phrase for each unknown name by which a header asks for a check, unless a later release wrote it."""
-    doubts = tuple(
+def doubts_of_header(reader: TraceReader, asked: Collection[str] = ()) -> tuple[str, ...]:
+    """Returns a phrase for each unknown name or field by which a header may ask for a check.
+
+    There is none if a later release wrote it.
+    """
+    header = reader.header
+    doubts = [
         f'"{field}" in the header has the unknown name {name}: '
         + (f"pass --require {name}" if ":" in name else "correct it, or remove it")
         for field, name in _unknown_names(header, asked)
         if field != "without"
-    )
-    return doubts if doubts and not _is_of_later_release(header) else ()
+    ]
+    for name in sorted({*reader.unknown_fields, *unknown_when_joined(header)}):
+        for field in get_close_matches(name.lower(), ASKING_FIELDS, n=1, cutoff=ALIKE_MIN):
+            doubts.append(f'the header has the unknown field "{name}": write "{field}", or remove it')
+    return (*doubts,) if doubts and not _is_of_later_release(header) else ()
 
 
 def _is_of_later_release(header: Header) -> bool:

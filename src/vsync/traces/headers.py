@@ -19,6 +19,7 @@ JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
 IGNORED: Final = "ignored in headers"
 """The key for the phrases that name what the headers of the logs have, and the joined one has not."""
+_UNKNOWN: Final = 'the unknown field "'
 _ONLY_SOME: Final = ' in "{}", which only some of these lists have'
 
 
@@ -80,13 +81,18 @@ def common_header(
 
 def unknown_phrases(fields: Iterable[str]) -> list[str]:
     """Returns a phrase for each of these fields of a header, which the format does not have."""
-    return [f'the unknown field "{name}"' for name in sorted(fields)]
+    return [f'{_UNKNOWN}{name}"' for name in sorted(fields)]
 
 
 def ignored_when_joined(header: Header) -> list[str]:
     """Returns the phrases that the header of a joined trace lists."""
     phrases = header.configuration.get(IGNORED)
     return [*map(str, phrases)] if isinstance(phrases, list) else []
+
+
+def unknown_when_joined(header: Header) -> list[str]:
+    """Returns the unknown fields in the headers of the logs from which a trace was joined."""
+    return [phrase[len(_UNKNOWN) : -1] for phrase in ignored_when_joined(header) if phrase.startswith(_UNKNOWN)]
 
 
 def not_shared(header: Header, field: str) -> list[str]:

@@ -307,6 +307,18 @@ def test_another_run_with_the_same_processes_hides_no_split_brain(vsync, in_a_fo
     assert check_file(".").verdict.startswith("undecided: no view connects 2 runs")
 
 
+@pytest.mark.parametrize("field", ["promise", "promsies", "Profile", "garantees", "record", "recorded", "process"])
+def test_a_misspelt_field_that_asks_for_a_check_leaves_the_trace_undecided(vsync, in_a_folder, field) -> None:
+    """Other unknown fields are the user's own notes."""
+    filed({"logs/p": "p 1:pq !m m", "logs/q": "q 1:pq m"})
+    whole = Path(trace("p 1:pq !m m | q 1:pq m"))
+    for path in whole, Path("logs/q.jsonl"):
+        path.write_text(path.read_text().replace("{", f'{{"{field}": ["CausalAcrossPrimitives"], ', 1))
+    code = 0 if field in ("recorded", "process") else 2
+    assert vsync("check", whole) == vsync("check", "logs") == vsync("check", "logs", "--merge", "-o", "all") == code
+    assert vsync("check", "all") == code
+
+
 def test_a_merged_trace_beside_its_logs_does_not_keep_them_apart(vsync, in_a_folder) -> None:
     assert vsync("check", filed({"p": "p 1:pq", "q": "q 1:pq"}), "--merge", "-o", "all.jsonl") == 0
     assert vsync("check", ".") == 0
