@@ -12,7 +12,7 @@ SHOWN_MAX = 2
 OPTIONS_FOR_CUTS = {BEGINS_LATE: f"--allow {GAPS}", ENDS_EARLY: "--ends-early"}
 
 
-def render_conflicts(result: CheckResult) -> Iterator[Text]:
+def render_conflicts(result: CheckResult, *, has_allow: bool = True) -> Iterator[Text]:
     """Yield what conflicts, and how the verdict can be decided."""
     for each in result.conflicts[:SHOWN_MAX]:
         group = f" in group {each.group}" if each.group else ""
@@ -21,7 +21,10 @@ def render_conflicts(result: CheckResult) -> Iterator[Text]:
         )
     if more := len(result.conflicts[SHOWN_MAX:]):
         yield Text(f"vsync check --all lists {more} more.", style="yellow")
-    yield Text(_advice(result.conflicts[0].unless), style="dim")
+    advice = _advice(result.conflicts[0].unless)
+    if "--allow" in advice and not has_allow:
+        advice += " Only `vsync check` and `vsync explain` take --allow."
+    yield Text(advice, style="dim")
 
 
 def _advice(unless: str) -> str:

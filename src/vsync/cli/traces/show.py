@@ -198,7 +198,7 @@ def run(
     terminal.show(Text(f"{output}: {shown} of {total} events drawn{_other_groups(sheets, output)}."))
     terminal.show(Text(verdict, style=STYLES[code]))
     if code is Exit.NOT_CHECKED and check_result.conflicts:
-        terminal.show(*render_conflicts(check_result))
+        terminal.show(*render_conflicts(check_result, has_allow=False))
     terminal.show(*(Text(note, style="yellow") for note in gap_notes(check_result)))
     if loaded.ignored:
         terminal.show(Text(loaded.ignored, style="yellow"))

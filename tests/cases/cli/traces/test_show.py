@@ -76,3 +76,10 @@ def test_a_counterexample_names_the_formula_that_it_violates(vsync, tmp_path) ->
         assert "it violates AgreementInv" in (tmp_path / "run.html").read_text(encoding="utf-8")
     assert vsync("explain", tmp_path / "t.jsonl") == 2
     assert "it violates AgreementInv" in " ".join(vsync.out.split())
+
+
+def test_the_advice_for_a_cut_log_names_the_commands_that_take_it(vsync, tmp_path) -> None:
+    path = trace("a 1:ab 2:ab | b 2:ab", str(tmp_path / "t.jsonl"))
+    assert vsync("show", path, "-o", tmp_path / "run.html") == 2
+    assert "pass --allow gaps. Only `vsync check` and `vsync explain` take" in " ".join(vsync.out.split())
+    assert vsync("check", path, "--allow", "gaps") == vsync("explain", path, "--allow", "gaps") == 0
