@@ -11,13 +11,11 @@ from vsync.check.results import CheckResult, with_conflicts
 def check_simulated(trace: Path) -> CheckResult:
     """Returns the result for the joined logs of nodes, in which what only cut logs would explain is a violation.
 
-    So is a conflict at the end of the logs, unless a node was killed: that logs no crash, which may be all they lack.
+    A simulated node logs the crash of its processes even if it is killed. The simulator kills all nodes at the end, so
+    what binds only survivors, such as the order of ABCASTs, is not checked in the last view.
     """
     result = check_file(trace)
-    if not result.conflicts:
-        return result
-    complete = check_file(trace, complete=True)
-    return result if result.ends_early and not complete.first_events else complete
+    return check_file(trace, complete=True) if result.conflicts else result
 
 
 def as_complete(result: CheckResult) -> CheckResult:

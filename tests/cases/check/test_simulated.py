@@ -1,27 +1,40 @@
 """A simulator knows that its logs are whole, so it takes no conflict in them for a pass."""
 
+import asyncio
+
 import pytest
 
 from support.short_logs import CROSSED, trace
 from vsync.check import check_events, check_file
 from vsync.check.simulated import as_complete, check_simulated
 from vsync.sim.scenario_runner import ScenarioResult
+from vsync.testing import simulate
 from vsync.traces.record import record_of
 
 
 @pytest.mark.parametrize(
-    ("logs", "is_killed", "verdict"),
-    [
-        (CROSSED, False, "violated: WeakTotalOrder"),
-        (CROSSED, True, "undecided: WeakTotalOrder"),  # the killed one need not agree
-        ("a 1:ab 2:ab | b 2:ab", False, "violated: AgreementOnSuccessors"),
-        ("a 1:ab 2:ab | b 2:ab", True, "violated: AgreementOnSuccessors"),
-    ],
+    ("logs", "guarantee"), [(CROSSED, "WeakTotalOrder"), ("a 1:ab 2:ab | b 2:ab", "AgreementOnSuccessors")]
 )
-def test_only_the_crash_of_a_killed_node_may_be_missing(tmp_path, logs: str, is_killed: bool, verdict: str) -> None:
-    path = trace(logs, str(tmp_path / "t.jsonl"), marks_end=is_killed)
-    assert check_file(path).verdict.startswith("undecided")
-    assert check_simulated(path).verdict == verdict
+def test_the_logs_of_simulated_nodes_are_complete(tmp_path, logs: str, guarantee: str) -> None:
+    path = trace(logs, str(tmp_path / "t.jsonl"))
+    assert check_file(path).verdict == f"undecided: {guarantee}"
+    assert check_simulated(path).verdict == f"violated: {guarantee}"
+
+
+@pytest.mark.parametrize("power", [True, False])
+def test_a_killed_node_logs_its_crash_and_its_end(power: bool) -> None:
+    async def main(node) -> None:
+        async with node.join("g") as group:
+            async for _ in group:
+                pass
+
+    async def faults(cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.2)
+        cluster.crash(1, power=power)
+
+    (result,) = simulate(main, faults=faults, seconds=1).check_results
+    assert (result.holds, result.ends_early, result.counts.crashes) == (True, (), 3)
 
 
 def test_a_conflict_at_the_end_of_a_settled_run_is_a_violation(tmp_path) -> None:
