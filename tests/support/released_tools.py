@@ -1,4 +1,4 @@
-"""Small runs that together use every tool, as member and as client. Their journals are stored for a release.
+"""Small runs that together use every tool, as member and as client. Some releases have stored their journals.
 
 `python released_tools.py FOLDER [SEED]` writes them with the vsync and the Python that it runs on. The folder gets a
 copy of this file as `program.py`. Each program passes what it sees to `see`, so a replay can be compared with the run

@@ -3,14 +3,14 @@
 import asyncio
 import json
 import runpy
+import subprocess
 import sys
-import tarfile
 from functools import partial
 
 import pytest
 
+from support import released_tools
 from support.later_release import STEPS, add_step
-from support.paths import of_each_release
 from vsync import tools
 from vsync.testing import simulate
 from vsync.testing.journals import JournalReplay
@@ -20,13 +20,10 @@ from vsync.tools.rpc.envelopes import OWN
 
 
 @pytest.fixture(scope="module")
-def stored(tmp_path_factory):
-    """A folder for each Python, which `support.released_tools` has written most recently."""
-    *_, newest = of_each_release("journals/{}.tar.xz").values()
-    folder = tmp_path_factory.mktemp("journals")
-    with tarfile.open(newest) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
-        archive.extractall(folder)
+def recorded(tmp_path_factory):
+    """The journals of today's tools. Stored ones would stop fitting whenever a tool changes a step."""
+    folder = tmp_path_factory.mktemp("journals") / "runs"
+    subprocess.run([sys.executable, "-P", released_tools.__file__, folder], check=True)
     return folder
 
 
@@ -42,24 +39,24 @@ def replayed(journal, program):
 @pytest.mark.parametrize(
     "step", [None, *(pytest.param(name, marks=[pytest.mark.long] * (name != "together")) for name in STEPS)]
 )
-def test_each_program_sees_what_it_saw(stored, step, monkeypatch):
+def test_each_program_sees_what_it_saw(recorded, step, monkeypatch):
     """Also if the queue, the locks and the configuration take further steps."""
     if step:
         add_step(monkeypatch, STEPS[step])
-    journals = sorted(stored.glob("*/*/*.journal"))
-    assert len(journals) >= 44
+    journals = sorted(recorded.glob("*/*.journal"))
+    assert len(journals) >= 22
     for journal in journals:
         seen = json.loads(journal.with_name("seen.json").read_text()).get(journal.name, {})
         assert replayed(journal, journal.parents[1] / "program.py") == (None, seen), journal
 
 
-@pytest.mark.parametrize("name", ["3.11/data-power/n.4.journal", "3.13/data-power/n.3.journal"])
-def test_a_further_barrier_holds_up_no_later_read(stored, name, monkeypatch):
-    """In one, the read then checks the view instead. In the other, its barrier follows a batch that is in flight."""
+def test_a_further_barrier_holds_up_no_later_read(recorded, monkeypatch):
+    """The read then checks the view instead, or its barrier follows a batch that is in flight."""
     add_step(monkeypatch, STEPS["barrier"])
-    journal = stored / name
-    seen = json.loads(journal.with_name("seen.json").read_text())[journal.name]
-    assert replayed(journal, journal.parents[1] / "program.py") == (None, seen)
+    seen = json.loads((recorded / "data-power/seen.json").read_text())
+    assert len(seen) > 1
+    for name in seen:
+        assert replayed(recorded / "data-power" / name, recorded / "program.py") == (None, seen[name]), name
 
 
 @pytest.mark.parametrize(
@@ -72,13 +69,13 @@ def test_a_further_barrier_holds_up_no_later_read(stored, name, monkeypatch):
         ("await mode.set(sale)", "await mode.set(sale); await mode.set(sale)"),
     ],
 )
-def test_a_changed_application_is_noticed_among_other_steps(stored, old, new, monkeypatch, tmp_path, vsync):
+def test_a_changed_application_is_noticed_among_other_steps(recorded, old, new, monkeypatch, tmp_path, vsync):
     add_step(monkeypatch, STEPS["together"])
-    text = (stored / "3.11/program.py").read_text()
+    text = (recorded / "program.py").read_text()
     assert old in text
     (tmp_path / "changed.py").write_text(text.replace(old, new))
     for name in ("n.journal", "n.3.journal"):
-        assert vsync("replay", stored / "3.11/data-power" / name, "--main", f"{tmp_path}/changed.py:data") == 2
+        assert vsync("replay", recorded / "data-power" / name, "--main", f"{tmp_path}/changed.py:data") == 2
         assert "the replay departs from" in vsync.out
         assert "a fault that has since been corrected" in " ".join(vsync.out.split())
 
@@ -147,9 +144,9 @@ def test_a_request_that_the_journal_never_names_is_refused(changed):
 @pytest.mark.parametrize(
     ("run", "old", "new"), [("calls-crash", '"heat"', '"cold"'), ("moving", '"errand", at', '"other", at')]
 )
-def test_a_changed_call_is_noticed_also_in_the_entries_and_groups_of_the_tools(stored, run, old, new, tmp_path):
-    (tmp_path / "changed.py").write_text((stored / "3.11/program.py").read_text().replace(old, new))
-    assert replayed(stored / "3.11" / run / "n.2.journal", tmp_path / "changed.py")[0]
+def test_a_changed_call_is_noticed_also_in_the_entries_and_groups_of_the_tools(recorded, run, old, new, tmp_path):
+    (tmp_path / "changed.py").write_text((recorded / "program.py").read_text().replace(old, new))
+    assert replayed(recorded / run / "n.2.journal", tmp_path / "changed.py")[0]
 
 
 def test_a_barrier_that_only_comes_earlier_is_no_change_of_the_read(changed, monkeypatch):

@@ -5,6 +5,7 @@ import json
 import runpy
 import shutil
 import tarfile
+from collections import defaultdict
 from functools import partial
 from pathlib import Path
 
@@ -77,17 +78,19 @@ def sights_in(journal, folder):
 @pytest.mark.parametrize("archive", [each for each in ARCHIVES if each.parent.name != "switches"], ids=name_of)
 def test_a_replay_gives_the_recorded_result_or_names_the_release(archive, tmp_path, vsync):
     release, has_all_tools = archive.name.removesuffix(".tar.xz"), archive.parent.name == "journals"
-    codes = []
+    codes = defaultdict(list)  # by Python
     for journal in sorted(unpacked(archive, tmp_path).glob("*/*/*.journal")):
         run = journal.parent if has_all_tools else journal.parents[1]
-        codes.append(vsync("replay", journal, "--main", f"{run.parent / 'program.py'}:{run.name.partition('-')[0]}"))
-        if codes[-1] == 0:
+        code = vsync("replay", journal, "--main", f"{run.parent / 'program.py'}:{run.name.partition('-')[0]}")
+        codes[run.parent].append(code)
+        if code == 0:
             replayed, recorded = (sights_in if has_all_tools else result_in)(journal, run.parent)
             assert replayed == recorded, journal
         else:
-            assert codes[-1] == 2, vsync.out
+            assert code == 2, vsync.out
             assert f"which vsync {release} has written" in unwrapped(vsync.out)
-    assert 0 in codes
+    assert codes
+    assert all(0 in each for each in codes.values())
 
 
 @pytest.mark.parametrize(
