@@ -177,9 +177,12 @@ def test_the_result_of_a_member_that_fails_with_another_order_is_never_returned(
             assert (await member["map"].record("y", linearizable=False)).revision == before + 1
         assert told == before + 1
 
+    def gone_with_its_answers(self, member):
+        if self._missing and self._missing.pop(member, 0):
+            self._is_plain = False
+
     if keeps_the_answer:
-        gone = BatchCall.gone
-        monkeypatch.setattr(BatchCall, "gone", lambda self, member, discard: gone(self, member, discard=False))
+        monkeypatch.setattr(BatchCall, "gone", gone_with_its_answers)
     with pytest.raises(AssertionError, match="different results") if keeps_the_answer else contextlib.nullcontext():
         run(scenario, nodes=5)
 
