@@ -160,10 +160,22 @@ Lower(action) ==
 (* part.                                                                    *)
 InTransfer(action) == UNCHANGED <<siteVars, groupVars, events>> /\ action
 
+(* A site passes on views and failures in one order. So it tells m of a     *)
+(* failure only when m has heard the view that the site has of its group.   *)
+(* Otherwise a joiner that has been dropped could hear of its donor's crash *)
+(* first. It would start a new state, although the donor has given the old  *)
+(* one to the next joiner (MCSystemLagging_TwoStates).                      *)
+(*                                                                          *)
+(* Unlike this, the implementation tells of a failed site just before the   *)
+(* view that this very failure causes. That does no harm, because no elder  *)
+(* on the failed site is told of that view.                                 *)
+MayHearFailure(m) == Transfer(m)!CurrentView(m).id = directory[Home(m)][m[2]].id
+
 (* The site of m hears an event for it, serves a joiner, or gets its state. *)
 Transferring(m) ==
     /\ Idle /\ events[m] # <<>>
     /\ InTransfer(Transfer(m)!React(m))
+    /\ \A n \in Range(sources[m]) : Transfer(m)!HearFailure(m, n) => MayHearFailure(m)
 
 (* A process that has ended does not hand over a state; a bulk channel      *)
 (* breaks; or the last packet of a crashed site is lost.                    *)
@@ -200,11 +212,25 @@ SameEventsInv ==
             /\ events[m][i] = events[n][j]
             /\ i > 1 /\ j > 1 => UpdatesBefore(m, i) = UpdatesBefore(n, j)
 
+(* The elders of m, and those who joined with it, whose sites have failed   *)
+(* as far as the site of m knows.                                           *)
+FailedElders(m) == {n \in Members(events[m][1].view) : Home(n) \notin Members(siteView[Home(m)])}
+
+(* StateTransfer assumes that views and failures are heard in one order     *)
+(* (HearsInOrderStep). No site has a view that excludes it. And when m may  *)
+(* hear that an elder has failed, it has heard each view that this elder is *)
+(* ever told of, even if the elder's site still runs.                       *)
+HearsInOrderInv ==
+    \A m \in {x \in Membership : events[x] # <<>> /\ Home(x) \notin crashed} :
+        /\ Home(m) \in Members(siteView[Home(m)])
+        /\ \A n \in FailedElders(m) :
+            MayHearFailure(m) => \A x \in Range(events[n]) : x.view.id <= Transfer(m)!CurrentView(m).id
+
 (* All that the layers assume of each other.                                *)
 AssumptionsInv ==
     /\ ViewsAgreeInv /\ ViewsSucceedInv /\ ToldBeforeForgottenInv /\ NobodyLacksInv /\ StoredFirstInv
     /\ AgreedInv /\ SameEpochInv /\ CompleteInv /\ DirectoryFirstInv /\ AcceptedInv /\ GenuineInv
-    /\ SameEventsInv
+    /\ SameEventsInv /\ HearsInOrderInv
 
 (****************************************************************************)
 (* The guarantee of state transfer                                          *)
@@ -219,13 +245,16 @@ StatesOf(m) ==
 
 (* State at Join, across all layers. No member has an update twice, and at  *)
 (* each view all members have the same updates, whether they heard them or  *)
-(* got them with their state. (The exception is a state that was started    *)
-(* again, because all members that had the old one were lost.)              *)
+(* got them with their state. If all who had the state were lost, a joiner  *)
+(* starts a new one. An excluded member may then still have the old state,  *)
+(* but only in the views before that start: no view has two states.         *)
 StateAtJoinInv ==
     \A m \in Membership :
         /\ Distinct(state[m])
-        /\ \A n \in Fellows(m) : origin[m] = origin[n] =>
-            \A x \in StatesOf(m), y \in StatesOf(n) : x[1] = y[1] => x = y
+        /\ \A n \in Fellows(m) : \A x \in StatesOf(m), y \in StatesOf(n) :
+            x[1] = y[1] =>
+                /\ origin[m] = origin[n] => x = y
+                /\ origin[m] # origin[n] => x[1] < Max({origin[m], origin[n]})
 
 THEOREM Spec => [](AssumptionsInv /\ StateAtJoinInv)
 =============================================================================

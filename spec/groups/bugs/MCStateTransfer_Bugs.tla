@@ -103,5 +103,8 @@ Youngest(p) == CurrentView(p).members[Len(CurrentView(p).members)]
 
 (* MCStateTransfer_HearsOutOfOrder drops an assumption: two sites each hear *)
 (* that the other has been excluded.                                        *)
+(*                                                                          *)
+(* MCStateTransfer_HearsCrashFirst drops the same assumption: a joiner      *)
+(* hears of a crash before the earlier view that has dropped it.            *)
 HearsInAnyOrder == TRUE
 =============================================================================

@@ -90,6 +90,12 @@ Next ==
 
 Spec == Init /\ [][Next]_all
 
+(* A constraint: both joiners enter together, and then the two oldest       *)
+(* members go, in either order. Only these two may crash.                   *)
+TwoOldestGo ==
+    /\ LastView.id > 1 => p3 \in Members(LastView) /\ events[2].view.members = <<p1, p2, p3>>
+    /\ p3 \notin crashed
+
 (* Kept While There. No new state is started while a running process, in    *)
 (* the group or not, had the state when the joiner joined. For the initial  *)
 (* members, that is known without looking at the protocol.                  *)

@@ -66,6 +66,11 @@ SometimesFoundedStep ==
     ~ \E p \in Process : Completes(p) /\ blocks[p] # <<>> /\ origin[p] > 0
 SometimesFoundedProp == [][SometimesFoundedStep]_all
 
+(* A joiner that the group has dropped starts a new state, because it has   *)
+(* heard of an earlier crash.                                               *)
+SometimesDroppedFoundsStep ==
+    ~ \E p \in Process \ (Members(LastView) \cup failed) : Completes(p) /\ Found(p) /\ crashed # {}
+
 (* A bulk channel breaks when the joiner has a part.                        *)
 SometimesBrokenStep ==
     ~ \E p \in Process : Break(p, TRUE) /\ blocks[p] # <<>>
