@@ -85,7 +85,7 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
         if each.check_result is None:
             raise InputError(each.error if each.file in each.error else f"{each.file}: {each.error}")
         results.append((each.file, each.check_result))
-    ranks = [(result.accepted, result.holds) for _, result in results]
+    ranks = [(result.accepted, not result.failure, result.holds) for _, result in results]
     file, result = results[ranks.index(min(ranks))]
     notes = [*result.notes, *(f"{each.file}: {each.ignored}" for each in checked if each.ignored and each.file != file)]
     if len(results) > 1:

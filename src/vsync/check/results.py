@@ -177,6 +177,8 @@ class CheckResult:
         unrecorded: If unknown events are allowed: the kinds of events that the trace lacks, and that none of the
             unknown ones is suspected to stand for.
         doubts: Further reasons for which a trace without a violation is undecided, each with what to do about it.
+        failure: How the run has failed according to its header, as that of a counterexample or of a failed application
+            says. Then the trace is violated even if its events keep all guarantees.
     """
 
     findings: tuple[Finding, ...]
@@ -194,6 +196,7 @@ class CheckResult:
     ends_early: tuple[str, ...] = ()
     unrecorded: tuple[str, ...] = ()
     doubts: tuple[str, ...] = ()
+    failure: str = ""
 
     @property
     def accepted(self) -> bool:

@@ -71,6 +71,8 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
         return TraceVerdict(VIOLATED, f"violated: {', '.join(names[:VIOLATIONS_MAX])}{more}{remark}")
     if (tlc.rejection or tlc.disagreement) and not tlc.has_failed:
         return TraceVerdict(VIOLATED, f"violated: {tlc.rejection or tlc.disagreement}")
+    if result.failure:
+        return TraceVerdict(VIOLATED, f"violated: {result.failure}{remark}")
     if conflicts := result.conflicts:
         names = [*dict.fromkeys(conflict.guarantee for conflict in conflicts)]
         return TraceVerdict(NOT_CHECKED, f"undecided: {', '.join(names)}{remark}")

@@ -22,7 +22,7 @@ JSON: `files`, an object for each trace, and `runs`, which lists the files of ea
   phrase for each cause of `--allow` that applies) and `first_lines` (with `--merge`, where each log begins).
 - A `judgement` has `holds`, `accepted` (nothing is violated, although something may be undecided), `findings`,
   `counts`, `source`, `run`, `profile`, `required`, `allowed`, `unused`, `unknown`, `truncated`, `ends_early`, `notes`,
-  `unrecorded`, `doubts` and `origins`. `help(vsync.check.CheckResult)` explains them.
+  `unrecorded`, `doubts`, `failure` and `origins`. `help(vsync.check.CheckResult)` explains them.
 - A finding has `guarantee`, `group`, `status` ("held", "violated", "follows" or "not judged"), `reason`, `cases`,
   `times`, `violation` and `conflict` (what missing events would explain). The last two are null, or have `guarantee`,
   `group`, `line`, `others` (further lines), `sentence` and `unless`.

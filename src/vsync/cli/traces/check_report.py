@@ -277,7 +277,7 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
 def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
     """Return the command that explains the first file with a violation, or why TLC rejects it."""
     for each in failing:
-        if (result := each.check_result) and (result.violations or result.conflicts) and each.is_file:
+        if (result := each.check_result) and (result.violations or result.conflicts or result.failure) and each.is_file:
             explain = command("vsync", "explain", each.file, *each.verdict_flags)
             return [Text(), suggested({explain: "says why"}, columns)]
         if why := _rejected_step(each):

@@ -30,7 +30,6 @@ from vsync.check.explanations.explain import Explanation, explanation, explanati
 from vsync.check.explanations.minimise import Progress, minimised, write_minimised
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES, Violation
-from vsync.check.origins import counterexample_note
 from vsync.check.results import CheckResult, Status
 from vsync.check.unused import CAUSES, unexcused
 from vsync.check.verdict import missing_event, verdict_of
@@ -117,15 +116,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if check_result.notes:
         terminal.show(Text(" ".join(check_result.notes), style="yellow"))
     unseen = None if found or requested else _failure_outside_the_events(header)
-    is_counterexample = not (found or requested) and bool(counterexample_note(header.source))
-    if not found and check_result.conflicts:
+    if not found and check_result.failure:
+        terminal.show(Text("Its events alone do not show that. `vsync models` tells the whole run.", style="yellow"))
+    elif not found and check_result.conflicts:
         terminal.show(*render_conflicts(check_result))
     elif unseen:
         replay = command("vsync", "replay", arguments.file, "--", "PROGRAM")
         terminal.show(Text(f"The run failed {unseen}, which its events alone cannot show.", style="yellow"))
         terminal.show(Text(), suggested({replay: "repeats and explains it"}, terminal.columns))
-    elif is_counterexample:
-        terminal.show(Text("Its events alone do not show that. `vsync models` tells the whole run.", style="yellow"))
     elif not found and (missing := missing_event(check_result)):
         unknown = ", ".join(sorted(check_result.unknown))
         problem = f"Not checked: there is no event named {missing}, and events of unknown kinds were skipped: {unknown}"
@@ -137,7 +135,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         show = command("vsync", "show", file, *repeat_options(options, requested or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": smaller}
-    code = Exit.NOT_CHECKED if unseen or is_counterexample else Exit(verdict_of(check_result).code)
+    code = Exit.NOT_CHECKED if unseen else Exit(verdict_of(check_result).code)
     outcome = Outcome(exit=code, fields=fields)
     return outcome if found else concluded(outcome, check_result.unused, arguments.allow, terminal)
 

@@ -42,7 +42,8 @@ def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
     """Yield the name of each test case, the tag of its result ("" if it passed), and its messages."""
     check_result = each.check_result
     blames_a_guarantee = check_result and (check_result.violations or check_result.conflicts or each.unmet)
-    if each.error or each.disagreement or (each.exit and not blames_a_guarantee):
+    has_failed = check_result and check_result.accepted and check_result.failure
+    if each.error or each.disagreement or has_failed or (each.exit and not blames_a_guarantee):
         yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or each.headline]
     if check_result is None:
         return

@@ -170,9 +170,8 @@ def run(
     rule = _broken_rule(loaded.header)
     of_model = _run_of_a_model(meta) if is_itf else counterexample_note(loaded.header.source)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or of_model)) for sheet in sheets]
-    is_counterexample = meta.get("status") in ITF_FAILURES if is_itf else bool(of_model)
     code = Exit(verdict_of(check_result).code)
-    if failure or rule or is_counterexample:
+    if rule or (is_itf and meta.get("status") in ITF_FAILURES):
         code = Exit.VIOLATED
     elif is_itf and not check_result.counts.views and code is Exit.NOT_CHECKED:
         code = Exit.HOLDS  # it has only variables, so its status is its verdict

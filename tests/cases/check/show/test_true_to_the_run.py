@@ -102,7 +102,8 @@ def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeyp
     assert [name for name, card in cards_at(of_the_trace).items() if "crashed" in card] == ["n3"]
     assert "n1 crashes" not in Trace(trace)._repr_html_()
     assert trace.read_text().partition("\n")[2].count('"crash"') == 3, "the checker needs them all"
-    assert vsync("check", trace) == 0
+    assert vsync("check", trace) == 1
+    assert "violated: the application has failed" in " ".join(vsync.out.split())
 
 
 def test_nothing_of_a_process_outlasts_its_crash() -> None:

@@ -8,8 +8,10 @@ import pytest
 from support.command_line import CommandLine, unwrapped
 from support.short_logs import trace
 from vsync import Trace
+from vsync.check import check_file
 from vsync.locate import traces_directory
 from vsync.modelcheck.apalache.itf import with_formula
+from vsync.traces.format import FAILURE
 
 TRACES = traces_directory()
 
@@ -74,8 +76,31 @@ def test_a_counterexample_names_the_formula_that_it_violates(vsync, tmp_path) ->
         assert vsync("show", path, "-o", tmp_path / "run.html") == 1
         assert "it violates AgreementInv" in " ".join(vsync.out.split())
         assert "it violates AgreementInv" in (tmp_path / "run.html").read_text(encoding="utf-8")
-    assert vsync("explain", tmp_path / "t.jsonl") == 2
-    assert "it violates AgreementInv" in " ".join(vsync.out.split())
+
+
+@pytest.mark.parametrize("logs", ["p 1:p", "a 1:ab 2:ab | b 2:ab", "a 1:ab"], ids=["holds", "conflict", "missing log"])
+@pytest.mark.parametrize(
+    ("header", "words"),
+    [
+        ({"source": "TLC, MCSiteViews, AgreementInv"}, "it violates AgreementInv"),
+        ({"configuration": {FAILURE: {"error": "they differ", "steps": [], "table": []}}}, "they differ"),
+    ],
+    ids=["counterexample", "application"],
+)
+def test_a_run_whose_header_says_that_it_failed_is_violated_on_every_path(vsync, tmp_path, logs, header, words) -> None:
+    (tmp_path / "logs").mkdir()
+    path, report = trace(logs, str(tmp_path / "logs/t.jsonl"), **header), tmp_path / "junit.xml"
+    for command, *options in ("check", "--junit", report), ("explain",), ("show", "-o", tmp_path / "run.html"):
+        assert vsync(command, path, *options) == 1
+        assert words in " ".join(vsync.out.split())
+    assert "<failure" in report.read_text(encoding="utf-8")
+    trace("q 1:qr", str(tmp_path / "logs/a.jsonl"), run="undecided")
+    assert check_file(tmp_path / "logs").verdict.startswith("violated: ")
+
+
+def test_a_chosen_guarantee_is_all_that_is_asked_of_a_counterexample(vsync, tmp_path) -> None:
+    path = trace("p 1:p", str(tmp_path / "t.jsonl"), source="TLC, MCSiteViews, AgreementInv")
+    assert {vsync(command, path, "--guarantee", "SelfInclusion") for command in ("check", "explain")} == {0}
 
 
 def test_the_advice_for_a_cut_log_names_the_commands_that_take_it(vsync, tmp_path) -> None:
