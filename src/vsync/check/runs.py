@@ -15,7 +15,7 @@ Logs whose headers name the same run belong together. Those that name none are p
 
 No process has two logs in one run. If it seems to, the same names were used again, and the folders tell the runs apart.
 Runs that are left over, and may yet be one, are undecided: each side of a split brain would pass by itself. That is
-asked of each folder, so that another run with the same processes, in another folder, does not hide it.
+asked of each folder, with and without its subfolders, so that a run with the same processes elsewhere does not hide it.
 """
 
 from collections import Counter
@@ -128,12 +128,14 @@ def doubts_of(runs: Sequence[Run]) -> dict[LogFile, str]:
         for log, *others in active
         if log.run and not others and names[log.run] > 1
     }
+    directly_in: dict[Path, list[Run]] = {}
     below: dict[Path, list[Run]] = {}
     for run in active:
         folder = folder_of(run)
+        directly_in.setdefault(folder, []).append(run)
         for each in (folder, *folder.parents):
             below.setdefault(each, []).append(run)
-    for _, inside in sorted(below.items(), reverse=True):  # an outer folder comes last, and has the highest count
+    for inside in sorted((*directly_in.values(), *below.values()), key=len):  # the highest count comes last
         unnamed = [run for run in inside if not name_of(run)]
         for some in (unnamed, inside) if len(inside) == len(unnamed) + 1 else (unnamed,):
             if len(some) > 1 and _may_be_one_run([log for run in some for log in run]):

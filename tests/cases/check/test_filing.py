@@ -307,6 +307,12 @@ def test_another_run_with_the_same_processes_hides_no_split_brain(vsync, in_a_fo
     assert check_file(".").verdict.startswith("undecided: no view connects 2 runs")
 
 
+def test_an_earlier_run_in_a_subfolder_hides_no_split_brain(vsync, in_a_folder) -> None:
+    filed({"logs/old/p": "p 1:pq", "logs/old/q": "q 1:pq", "logs/p": "p 1:p", "logs/q": "q 1:q"})
+    assert vsync("check", "logs") == 2
+    assert check_file("logs").verdict.startswith("undecided: no view connects 2 runs")
+
+
 @pytest.mark.parametrize("field", ["promise", "promsies", "Profile", "garantees", "record", "recorded", "process"])
 def test_a_misspelt_field_that_asks_for_a_check_leaves_the_trace_undecided(vsync, in_a_folder, field) -> None:
     """Other unknown fields are the user's own notes."""
