@@ -77,3 +77,15 @@ CASES = [
     ("p !m>q | r m | q !n", {"profile": "fifo"}, "DeliveryIntegrity"),
     ("p !m>qg | q m | r m", {}, ""),
 ]  # fmt: skip
+
+
+def add_conflict(checker) -> None:
+    """Lets a `LiveChecker` see two further processes, which deliver two ABCASTs in different orders."""
+    view = {"id": 1, "members": ["p", "q"]}
+    for process, own in ("p", "a"), ("q", "b"):
+        checker.observe({"event": "install", "process": process, "group": "other", "view": view})
+        checker.observe(
+            {"event": "multicast", "process": process, "group": "other", "message": own, "primitive": "abcast"}
+        )
+    for process, message in "pa", "pb", "qb", "qa":
+        assert not checker.observe({"event": "deliver", "process": process, "group": "other", "message": message})

@@ -21,10 +21,12 @@ from attrs import frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
+from vsync.check.simulated import as_complete
 from vsync.errors import InputError, LocalProtocolError, VsyncError
 from vsync.sim.environment import moves
 from vsync.sim.environment.moves import ImpossibleMove, Move, move_as_json, move_from_json
 from vsync.sim.initial_world import world_of
+from vsync.sim.quiescence import unsettled
 from vsync.sim.replaying.comparison import Difference as Difference
 from vsync.sim.replaying.comparison import EventComparison, NumberedLine, first_difference
 from vsync.sim.world import Line
@@ -167,8 +169,12 @@ class Replay:
         return self._events.first_difference(may_be_incomplete=self._reader.truncated)
 
     def check_result(self) -> CheckResult:
-        """Return the verdicts on the guarantees, for the finished replay of another version's trace."""
-        return self._checker.result()
+        """Return the verdicts on the guarantees, for the finished replay of another version's trace.
+
+        A conflict is a violation if the run has settled. Otherwise a process that looks alive may yet be excluded.
+        """
+        result = self._checker.result()
+        return as_complete(result) if result.conflicts and not (self.failed or unsettled(self.world)) else result
 
     def result(self) -> ReplayResult:
         """Return how the finished replay compares with the trace."""

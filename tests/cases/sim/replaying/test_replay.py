@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from support import effort
+from support.short_logs import add_conflict
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.campaign import configuration_for, written_run
@@ -245,6 +246,18 @@ def test_a_violated_guarantee_is_a_fault_and_not_a_departure(older: Lines, monke
     run, _ = replayed(older)
     assert run.result() is ReplayResult.FAILED
     assert "NoDuplication" in [violation.guarantee for violation in run.check_result().violations]
+
+
+@pytest.mark.parametrize("has_settled", [True, False])
+def test_a_conflict_is_a_fault_once_the_run_has_settled(tmp_path: Path, has_settled: bool) -> None:
+    """Before that, a process that is about to be excluded may look like a survivor."""
+    assert written_run(configuration_for(3), 3, tmp_path / "run.jsonl").settled
+    header, *lines = map(json.loads, (tmp_path / "run.jsonl").read_bytes().splitlines())
+    end = None if has_settled else first(lines, "event", "multicast")
+    run, _ = replayed([header | {"release": "0.0.9"}, *lines[:end]])
+    add_conflict(run._checker)
+    assert run.check_result().conflicts
+    assert (run.result() is ReplayResult.FAILED) == has_settled
 
 
 def test_no_good_sample_differs_from_its_replay() -> None:
