@@ -11,8 +11,10 @@ from typing import Final
 from vsync.learn.grading import SEEDS_MAX, winning_run
 from vsync.learn.lesson import Lesson, sections_of
 from vsync.learn.mistakes import right
+from vsync.learn.one_order import plain_name
 from vsync.learn.pages import steps_of, written_run
 from vsync.learn.schedules import played, random_run, violated_in
+from vsync.sim.quiescence import unsettled
 
 RIGHT_RUNS: Final = 200
 
@@ -36,6 +38,7 @@ def faults_of(lesson: Lesson, runs: int = RIGHT_RUNS) -> Iterator[str]:
                     yield f"{moves[0][0]}: these moves should {key}, but they violate {violated_in(run) or 'nothing'}"
     runs_to_check = (played(lab.setting, right, schedule) for schedule in schedules)
     for run in (*runs_to_check, *(random_run(lab.setting, right, each, lab.start) for each in range(runs))):
-        if run.violations:
-            yield f"the right protocol violates {violated_in(run)[0]} after: {', '.join(run.made)}"
+        conflicts = () if unsettled(run.world) else run.checker.result().conflicts  # its logs are complete by then
+        if broken := [*violated_in(run), *(plain_name(each.guarantee) for each in conflicts)]:
+            yield f"the right protocol violates {broken[0]} after: {', '.join(run.made)}"
             return

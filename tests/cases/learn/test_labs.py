@@ -9,6 +9,7 @@ import pytest
 
 from support import effort
 from support.lessons import ALL, LABS, solution_of
+from support.short_logs import add_conflict
 from vsync import Trace
 from vsync.learn.checking import faults_of
 from vsync.learn.facts import trace_of
@@ -27,6 +28,16 @@ def in_a_folder(tmp_path, monkeypatch):
 @pytest.mark.parametrize("lesson", effort.sample(ALL, ALL[3]), ids=lambda lesson: lesson.folder.name)
 def test_a_search_beats_the_mutant_and_not_the_right_protocol(lesson):
     assert [*faults_of(lesson)] == []
+
+
+def test_a_lesson_is_faulty_if_the_right_protocol_settles_in_a_conflict(monkeypatch):
+    def in_conflict(setting, *arguments):
+        add_conflict((run := LessonRun(setting)).checker)
+        return run
+
+    monkeypatch.setattr("vsync.learn.checking.random_run", in_conflict)
+    (fault,) = faults_of(LABS[0], runs=1)
+    assert fault.startswith("the right protocol violates WeakTotalOrder")
 
 
 ADVICE = {
