@@ -1,7 +1,7 @@
 """`vsync dev faults`: kills, stops and partitions real nodes on this host, and checks what they record.
 
-JSON: `gaps`, `events`, `wrong`, `slow` and `operations`, see `vsync_dev.live.faults.Report`; `network` is `namespaces`,
-`proxies` or null.
+JSON: `gaps`, `events`, `wrong`, `slow`, `undecided` and `operations`, see `vsync_dev.live.faults.Report`; `network` is
+`namespaces`, `proxies` or null.
 
 Spec: VSProperties.
 """
@@ -92,13 +92,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 disks=arguments.disks,
                 mutant=arguments.mutant,
             )
-        if report.wrong:
+        if report.wrong or report.undecided:
             kept = shutil.copytree(scratch, f"{scratch}-kept", ignore=shutil.ignore_patterns("*.sock"))
             terminal.say(f"The traces, histories and logs are kept in {kept}.")
     _show(report, terminal)
     network = hosts and ("namespaces" if isinstance(hosts, Hosts) else "proxies")
     fields = attrs.asdict(report) | {"network": network}
-    return Outcome(exit=Exit.VIOLATED if report.wrong or report.slow else Exit.HOLDS, fields=fields)
+    if report.wrong or report.slow:
+        return Outcome(exit=Exit.VIOLATED, fields=fields)
+    return Outcome(exit=Exit.NOT_CHECKED if report.undecided else Exit.HOLDS, fields=fields)
 
 
 def _open_network(
@@ -119,5 +121,7 @@ def _show(report: Report, terminal: Terminal) -> None:
         table.add_row(LABELS.get(kind, kind), str(len(gaps)), *times)
     operations = sum(count for counts in report.operations.values() for count in counts.values())
     holds = f"{report.events:,} events and {operations:,} operations: no guarantee is violated, and all states agree."
-    terminal.show(table, Text("\n".join(report.wrong), style="red") if report.wrong else Text(holds, style="green"))
+    problems = [Text(each, style="red") for each in report.wrong]
+    problems += [Text(f"Undecided: {each}.", style="yellow") for each in report.undecided]
+    terminal.show(table, *(problems or [Text(holds, style="green")]))
     terminal.show(*(Text(f"Too slow: {each}.", style="red") for each in report.slow))

@@ -86,6 +86,7 @@ class Report:
     events: int = 0
     wrong: list[str] = Factory(list)
     slow: list[str] = Factory(list)  # the gaps that are too long; they do not end the run
+    undecided: list[str] = Factory(list)  # conflicts, which a crash may explain that a killed node has not logged
     operations: dict[str, dict[str, int]] = Factory(dict)
 
 
@@ -192,6 +193,9 @@ class _Round:
             check_result = check_file(trace)
             report.events += check_result.counts.events
             report.wrong += [f"{each.guarantee} is violated: {each.sentence}" for each in check_result.violations]
+            report.undecided += [
+                f"{each.guarantee} is violated unless {each.unless}: {each.sentence}" for each in check_result.conflicts
+            ]
         was_cut_short = bool(report.wrong)
         for name, workload in self._recorded().items():
             counts = report.operations.setdefault(name, {})

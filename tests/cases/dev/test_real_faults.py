@@ -10,6 +10,7 @@ from random import Random
 import pytest
 
 from support.effort import sample, seed
+from support.short_logs import CROSSED, trace
 from vsync.cli import main
 from vsync.errors import EngineError
 from vsync.testing.campaign.workloads import WORKLOADS
@@ -80,6 +81,21 @@ def test_proxies_replace_namespaces_that_cannot_be_made(tmp_path, monkeypatch, c
     main(["dev", "faults", "--network", "--faults", "1", "--workload", "first-come", "--json"])
     report = json.loads(capsys.readouterr().out)
     assert (report["network"], report["wrong"], list(report["gaps"])) == ("proxies", [], ["cut off briefly"])
+
+
+def test_a_conflict_in_the_traces_is_undecided(monkeypatch, capsys):
+    """A killed node logs no crash, so these logs are not complete."""
+
+    async def run(self, *arguments):
+        trace(CROSSED, str(self.folder / "node1.jsonl"), run="1-a")
+
+    monkeypatch.setattr(faults._Round, "run", run)
+    monkeypatch.setattr(faults._Round, "_recorded", lambda self: {})
+    monkeypatch.setattr("shutil.copytree", lambda *arguments, **options: "a folder")
+    assert main(["dev", "faults", "--faults", "1", "--workload", "first-come"]) == 2
+    out = " ".join(capsys.readouterr().out.split())
+    assert "WeakTotalOrder is violated unless" in out
+    assert "no guarantee is violated" not in out
 
 
 def plant(bug, tmp_path, monkeypatch):
