@@ -8,7 +8,7 @@ from support.short_logs import CROSSED, trace
 from vsync.check import check_events, check_file
 from vsync.check.simulated import as_complete, check_simulated
 from vsync.sim.scenario_runner import ScenarioResult
-from vsync.testing import simulate
+from vsync.testing import Undecided, simulate
 from vsync.traces.record import record_of
 
 
@@ -19,6 +19,18 @@ def test_the_logs_of_simulated_nodes_are_complete(tmp_path, logs: str, guarantee
     path = trace(logs, str(tmp_path / "t.jsonl"))
     assert check_file(path).verdict == f"undecided: {guarantee}"
     assert check_simulated(path).verdict == f"violated: {guarantee}"
+
+
+def test_a_conflict_that_a_gap_leaves_open_is_no_pass(tmp_path, monkeypatch) -> None:
+    """Rotation leaves gaps even in the logs of a simulation."""
+
+    async def main(node) -> None:
+        pass
+
+    open_result = check_file(trace(CROSSED, str(tmp_path / "t.jsonl")))
+    monkeypatch.setattr("vsync.testing.simulation.check_simulated", lambda _: open_result)
+    with pytest.raises(Undecided, match="WeakTotalOrder is violated unless"):
+        simulate(main, nodes=1)
 
 
 @pytest.mark.parametrize("power", [True, False])
