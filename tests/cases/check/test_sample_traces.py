@@ -74,16 +74,25 @@ def test_tlc_says_the_same(path: Path, by_tlc: dict[Path, TlcCheckResult]) -> No
 
 
 @pytest.mark.java
-def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcCheckResult], tmp_path: Path) -> None:
-    """View numbers beyond 32 bits, such as milliseconds, give the same verdicts."""
-    shifted = {}
-    for path in [path for path in (*GOOD, *BAD) if re.search('"(view|id)": ?[0-9]', path.read_text(encoding="utf-8"))]:
-        text = re.sub('"(view|id)": ?([0-9]+)', _later, path.read_text(encoding="utf-8"))
-        shifted[path] = tmp_path / f"{len(shifted)}.jsonl"
-        shifted[path].write_text(text, encoding="utf-8")
-    said = check_files_with_tlc(list(shifted.values()))
-    for path, check_result in zip(shifted, said, strict=True):
-        assert check_result == by_tlc[path], path
+def test_tlc_takes_views_that_are_numbered_by_the_time(tmp_path: Path) -> None:
+    """View numbers beyond 32 bits, such as milliseconds, give the same verdicts.
+
+    Such numbers do not show that a log begins with the first view. So both forms of a trace are called complete.
+    """
+    paths, copies = [], []
+    for path in (*GOOD, *BAD):
+        first, _, events = path.read_text(encoding="utf-8").partition("\n")
+        later, count = re.subn('"(view|id)": ?([0-9]+)', _later, events)
+        if count:
+            paths.append(path)
+            for text in (events, later):
+                copies.append(tmp_path / f"{len(copies)}.jsonl")
+                header = json.dumps(json.loads(first) | {"complete": True})
+                copies[-1].write_text(f"{header}\n{text}", encoding="utf-8")
+    said = check_files_with_tlc(copies)
+    assert any(each.first_events for each in said)
+    for path, plain, shifted in zip(paths, said[::2], said[1::2], strict=True):
+        assert shifted == plain, path
 
 
 def _later(number: re.Match[str]) -> str:

@@ -12,9 +12,8 @@ from vsync.node.site.view_checks import ViewChecks
 from vsync.node.values.frames import ViewCheck
 
 
-def checks_of_the_second(*upgraded):
-    host = Host(*(replace(member(n), checks_views=n in upgraded) for n in (1, 3)))
-    host.hello = replace(host.hello, checks_views=True)
+def checks_of_the_second():
+    host = Host(member(1), member(3))
     return host, ViewChecks(host.driver, SYSTEM, host)
 
 
@@ -25,7 +24,7 @@ def sent(host):
 @pytest.mark.parametrize("state", ["same view", "next view", "accepted", "ended", "other system"])
 @in_virtual_time
 async def test_a_site_confirms_only_the_view_in_which_it_has_accepted_nothing(state):
-    host, checks = checks_of_the_second(1, 3)
+    host, checks = checks_of_the_second()
     if state == "next view":
         host.receive(1, Commitment(views=(FIRST, ALL)))
     elif state == "accepted":
@@ -41,7 +40,7 @@ async def test_a_site_confirms_only_the_view_in_which_it_has_accepted_nothing(st
 
 @in_virtual_time
 async def test_only_answers_to_a_check_that_began_after_the_call_count():
-    host, checks = checks_of_the_second(1, 3)
+    host, checks = checks_of_the_second()
     first, cancelled = checks.check(), checks.check()
     await asyncio.sleep(0)
     (_, frame), _ = sent(host)
@@ -58,18 +57,9 @@ async def test_only_answers_to_a_check_that_began_after_the_call_count():
 @pytest.mark.parametrize(("answers", "is_confirmed"), [((1, 1), False), ((1, 3), True)])
 @in_virtual_time
 async def test_a_check_also_needs_half_of_the_listed_voters(answers, is_confirmed):
-    host, checks = checks_of_the_second(1, 3)
+    host, checks = checks_of_the_second()
     host.driver.voters_min, check = 3, checks.check()
     await asyncio.sleep(0)
     for number in answers:
         checks.received(replace(sent(host)[0][1], by=site(number)))
     assert await check == is_confirmed
-
-
-@pytest.mark.parametrize("upgraded", [(), (3,)])
-@in_virtual_time
-async def test_an_older_release_is_neither_asked_nor_waited_for(upgraded):
-    host, checks = checks_of_the_second(*upgraded)
-    check = checks.check()
-    await asyncio.sleep(0)
-    assert (tuple(to for to, _ in sent(host)), check.done()) == (upgraded, not upgraded)
