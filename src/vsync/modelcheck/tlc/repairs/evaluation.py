@@ -39,8 +39,8 @@ class OpLambdaValue:
 #
 # So a value is now kept with the states in which it was computed. It is used again while each variable that had a value
 # then still has the same one. Variables that have got one since do not matter, since the expression cannot have read
-# them. A value that is still a formula may read them later, so it needs exactly the same states. Workers share no
-# value, because using one can change its form.
+# them. If any part of the value is still a formula, that may read them later, so it needs exactly the same states.
+# Workers share no value, because using one can change its form.
 CACHE: Final = """
 class TLCState:
     def snapshot(self) -> TLCState:  # a TLCStateFun never changes
@@ -79,6 +79,38 @@ class TLCStateMut:
             index = index + 1
         return True
 
+class Value:
+    wasComputed: bool  # so that a large constant is looked through only once
+
+    def parts(self) -> list[Value]:  # None for a formula
+        if isinstance(self, RecordValue):
+            return cast(RecordValue, self).values
+        if isinstance(self, TupleValue):
+            return cast(TupleValue, self).elems
+        if isinstance(self, FcnRcdValue):
+            return cast(FcnRcdValue, self).values
+        if isinstance(self, FcnLambdaValue) and cast(FcnLambdaValue, self).fcnRcd is not None:
+            return cast(FcnLambdaValue, self).fcnRcd.values
+        if isinstance(self, SetEnumValue):
+            return cast(SetEnumValue, self).elems.toArray()
+        return None
+
+    def isComputed(self) -> bool:
+        if self.wasComputed or isinstance(self, IntValue) or isinstance(self, IntervalValue):
+            return True
+        if isinstance(self, BoolValue) or isinstance(self, StringValue) or isinstance(self, ModelValue):
+            return True
+        parts = self.parts()
+        if parts is None:
+            return False
+        index = 0
+        while index < len(parts):
+            if not parts[index].isComputed():
+                return False
+            index = index + 1
+        self.wasComputed = True
+        return True
+
 class KeptValue(Object):
     value: Value
     worker: Thread
@@ -89,12 +121,11 @@ class KeptValue(Object):
     def isValidIn(self, state: TLCState, next: TLCState, flags: int) -> bool:
         if self.worker is not Thread.currentThread() or self.flags != flags:
             return False
-        isFormula = False
-        if isinstance(self.value, FcnLambdaValue) or isinstance(self.value, SetPredValue):
-            isFormula = True
-        if not TLCStateMut.agree(self.state, state, isFormula):
-            return False
-        return TLCStateMut.agree(self.next, next, isFormula)
+        if TLCStateMut.agree(self.state, state, True) and TLCStateMut.agree(self.next, next, True):
+            return True
+        if TLCStateMut.agree(self.state, state, False) and TLCStateMut.agree(self.next, next, False):
+            return self.value.isComputed()
+        return False
 
 class LazyValue:
     kept: KeptValue

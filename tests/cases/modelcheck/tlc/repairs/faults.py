@@ -188,6 +188,18 @@ FAULTS = {
         right=HOLDS,
         wrong=VIOLATED,
     ),
+    "a random argument with parts": Fault(
+        repair=evaluation.CACHE,
+        model=r"""
+            VARIABLES x, y, n, links
+            Put(r) == x' = r.drawn /\ y' = r.drawn
+            Init == x = <<>> /\ y = <<>> /\ n = 0 /\ links = [l \in {1} \X {2} |-> "up"]
+            Next == /\ n < 20 /\ n' = n + 1 /\ UNCHANGED links
+                    /\ Put([drawn |-> <<{RandomElement(1..6)}, 0 :> (1..2), TRUE>>, over |-> links])
+            Inv == x = y""",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
     "two workers with one argument": Fault(
         repair=evaluation.SHARED_ARGUMENT,
         model=r"""

@@ -89,6 +89,18 @@ RIGHT_ALREADY = {
         Use(f) == x' = f[1] /\ y' = f[2]
         Next == Use([i \in 1..2 |-> IF i = 1 THEN 1 - x ELSE x'])
         Inv == x = y""",
+    "such a function in a record": r"""
+        Use(r) == x' = r.f[1] /\ y' = r.f[2]
+        Next == Use([f |-> [i \in 1..2 |-> IF i = 1 THEN 1 - x ELSE x']])
+        Inv == x = y""",
+    "such a function in a table in a tuple": r"""
+        Use(t) == x' = t[1][0][1] /\ y' = t[1][0][2]
+        Next == Use(<<0 :> [i \in 1..2 |-> IF i = 1 THEN 1 - x ELSE x']>>)
+        Inv == x = y""",
+    "such a filtered set in a union": r"""
+        Use(S) == 7 \in S /\ x' = 1 - x /\ y' = IF 1 \in S THEN 1 ELSE 0
+        Next == Use({i \in Nat : i = 7 \/ i = x'} \cup {i \in Nat : i = 8})
+        Inv == x = y""",
     "one argument before and after the step": r"""
         Grows(v) == v < 2 /\ x' = v + 1 /\ y' = v'
         Next == Grows(x + 0)
