@@ -47,42 +47,90 @@ class LNConj:
 """
 
 # With `Spec == Init /\ [][Next]_x /\ [](x < 3)`, TLC reported a run that reaches 4. It takes every temporal conjunct
-# but the one `[][Next]_x` for fairness, which its search for states ignores. Such a specification is refused, also if
-# the conjunct stands behind a quantifier or a definition.
+# but the one `[][Next]_x` for fairness, which its search for states ignores. So a conjunct is refused if a finite run
+# can violate it. No finite run violates `<>F`, so each condition on variables must stand within a `<>`, or have one as
+# its alternative. WF, SF and `~>` have their own `<>`, and under a negation `[]` and `<>` change places.
+#
+# `risk` is 0 if no finite run violates the formula, and 2 if one can. It is 1 if that depends on a constant or a
+# recursion, which are not evaluated here. TLC's own translation cannot tell: it fails on fairness such as `Fair(Next)`,
+# which does no harm in a check of safety.
 ALWAYS_IN_SPECIFICATION: Final = """
 class SpecProcessor:
-    def refuseAlways(self, formula: SemanticNode, context: Context) -> None:
-        if isinstance(formula, SubstInNode):
-            self.refuseAlways(cast(SubstInNode, formula).getBody(), context)
+    def risk(self, formula: SemanticNode, context: Context, negated: int) -> int:
+        names = self.symbolNodeValueLookupProvider
+        if formula is None:  # the OTHER of a CASE
+            return 0
+        level = names.getLevelBound(formula, context, self.toolId)
+        if level == 0:
+            return 1
+        if level < 3:
+            return 2
         if isinstance(formula, LetInNode):
-            self.refuseAlways(cast(LetInNode, formula).getBody(), context)
+            return self.risk(cast(LetInNode, formula).getBody(), context, negated)
+        if isinstance(formula, LabelNode):
+            return self.risk(cast(LabelNode, formula).getBody(), context, negated)
+        if isinstance(formula, SubstInNode):
+            pairs = cast(SubstInNode, formula).getSubsts()
+            inner = context
+            index = 0
+            while index < len(pairs):
+                value = names.getVal(pairs[index].getExpr(), context, False, self.toolId)
+                inner = inner.cons(pairs[index].getOp(), value)
+                index = index + 1
+            return self.risk(cast(SubstInNode, formula).getBody(), inner, negated)
         if not isinstance(formula, OpApplNode):
-            return
+            return 1
+
         operator = cast(OpApplNode, formula).getOperator()
         operands = cast(OpApplNode, formula).getArgs()
         code = BuiltInOPs.getOpCode(operator.getName())
-        if code == ToolGlobals.OPCODE_box and operands[0].getLevel() > 0 and operands[0].getLevel() < 3:
-            Assert.fail(
-                EC.GENERAL,
-                "TLC would ignore a conjunct of the specification that begins with [] and is no fairness. "
-                "In place of []P, add P to the initial predicate and P' to the next-state relation. "
-                "In place of a second [][A]_v, add [A]_v to the next-state relation"
-            )
-        if code == ToolGlobals.OPCODE_bf or code == ToolGlobals.OPCODE_cl or code == ToolGlobals.OPCODE_land:
-            index = 0
-            while index < len(operands):
-                self.refuseAlways(operands[index], context)
-                index = index + 1
-        meaning = self.symbolNodeValueLookupProvider.lookup(operator, context, False, self.toolId)
-        if code == 0 and isinstance(meaning, OpDefNode) and not cast(OpDefNode, meaning).getInRecursive():
-            self.refuseAlways(cast(OpDefNode, meaning).getBody(), context)
+        if code == 0:
+            meaning = names.lookup(operator, context, False, self.toolId)
+            if isinstance(meaning, LazyValue):
+                return self.risk(cast(LazyValue, meaning).expr, cast(LazyValue, meaning).con, negated)
+            if not isinstance(meaning, OpDefNode) or cast(OpDefNode, meaning).getInRecursive():
+                return 1
+            inner = names.getOpContext(cast(OpDefNode, meaning), operands, context, False, self.toolId)
+            return self.risk(cast(OpDefNode, meaning).getBody(), inner, negated)
+
+        if code == ToolGlobals.OPCODE_wf or code == ToolGlobals.OPCODE_sf or code == ToolGlobals.OPCODE_leadto:
+            return 0
+        if code == ToolGlobals.OPCODE_diamond and negated == 0 or code == ToolGlobals.OPCODE_box and negated == 1:
+            return 0
+        isChoice = 0  # whether one operand is enough
+        if code == ToolGlobals.OPCODE_lor or code == ToolGlobals.OPCODE_dl or code == ToolGlobals.OPCODE_implies:
+            isChoice = 1 - negated
+        if code == ToolGlobals.OPCODE_land or code == ToolGlobals.OPCODE_cl:
+            isChoice = negated
+        highest = 0
+        index = 0
+        if code == ToolGlobals.OPCODE_ite:  # its condition only selects a branch
+            index = 1
+        while index < len(operands):
+            sign = negated
+            if code == ToolGlobals.OPCODE_lnot or code == ToolGlobals.OPCODE_implies and index == 0:
+                sign = 1 - negated
+            part = self.risk(operands[index], context, sign)
+            if part == 0 and isChoice == 1:
+                return 0
+            if part > highest:
+                highest = part
+            index = index + 1
+        return highest
 
     @override
     def processConfigSpec(self, formula, context, substitutions):
         count = self.temporalVec.size()
         original(formula, context, substitutions)
-        if self.temporalVec.size() > count:
-            self.refuseAlways(cast(Action, self.temporalVec.lastElement()).pred, context)
+        if self.temporalVec.size() == count:
+            return
+        if self.risk(cast(Action, self.temporalVec.lastElement()).pred, context, 0) == 2:
+            Assert.fail(
+                EC.GENERAL,
+                "TLC would ignore a conjunct of the specification that a finite run can violate, such as []P or ~<>P. "
+                "In place of []P, add P to the initial predicate and P' to the next-state relation. "
+                "In place of a second [][A]_v, add [A]_v to the next-state relation"
+            )
 """
 
 REPAIRS: Final = (FALSE_IN_TABLEAU, NEGATED_TEMPORAL_FORMULA, TOO_MANY_CASES, ALWAYS_IN_SPECIFICATION)

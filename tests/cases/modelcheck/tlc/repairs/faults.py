@@ -77,6 +77,8 @@ def ignored(conjunct: str) -> Fault:
     model = rf"""
         VARIABLE x
         Below(n) == [](x < n)
+        Always(F) == []F
+        Both(F, G) == F /\ G
         Spec == x = 0 /\ [][x < 5 /\ x' = x + 1]_x /\ {conjunct}
         Inv == x < 4"""
     config, says = "SPECIFICATION Spec INVARIANT Inv", "add P to the initial predicate"
@@ -230,5 +232,11 @@ FAULTS = {
     ),
     "[]P in the specification": ignored("[](x < 3)"),
     "[]P behind a quantifier and a definition": ignored(r"\A n \in {3, 4} : Below(n)"),
+    "[]P of an argument": ignored("Always(x < 3)"),
+    "[]P as an argument": ignored("Both(WF_x(x' = x + 1), Below(3))"),
+    "[]P as a negation": ignored("~<>(x >= 3)"),
+    "[]P behind a condition": ignored("({1} # {} => Below(3))"),
+    "[]P in a branch": ignored("(IF x = 0 THEN Below(3) ELSE WF_x(x' = x + 1))"),
+    "[]P within []": ignored("[](x = 1 => Below(3))"),
     "a second [][A]_x behind a quantifier": ignored(r"\A n \in {3} : [][x' < n]_x"),
 }
