@@ -138,10 +138,10 @@ def messages(results: Sequence[ModelResult]) -> Iterator[Text]:
 
 
 def _checked_by(results: Sequence[ModelResult]) -> Iterator[Text]:
-    """Yield a line that names the TLC, if it has given a verdict on one of the user's own models."""
-    decided = [result for result in results if result.has_verdict]
-    if own_among([result.model for result in decided]):
-        checker = next(name_of_tlc(result.tlc.version) for result in decided if result.tlc)
+    """Yield a line that names the TLC, if it has checked one of the user's own models."""
+    checked = [result for result in results if result.was_checked]
+    if own_among([result.model for result in checked]):
+        checker = next(name_of_tlc(result.tlc.version) for result in checked if result.tlc)
         yield Text(f"Checked by {checker}.", style="dim")
 
 

@@ -111,8 +111,8 @@ class Resumable:
 
 
 def not_run(affected: Sequence[Model], results: Sequence[ModelResult]) -> list[str]:
-    """Return the names of the affected models that have no verdict among the results."""
-    checked = {result.model.name for result in results if result.has_verdict}
+    """Return the names of the affected models that the results do not show as checked."""
+    checked = {result.model.name for result in results if result.was_checked}
     return [model.name for model in affected if model.name not in checked]
 
 

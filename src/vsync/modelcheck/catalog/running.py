@@ -61,6 +61,11 @@ class ModelResult:
         return self.tlc is not None and (self.tlc.verdict is TlcVerdict.HOLDS or self.tlc.verdict.violated)
 
     @property
+    def was_checked(self) -> bool:
+        """Whether TLC has finished its check, even if that leaves the liveness undecided."""
+        return self.tlc is not None and not self.tlc.verdict.is_error
+
+    @property
     def refutes(self) -> bool:
         """Whether a formula that should hold is violated. Another number of states refutes nothing.
 

@@ -74,6 +74,14 @@ def test_constraints_that_leave_no_fair_run_give_no_verdict(vsync, check):
     assert "cut off every fair run" in said(vsync)
 
 
+def test_a_model_without_a_verdict_has_still_run(vsync, check, tmp_path):
+    """Checking it again would not help. The report names the TLC, since that has found what held."""
+    (tmp_path / "results.toml").touch()
+    assert check("Turns INVARIANT Natural PROPERTY Returns", keys='verdict = "holds"\nruns = 5') == 2
+    assert "not run" not in said(vsync)
+    assert "with vsync's repairs" in said(vsync)
+
+
 def test_no_verdict_is_not_pinned(vsync, check, tmp_path):
     """Here the constraint is about steps."""
     assert check("Grows ACTION_CONSTRAINT SmallStep PROPERTY GetsNegative", "--pin", "--json") == 2
