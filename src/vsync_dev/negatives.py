@@ -19,6 +19,7 @@ from typing import Final, TypeVar
 import attrs
 
 from vsync.check.checker import check_file
+from vsync.check.cut_logs import NEGATIVES
 from vsync.check.results import CheckResult
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.traces.format import (
@@ -149,7 +150,9 @@ def _written(negative: Negative, header: Header, events: Sequence[ServiceEvent])
     number = sum(1 for _ in negative.path.iterdir()) + 1
     path = negative.path / f"{number:05}.jsonl"
     changed = {"of": negative.of, "changed_by": negative.operator, "change": negative.sentence}
-    with TraceWriter(path, attrs.evolve(header, configuration={**header.configuration, **changed})) as writer:
+    # With this source, a changed first view is not taken for a log that begins late.
+    header = attrs.evolve(header, source=NEGATIVES, configuration={**header.configuration, **changed})
+    with TraceWriter(path, header) as writer:
         for event in events:
             writer.write(event)
     return attrs.evolve(negative, path=path)

@@ -19,8 +19,17 @@ from vsync.traces.compact import NOBODY, CompactTrace, Log
 from vsync.traces.ends import without_marks
 from vsync.traces.format import Crashed, Header, Installed, Left
 
-OF_WHOLE_RUNS: Final = ("vsync simulate", "vsync scenario", "vsync learn", "vsync.testing", "TLC", "Apalache")
-"""The sources that see a whole run, and write all of it into one file: the simulators and the model checkers."""
+NEGATIVES: Final = "vsync dev negatives"
+OF_WHOLE_RUNS: Final = (
+    "vsync simulate",
+    "vsync scenario",
+    "vsync learn",
+    "vsync.testing",
+    "TLC",
+    "Apalache",
+    NEGATIVES,
+)
+"""The sources that see a whole run, and write all of it into one file, such as simulators and model checkers."""
 BEGINS_LATE: Final = "cut at the start"
 ENDS_EARLY: Final = "cut at the end"
 

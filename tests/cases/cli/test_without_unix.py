@@ -26,10 +26,12 @@ LINES = (
     '{"event":"install","process":"a","view":{"id":1,"members":["a","b"]}}',
     '{"event":"multicast","process":"a","message":"m"}',
     '{"event":"deliver","process":"a","message":"m"}',
+    '{"event":"install","process":"b","view":{"id":1,"members":["a","b"]}}',
+    '{"event":"deliver","process":"b","message":"m"}',
 )
 QUICK = (
-    ("check", GOOD, "--allow", "missing-logs"),
-    ("explain", GOOD, "--allow", "missing-logs"),
+    ("check", GOOD),
+    ("explain", GOOD),
     ("show", GOOD, "-o", "log.html"),
     ("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "--links", "-o", "run.jsonl"),
     ("replay", "run.jsonl"),

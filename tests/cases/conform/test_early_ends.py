@@ -33,8 +33,9 @@ def moves_in(trace: str) -> int:
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, SIGKILL])
 def test_a_signal_after_the_first_failure_loses_nothing(vsync, program, number):
     """The signal comes in the first run after the trace is saved, in which the program hangs."""
-    Path("conform-failure").mkdir()
-    Path("conform-failure/run.html").write_text("the picture of an earlier run")
+    assert vsync("conform", "--level", "fifo", "--", *program(DELIVERS_TWICE)) == 1
+    assert Path("conform-failure/run.html").exists()  # the picture of an earlier run
+    Path(TRACE).unlink()
     hangs = f"    if os.path.exists({TRACE!r}): open('hangs', 'w'); time.sleep(60)\n    node = None\n"
     command = program(DELIVERS_TWICE, ("    node = None\n", hangs))
     words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--json", "--", *command)

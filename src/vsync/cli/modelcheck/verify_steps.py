@@ -196,7 +196,8 @@ def _made(name: str, make: Callable[[], Sequence[bytes]]) -> FixedRun:
     began = time.process_time()
     try:
         # An event loop survives an interrupted callback. So the limit is repeated, and the clock tells of a hang.
-        with time_limit(RUN_SECONDS_MAX, of_processor=True, again_seconds=RUN_SECONDS_MAX / 100):
+        # The timer counts whole ticks, and may be ahead of that clock, so it gets a tenth more.
+        with time_limit(1.1 * RUN_SECONDS_MAX, of_processor=True, again_seconds=RUN_SECONDS_MAX / 100):
             run = FixedRun(name=name, traces=make())
     except TimeoutError:  # in virtual time
         run = FixedRun(name=name, error="the nodes never reach the state that it waits for")
