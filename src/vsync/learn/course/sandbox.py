@@ -92,7 +92,8 @@ def sandbox_for(worker: Sequence[str], private: Iterable[Path]) -> Sandbox:
         raise EngineError(
             f"cannot confine the submissions, since bubblewrap is not installed (apt install bubblewrap). {_REMEDY}"
         )
-    hidden = {_real(path) for path in (*private, os.path.expanduser("~"), os.curdir, tempfile.gettempdir())}
+    personal = (os.path.expanduser("~"), os.curdir, tempfile.gettempdir())
+    hidden = {*map(_real, private), *map(_real, personal)}
     system = [Path(path) for pattern in SYSTEM for path in glob.glob(pattern)]
     packages = _package_folders()
     needed = [*system, *_python_files(hidden), *packages, PACKAGE]
