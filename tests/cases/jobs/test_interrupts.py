@@ -70,7 +70,7 @@ def test_ctrl_c_ends_z3_at_once() -> None:
     assert time.monotonic() - started < 20
 
 
-@pytest.mark.parametrize("words", [["prove", "flush"], ["dev", "prove", "--planted", "flush"]])
+@pytest.mark.parametrize("words", [["dev", "prove", "flush"], ["dev", "prove", "--planted", "flush"]])
 def test_a_stopped_proof_reports_its_progress(
     words: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
