@@ -56,7 +56,7 @@ def _writes(**variables) -> dict:
 async def holders_of_sessions(random: Random, node):
     """A holder numbers its writes, and sends those that fit its window."""
     for _ in range(8):
-        window, outcomes = session_calls._Window(1), []
+        window, outcomes = session_calls._Window(), []
         for _ in range(12):
             before = _writes(outcomes=[*outcomes])
             waiting = [n for n, outcome in enumerate(outcomes, 1) if outcome == PENDING]
