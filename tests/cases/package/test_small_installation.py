@@ -56,7 +56,7 @@ def small(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 def test_it_differs_from_the_plain_installation_only_by_the_large_packages() -> None:
     """Both distributions have the same command and the same other requirements."""
     plain, small = project(ROOT), project(SMALL)
-    kept = [each for each in plain["project"]["dependencies"] if each.partition(">")[0] not in LEFT_OUT]
+    kept = [each for each in plain["project"]["dependencies"] if re.split("[>=]", each)[0] not in LEFT_OUT]
     assert small["project"]["dependencies"] == kept
     assert len(kept) == len(plain["project"]["dependencies"]) - len(LEFT_OUT)
     for key in ("requires-python", "scripts"):
