@@ -90,8 +90,8 @@ class ClassFile:
         return self.constant(tag, shorts(self.class_reference(owner), name_and_type))
 
     def references_to(self, name: str) -> list[int]:
-        """Returns the numbers of the constants that refer to a class, or to a method such as `util/Assert.fail`."""
-        numbers = (number for number, entry in enumerate(self._pool) if entry and entry[0] in (CLASS, METHOD))
+        """Returns the numbers of the constants that refer to a class, or to a member such as `util/Assert.fail`."""
+        numbers = (number for number, entry in enumerate(self._pool) if entry and entry[0] in (CLASS, FIELD, METHOD))
         return [number for number in numbers if self._name_of(number) == name]
 
     def attribute(self, name: str, content: bytes) -> bytes:
@@ -115,7 +115,7 @@ class ClassFile:
         if entry[0] == TEXT:
             return entry[3:].decode()
         first = self._name_of(int.from_bytes(entry[1:3]))
-        return f"{first}.{self._name_of(int.from_bytes(entry[3:5]))}" if entry[0] == METHOD else first
+        return f"{first}.{self._name_of(int.from_bytes(entry[3:5]))}" if entry[0] in (FIELD, METHOD) else first
 
     def _read_pool(self) -> list[bytes]:
         pool = [b""]  # the numbers begin with 1

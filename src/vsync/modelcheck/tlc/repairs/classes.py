@@ -23,7 +23,13 @@ _PACKAGES: Final = (
 _PLAIN_TYPES: Final = {"int": "I", "bool": "Z", "None": "V", "str": "Ljava/lang/String;"}
 _OF_JAVA: Final = {
     OBJECT: ("<init> ()V", "equals (Ljava/lang/Object;)Z"),
-    "java/lang/String": (),
+    "java/lang/Character": ("static charCount (I)I",),
+    "java/lang/String": ("length ()I", "codePointAt (I)I", "indexOf (I)I"),
+    "java/lang/StringBuilder": (
+        "<init> ()V",
+        "appendCodePoint (I)Ljava/lang/StringBuilder;",
+        "toString ()Ljava/lang/String;",
+    ),
     "java/lang/Thread": ("static currentThread ()Ljava/lang/Thread;",),
     "java/net/InetAddress": ("static getLoopbackAddress ()Ljava/net/InetAddress;",),
     "java/net/ServerSocket": ("<init> (IILjava/net/InetAddress;)V",),

@@ -112,12 +112,24 @@ class Value:
         self.wasComputed = True
         return True
 
+class IdThread:  # a worker
+    draws: int
+
 class RandomEnumerableValues:
-    lastDraw: ClassVar[Object]  # a new object for each, since workers that count together can miss one
+    otherDraws: ClassVar[int]
+
+    @staticmethod
+    def draws() -> int:  # how often this thread has used its random numbers
+        if isinstance(Thread.currentThread(), IdThread):
+            return cast(IdThread, Thread.currentThread()).draws
+        return RandomEnumerableValues.otherDraws
 
     @override
     def get():
-        RandomEnumerableValues.lastDraw = Object()
+        if isinstance(Thread.currentThread(), IdThread):
+            cast(IdThread, Thread.currentThread()).draws = RandomEnumerableValues.draws() + 1
+            return original()
+        RandomEnumerableValues.otherDraws = RandomEnumerableValues.draws() + 1
         return original()
 
 class KeptValue(Object):
@@ -161,11 +173,11 @@ class Tool:
         kept = lazy.kept
         if kept is not None and kept.isValidIn(present, following, flags):
             return kept.value
-        lastDraw = RandomEnumerableValues.lastDraw
+        draws = RandomEnumerableValues.draws()
         value = self.eval(expression, context, state, next, control, lazy.getCostModel())
         kept = KeptValue()
         kept.value = value
-        if RandomEnumerableValues.lastDraw is not lastDraw:
+        if RandomEnumerableValues.draws() != draws:
             kept.isRandom = True
         kept.worker = Thread.currentThread()
         kept.flags = flags
@@ -234,29 +246,57 @@ class SetPredValue:
 """
 
 # A constant such as `Secret == RandomElement(1..99)` had another value in each worker. With `CONSTANT N <- Secret` in
-# the configuration, N even had another one at each use. Such a definition now keeps the value that is drawn first.
+# the configuration, N even had another one at each use. Such a definition now keeps one value. TLC may come to it
+# before the constants that it uses, as with `N <- Twice` and `Twice == 2 * Secret`. So a definition that turns out to
+# be random is evaluated a second time, in which each constant that it uses first gets its own value.
 RANDOM_CONSTANT: Final = """
 class OpDefNode:
     drawn: Object
 
+    def isConstant(self) -> bool:  # has the same value wherever it is used
+        if self.getArity() > 0 or self.getLevel() > 0:
+            return False
+        module = self.getOriginallyDefinedInModuleNode()
+        if module is None:
+            return False
+        if module.isInstantiated() and len(module.getConstantDecls()) + len(module.getVariableDecls()) > 0:
+            return False
+        return True
+
 class WorkerValue:
+    drawing: ClassVar[OpDefEvaluator]  # set during that second time
+
     @override
     def demux(evaluator, name, definition):
         if definition.drawn is not None:
             return definition.drawn
-        lastDraw = RandomEnumerableValues.lastDraw
+        draws = RandomEnumerableValues.draws()
         values = original(evaluator, name, definition)
-        if RandomEnumerableValues.lastDraw is lastDraw:
+        if RandomEnumerableValues.draws() == draws:
             return values
-        definition.drawn = WorkerValue.mux(values)
+        outer = WorkerValue.drawing
+        WorkerValue.drawing = evaluator
+        definition.drawn = WorkerValue.mux(original(evaluator, name, definition))
+        WorkerValue.drawing = outer
         return definition.drawn
+
+class SpecProcessor:
+    @override
+    def processConstantDefns(self):
+        original()
+        WorkerValue.drawing = None  # also after an error, which TLC ignores here
 
 class Spec:
     @override
     def lookup(self, name, context, state: TLCState, cutoff):
         meaning = original(name, context, state, cutoff)
-        if isinstance(meaning, OpDefNode) and cast(OpDefNode, meaning).drawn is not None:
-            return cast(OpDefNode, meaning).drawn
+        if not isinstance(meaning, OpDefNode):
+            return meaning
+        definition = cast(OpDefNode, meaning)
+        if WorkerValue.drawing is not None and definition.isConstant():
+            WorkerValue.demux(WorkerValue.drawing, definition)
+        if definition.drawn is not None:
+            return definition.drawn
         return meaning
 """
 

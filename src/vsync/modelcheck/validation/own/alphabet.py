@@ -1,12 +1,9 @@
 """Renames the characters that TLC would not take as they are.
 
-The bundled TLC looks only at the lower byte of a character. Its parser thus refuses half of those beyond Latin-1, and
-its fingerprints confuse them with ASCII. So each unit of UTF-16 outside printable ASCII gets a stand-in whose lower
-byte is beyond ASCII, alike in the lines, the modules and the configuration. Equality, `Len`, `SubSeq` and concatenation
-cannot tell the difference. What TLC says about strings is translated back.
-
-There are only 128 such lower bytes, so further stand-ins share them. If a log leaves a choice between two states that
-differ in nothing but two such characters, TLC follows only one, and may reject the log wrongly.
+TLC's parser looks only at the lower byte of a character, and thus refuses half of those beyond Latin-1. So each unit of
+UTF-16 outside printable ASCII gets a stand-in whose lower byte is beyond ASCII, alike in the lines, the modules and the
+configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the difference. What TLC says about strings is
+translated back.
 """
 
 import re

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from vsync.modelcheck.tlc.repairs import evaluation, temporal, values
+from vsync.modelcheck.tlc.repairs import evaluation, strings, temporal, values
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 HOLDS, VIOLATED, NOT_LIVE = TlcVerdict.HOLDS, TlcVerdict.INVARIANT, TlcVerdict.TEMPORAL
@@ -255,6 +255,46 @@ FAULTS = {
             Next == UNCHANGED x
             Inv == x = <<Secret, N>>""",
         config=f"{SAFETY} CONSTANTS N <- Secret Other <- Secret",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a random constant that another one uses": Fault(
+        repair=evaluation.RANDOM_CONSTANT,
+        model=r"""
+            CONSTANT N
+            VARIABLE x
+            Early == N
+            Other == 0
+            Secret == RandomElement(1..9999)
+            Alias == Secret
+            Twice == LET both == {Alias * i : i \in {2}} IN CHOOSE n \in both : TRUE
+            Another == RandomElement(1..9999)
+            Next == UNCHANGED x
+            Later == Another + 1
+            Init == x = <<N, Early, Other>>
+            Inv == x = <<2 * Secret, Twice, Another + 1>>""",
+        config=f"{SAFETY} CONSTANTS N <- Twice Other <- Later",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "two strings that differ in an upper byte": Fault(
+        repair=strings.BEYOND_ASCII,
+        model=r"""
+            VARIABLE x
+            Init == x = "亀"
+            Next == x' = "侀"
+            Inv == x = "亀" """,
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "strings on the disk": Fault(
+        repair=strings.BEYOND_ASCII,
+        model=r"""
+            VARIABLES n, x
+            Init == n = 0 /\ x = "é亀 a𰂀"
+            Next == \/ n = 0 /\ n' \in 1..17000 /\ UNCHANGED x
+                    \/ n > 0 /\ n' = 0 - 1 /\ x' = x \o "!"
+            Inv == n < 0 => x = "é亀 a𰂀!" """,
         right=HOLDS,
         wrong=VIOLATED,
     ),

@@ -118,6 +118,22 @@ def test_the_cache_is_quick_and_keeps_no_value_too_long(tmp_path, jvm):
         assert result.distinct > 1, name
 
 
+def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path):
+    """A random value is kept, but this function must be computed again once x' has its value."""
+    model = r"""
+        VARIABLES n, x, y
+        Init == n \in 1..400 /\ x = 0 /\ y = 0
+        Slowly(f) == IF \A i \in 1..5000 : i > n - 400 THEN f ELSE <<>>
+        Use(f) == x' = f[1] /\ y' = f[2]
+        Next == /\ x = 0 /\ UNCHANGED n
+                /\ \/ Use(Slowly([i \in 1..2 |-> IF i = 1 THEN 1 - x ELSE x']))
+                   \/ x' = RandomElement(2..3) /\ y' = x'
+        Inv == x = y"""
+    files = Fault(repair="", model=model, config=SAFETY, right=HOLDS, wrong=None).write(tmp_path)
+    result = run_tlc(*files, brief=True, workers=2)
+    assert result.verdict is HOLDS, result.message
+
+
 def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
     """No finite run violates them. TLC could not translate them all, but need not without a liveness property."""
     model = r"""
