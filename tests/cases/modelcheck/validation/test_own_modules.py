@@ -139,6 +139,23 @@ After(e) == [length |-> Len(e.arguments.key), first |-> marks'[1], kept |-> mark
 
 
 @pytest.mark.java
+def test_a_choice_among_hundreds_of_characters_keeps_each_one_possible(vsync):
+    """Beyond 128, their stand-ins differ only in the upper byte."""
+    module(
+        r"""VARIABLE x
+Init == x = ""
+Step(e) == \/ e.action = "Choose" /\ x' \in e.arguments.among
+           \/ e.action = "Show" /\ x = e.arguments.chosen /\ UNCHANGED x"""
+    )
+    *among, other = (chr(0x4E00 + number) for number in range(301))
+    choose = step("Choose", among={"#set": among})
+    right = log("right.jsonl", choose, step("Show", chosen=among[-1]))
+    wrong = log("wrong.jsonl", choose, step("Show", chosen=other))
+    assert check(vsync, right) == 0
+    assert check(vsync, wrong) == 1
+
+
+@pytest.mark.java
 def test_json_becomes_the_values_that_the_manual_lists(vsync):
     module(
         r"""EXTENDS Integers, TLC, VsyncGiven
