@@ -17,8 +17,15 @@ from platformdirs import user_data_path
 
 from vsync.errors import InputError
 
+FORMAT: Final = "work on the lessons of vsync"
 VERSION: Final = 1
-"""The version of the format, which the file has as its `user_version`."""
+TABLES: Final = f"""
+    BEGIN IMMEDIATE;
+    CREATE TABLE IF NOT EXISTS format AS SELECT '{FORMAT}' AS name, {VERSION} AS version;
+    CREATE TABLE IF NOT EXISTS work (course, key, value, PRIMARY KEY (course, key));
+    COMMIT;
+"""
+"""Each value is JSON. Another server may be creating the tables at the same moment."""
 
 
 @attrs.frozen
@@ -39,14 +46,14 @@ class StudentWork:
                 database.executemany("REPLACE INTO work VALUES (?, ?, ?)", rows)
                 stored = database.execute("SELECT key, value FROM work WHERE course = ?", [self.course])
                 return {key: json.loads(value) for key, value in stored}
-        except (OSError, sqlite3.Error) as problem:
+        except (OSError, ValueError, sqlite3.Error) as problem:
             remedy = "check that you may write there and that the disk has room, or move a damaged file away"
             raise InputError(f"cannot keep your work in {self.path} ({problem}): {remedy}") from None
 
     def _prepare(self, database: sqlite3.Connection) -> None:
-        (version,) = database.execute("PRAGMA user_version").fetchone()
-        if version > VERSION:
-            raise InputError(f"{self.path} was written by a later release of vsync: upgrade, or move the file away")
-        if version < VERSION:
-            database.execute("CREATE TABLE IF NOT EXISTS work (course, key, value, PRIMARY KEY (course, key))")
-            database.execute(f"PRAGMA user_version = {VERSION}")
+        """Create the tables in an empty file, and refuse a file of another format or version."""
+        if not database.execute("SELECT name FROM sqlite_master").fetchall():
+            database.executescript(TABLES)
+        if database.execute("SELECT name, version FROM format").fetchall() != [(FORMAT, VERSION)]:
+            problem = f"{self.path} is from a later release of vsync, or has something other than work on the lessons"
+            raise InputError(f"{problem}: upgrade, or move the file away")

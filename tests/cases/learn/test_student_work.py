@@ -3,6 +3,7 @@
 import contextlib
 import sqlite3
 import stat
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from playwright.sync_api import expect
@@ -37,10 +38,33 @@ def test_a_file_that_cannot_be_read_is_refused_and_stays(tmp_path):
     with pytest.raises(InputError, match="move a damaged file away"):
         StudentWork(path=damaged).updated({"won 1": True})
     assert damaged.read_text() == "my notes, and no database"
-    with contextlib.closing(sqlite3.connect(tmp_path / "later")) as database:
-        database.execute("PRAGMA user_version = 2")
-    with pytest.raises(InputError, match="later release"):
-        StudentWork(path=tmp_path / "later").updated({})
+
+
+@pytest.mark.parametrize(
+    ("change", "error"),
+    [
+        ("UPDATE format SET version = 2", "later release"),
+        ("UPDATE format SET name = 'log of a vsync service'", "something other than work"),
+        ("DROP TABLE format", "move a damaged file away"),
+        ("UPDATE work SET value = '{'", "move a damaged file away"),
+    ],
+)
+def test_a_database_of_another_version_or_format_is_refused_and_stays(tmp_path, change, error):
+    work = StudentWork(path=tmp_path / "work")
+    work.updated({"dark": True})
+    with contextlib.closing(sqlite3.connect(work.path)) as database:
+        database.executescript(change)
+    before = work.path.read_bytes()
+    with pytest.raises(InputError, match=error):
+        work.updated({"large": True})
+    assert work.path.read_bytes() == before
+
+
+def test_several_servers_create_and_write_one_file_at_once(tmp_path):
+    work, keys = StudentWork(path=tmp_path / "work"), [f"code {number}" for number in range(8)]
+    with ThreadPoolExecutor(4) as servers:
+        list(servers.map(work.updated, [{key: "text"} for key in keys]))
+    assert work.updated({}) == dict.fromkeys(keys, "text")
 
 
 @in_chromium
