@@ -63,7 +63,7 @@ def _check_with_tlc(request: str) -> str:
 
 
 class Server(ThreadingTCPServer):
-    """Serves the lessons at its ``address``. Raises ``InputError`` if the port or the ``work`` is not available."""
+    """Serves the lessons at its ``address``. Raises ``InputError`` if the port is not available."""
 
     daemon_threads = True
     request_queue_size = 32
@@ -71,7 +71,6 @@ class Server(ThreadingTCPServer):
 
     def __init__(self, lessons: Sequence[Lesson], work: StudentWork, port: int = 0) -> None:
         self.work = work
-        work.updated({})
         self.files = files_of(lessons, {})
         self.playing = threading.Lock()  # a mutant changes the classes of the machines
         self.root = f"/{secrets.token_urlsafe(12)}/"

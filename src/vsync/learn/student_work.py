@@ -39,7 +39,8 @@ class StudentWork:
         """Store these values, and return all. Raises ``InputError`` if the file cannot be used."""
         try:
             self.path.parent.mkdir(0o700, parents=True, exist_ok=True)
-            self.path.touch(0o600)  # other students may use this host
+            if not self.path.exists():
+                self.path.touch(0o600)  # other students may use this host
             with contextlib.closing(sqlite3.connect(self.path)) as database, database:
                 self._prepare(database)
                 rows = [(self.course, key, json.dumps(value)) for key, value in changes.items()]
@@ -48,7 +49,7 @@ class StudentWork:
                 return {key: json.loads(value) for key, value in stored}
         except (OSError, ValueError, sqlite3.Error) as problem:
             remedy = "check that you may write there and that the disk has room, or move a damaged file away"
-            raise InputError(f"cannot keep your work in {self.path} ({problem}): {remedy}") from None
+            raise InputError(f"{self.path} cannot keep your work ({problem}): {remedy}") from None
 
     def _prepare(self, database: sqlite3.Connection) -> None:
         """Create the tables in an empty file, and refuse a file of another format or version."""

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from support.student import served_lessons
+from vsync.learn.server import Server
 
 
 @pytest.mark.sockets
@@ -23,3 +24,14 @@ def test_the_server_answers_its_own_pages_only():
         assert status("/") == status(served.root, Host="other.example") == 403
         assert status(ask, play, Origin="http://other.example") == 403
         assert (status(served.root + "../server.py"), status(ask, "[")) == (404, 400)
+
+
+@pytest.mark.sockets
+def test_the_lessons_are_served_where_no_work_can_be_kept(vsync, tmp_path, monkeypatch):
+    """That is so in a read-only home, and on a full disk."""
+    (tmp_path / "file").touch()
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "file"))
+    monkeypatch.setattr(Server, "serve_forever", lambda _: None)
+    assert vsync("learn", "--no-browser") == 0
+    assert "http://127.0.0.1:" in vsync.out
+    assert "cannot keep your work" in " ".join(vsync.err.split())

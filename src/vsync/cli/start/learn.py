@@ -120,7 +120,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with Server(lessons, work, arguments.port) as server, contextlib.suppress(KeyboardInterrupt):
         terminal.say(server.address) if terminal.json else terminal.show(Text(server.address))
         terminal.say("Serving the lessons at this URL. Press Ctrl-C to stop.")
-        terminal.say(f"Your work is kept in {work.path}")
+        try:
+            work.updated({})
+            terminal.say(f"Your work is kept in {work.path}")
+        except InputError as error:  # a lecture can do without the file, and the pages warn of each unsaved change
+            terminal.say(f"The lessons work, but {error}", "yellow")
         if not arguments.no_browser:
             threading.Thread(target=webbrowser.open, args=[server.address], daemon=True).start()
         server.serve_forever()
