@@ -74,12 +74,22 @@ class Server(ThreadingTCPServer):
         self.files = files_of(lessons, {})
         self.playing = threading.Lock()  # a mutant changes the classes of the machines
         self.root = f"/{secrets.token_urlsafe(12)}/"
+        self.redirects: dict[str, str] = {}  # each is followed once
         try:
             super().__init__(("127.0.0.1", port), _Handler)
         except (OSError, OverflowError) as problem:
             raise InputError(f"cannot listen on port {port} ({problem}): leave out --port") from None
         self.hosts = [f"{host}:{self.server_address[1]}" for host in ("127.0.0.1", "localhost")]
         self.address = f"http://{self.hosts[0]}{self.root}"
+
+    def single_use_address(self) -> str:
+        """Return an address that leads to the pages once.
+
+        It is for starting a browser, whose command line every user of the machine can read for as long as it runs.
+        """
+        path = f"/{secrets.token_urlsafe(12)}"
+        self.redirects[path] = self.address
+        return f"http://{self.hosts[0]}{path}"
 
     def keep(self, request: str) -> str:
         """Answer {"do": "keep", "changes": {...}} with all the `work`, once these changes are stored."""
@@ -94,7 +104,11 @@ class _Handler(BaseHTTPRequestHandler):
     timeout = 30
 
     def do_GET(self) -> None:
-        if (name := self._requested_file()) in self.server.files:
+        if address := self.server.redirects.pop(self.path, None):
+            self.send_response(HTTPStatus.SEE_OTHER)
+            self.send_header("Location", address)
+            self.end_headers()
+        elif (name := self._requested_file()) in self.server.files:
             with self.server.playing:
                 body = self.server.files[name]()
             self._send(body, TYPES[name.rpartition(".")[2]])

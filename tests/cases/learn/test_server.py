@@ -2,6 +2,11 @@
 
 import http.client
 import json
+import queue
+import threading
+import urllib.error
+import urllib.request
+import webbrowser
 
 import pytest
 
@@ -35,3 +40,25 @@ def test_the_lessons_are_served_where_no_work_can_be_kept(vsync, tmp_path, monke
     assert vsync("learn", "--no-browser") == 0
     assert "http://127.0.0.1:" in vsync.out
     assert "cannot keep your work" in " ".join(vsync.err.split())
+
+
+@pytest.mark.sockets
+def test_the_command_line_of_the_browser_has_an_address_that_works_once(vsync, monkeypatch):
+    """Other users of the host can read it, and the secret address would let them run code."""
+    opened, serve = queue.Queue(), Server.serve_forever
+    client = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def browse(server):
+        threading.Thread(target=serve, args=[server], daemon=True).start()
+        address = opened.get(timeout=60)
+        assert server.root not in address
+        with client.open(address) as page:
+            assert page.url == server.address
+        with pytest.raises(urllib.error.HTTPError, match="403") as refusal:
+            client.open(address)
+        refusal.value.close()
+        server.shutdown()
+
+    monkeypatch.setattr(webbrowser, "open", opened.put)
+    monkeypatch.setattr(Server, "serve_forever", browse)
+    assert vsync("learn") == 0

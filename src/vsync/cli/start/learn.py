@@ -126,7 +126,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         except InputError as error:  # a lecture can do without the file, and the pages warn of each unsaved change
             terminal.say(f"The lessons work, but {error}", "yellow")
         if not arguments.no_browser:
-            threading.Thread(target=webbrowser.open, args=[server.address], daemon=True).start()
+            threading.Thread(target=webbrowser.open, args=[server.single_use_address()], daemon=True).start()
         server.serve_forever()
     return Outcome(exit=Exit.HOLDS)
 
