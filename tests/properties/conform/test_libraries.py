@@ -80,8 +80,9 @@ def test_only_with_flush_jgroups_passes_on_the_last_message_of_a_crashed_member(
     assert broken_rule(run_scenario(SEARCHES[name].adapter(folder), settings, scenario)) == rule
 
 
-def test_the_manual_has_a_row_for_each_search():
-    section = (ROOT / "docs/guides/raft-libraries.md").read_text().partition("## What it finds")[2]
+def test_the_readme_has_a_row_for_each_search():
+    readme = (ROOT / "tests/properties/conform/libraries/README.md").read_text()
+    section = readme.partition("## What the searches find")[2].partition("\n## ")[0]
     rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")][1:]
     for (library, _, _, found, fix), search in zip(rows, SEARCHES.values(), strict=True):
         assert search.library in library
