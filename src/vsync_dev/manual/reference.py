@@ -9,6 +9,7 @@ import msgspec
 
 from vsync import Settings
 from vsync.check.guarantees.properties import GUARANTEES
+from vsync.learn.lesson import lessons_in
 from vsync.learn.mistakes import listed_mistakes, mistake_in
 from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS, LABELLED_GAUGES
 from vsync.testing.campaign.progress import PROGRESS
@@ -52,15 +53,11 @@ def guarantees() -> str:
 
 
 def mistakes() -> str:
-    """The broken protocols that a lesson can name, from their docstrings."""
-    return table(
-        ["Name", "Module", "Mistake"],
-        (
-            (f"`{name}`", module.rpartition(".")[2], first_paragraph(mistake_in(name)))
-            for module, names in listed_mistakes().items()
-            for name in names
-        ),
-    )
+    """The broken protocols that are made for lessons, and the mutants that the bundled lessons use."""
+    used = {step.text("protocol") for lesson in lessons_in() for step in lesson.steps if "protocol" in step.keys}
+    own, *of_modules = listed_mistakes().values()
+    names = [*own, *(name for names in of_modules for name in names if name in used)]
+    return table(["Name", "Mistake"], ((f"`{name}`", first_paragraph(mistake_in(name))) for name in names))
 
 
 def liveness() -> str:
