@@ -42,12 +42,13 @@ plugins:
         concepts/proofs.md: concepts/verification.md#proofs
         contributing/add-a-guarantee.md: contributing/architecture.md#add-a-guarantee
         contributing/add-a-packet-field.md: contributing/architecture.md#add-a-field-to-a-packet
-        contributing/benchmarks.md: contributing/dev-tools.md#benchmarks
-        contributing/campaigns.md: contributing/dev-tools.md#campaigns
-        contributing/manual.md: contributing/index.md#the-manual
+        contributing/benchmarks.md: contributing/index.md#the-notes-beside-the-code
+        contributing/campaigns.md: contributing/index.md#the-notes-beside-the-code
+        contributing/dev-tools.md: contributing/index.md#the-notes-beside-the-code
+        contributing/manual.md: contributing/index.md#the-notes-beside-the-code
         contributing/message-path.md: contributing/architecture.md#the-path-of-a-message
-        contributing/mutants.md: contributing/dev-tools.md#planted-bugs
-        contributing/real-faults.md: contributing/dev-tools.md#faults-of-real-processes
+        contributing/mutants.md: contributing/index.md#the-notes-beside-the-code
+        contributing/real-faults.md: contributing/index.md#the-notes-beside-the-code
         contributing/tests.md: contributing/index.md#tests
         guides/access-control.md: guides/isis-tools.md#access-control
         guides/boards-and-news.md: guides/isis-tools.md#configuration-boards-and-news
@@ -209,4 +210,3 @@ nav:
   - Contributing:
       - contributing/index.md
       - contributing/architecture.md
-      - contributing/dev-tools.md

@@ -20,5 +20,5 @@ mutants in the simulator.
 
 Planted bugs of nodes and tools are in `vsync.testing.campaign.mutants`, and the beginners' mistakes of the lessons in
 `vsync.learn.mistakes`. The mutants of the remaining protocols, and the searches that have to catch each mutant, are in
-`vsync_dev.mutants` (docs/contributing/dev-tools.md).
+`vsync_dev.mutants` (src/vsync_dev/README.md).
 """

@@ -1,6 +1,6 @@
 """The campaign on whole nodes: real nodes, daemons and tools in virtual time, checked as applications see them.
 
-This is vsync's own random test, behind ``vsync simulate --nodes`` (docs/contributing/dev-tools.md). It makes the run of
+This is vsync's own random test, behind ``vsync simulate --nodes`` (src/vsync_dev/README.md). It makes the run of
 one seed. The loop over many seeds and the report are in ``vsync.sim.campaign``, which by default makes runs of the
 protocols alone. To test an application of your own, use ``vsync.testing.search`` instead.
 
