@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from vsync.modelcheck.tlc.repairs import evaluation, strings, temporal, values
+from vsync.modelcheck.tlc.repairs import constants, evaluation, strings, temporal, values
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 HOLDS, VIOLATED, NOT_LIVE = TlcVerdict.HOLDS, TlcVerdict.INVARIANT, TlcVerdict.TEMPORAL
@@ -23,7 +23,8 @@ UNSORTED = r"{(i * 7919) % 20011 : i \in 1..20000}"
 class Fault:
     """A model, with its `right` verdict, and the `wrong` one of TLC without the `repair`; None if that crashes.
 
-    `inner` is a second module. `plain_cache` turns on the cache of that TLC. A refusal `says` something.
+    `inner` is a second module, and both extend `base`, if there is one. `plain_cache` turns on the cache of that TLC.
+    A refusal `says` something.
     """
 
     repair: str
@@ -32,6 +33,7 @@ class Fault:
     wrong: TlcVerdict | None
     config: str = SAFETY
     inner: str = ""
+    base: str = ""
     plain_cache: bool = False
     workers: int = 1
     says: str = ""
@@ -41,8 +43,9 @@ class Fault:
         return "PROPERTY" not in self.config and self.workers == 1
 
     def write(self, folder: Path) -> tuple[Path, Path]:
-        for name, text in (("Model", self.model), ("Inner", self.inner)):
+        for name, text in (("Model", self.model), ("Inner", self.inner), ("Base", self.base)):
             header = f"---- MODULE {name} ----\nEXTENDS Naturals, Sequences, FiniteSets, TLC"
+            header += ", Base" if self.base and name != "Base" else ""
             (folder / f"{name}.tla").write_text(f"{header}{textwrap.dedent(text)}\n====\n")
         (folder / "Model.cfg").write_text(self.config)
         return folder / "Model.tla", folder / "Model.cfg"
@@ -233,7 +236,7 @@ FAULTS = {
         r"{k \in ((10001..20000) \X {0}) \cup ((1..10000) \X {0}) : k[2] = 0}", r"{k[1] : k \in value}"
     ),
     "a random constant in two workers": Fault(
-        repair=evaluation.RANDOM_CONSTANT,
+        repair=constants.RANDOM_CONSTANT,
         model=r"""
             VARIABLES x, n
             Secret == RandomElement(1..9999)
@@ -245,7 +248,7 @@ FAULTS = {
         wrong=VIOLATED,
     ),
     "a random constant in the configuration": Fault(
-        repair=evaluation.RANDOM_CONSTANT,
+        repair=constants.RANDOM_CONSTANT,
         model=r"""
             CONSTANT N
             VARIABLE x
@@ -259,7 +262,7 @@ FAULTS = {
         wrong=VIOLATED,
     ),
     "a random constant that another one uses": Fault(
-        repair=evaluation.RANDOM_CONSTANT,
+        repair=constants.RANDOM_CONSTANT,
         model=r"""
             CONSTANT N
             VARIABLE x
@@ -274,6 +277,37 @@ FAULTS = {
             Init == x = <<N, Early, Other>>
             Inv == x = <<2 * Secret, Twice, Another + 1>>""",
         config=f"{SAFETY} CONSTANTS N <- Twice Other <- Later",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a constant of a module that an instance extends": Fault(
+        repair=constants.EXTENDED_BY_AN_INSTANCE,
+        model=r"""
+            VARIABLE x
+            I == INSTANCE Inner WITH K <- 5
+            Init == x \in I!All
+            Next == UNCHANGED x
+            Inv == x < 5""",
+        inner="\nAll == Keys",
+        base="\nCONSTANT K\nKeys == 1..K",
+        config=f"{SAFETY} CONSTANT K = 2",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "a random constant from an instance, after a chain of definitions": Fault(
+        repair=constants.RANDOM_CONSTANT,
+        model=rf"""
+            CONSTANT N
+            VARIABLE x
+            C0 == 0 {" ".join(f"C{i + 1} == C{i} + 1" for i in range(40))}
+            I == INSTANCE Inner WITH K <- 9999
+            Secret == C40 + RandomElement(I!All)
+            Init == x = N
+            Next == UNCHANGED x
+            Inv == x = N""",
+        inner="\nAll == Keys",
+        base="\nCONSTANT K\nKeys == 1..K",
+        config=f"{SAFETY} CONSTANTS K = 5000 N <- Secret",
         right=HOLDS,
         wrong=VIOLATED,
     ),

@@ -1,0 +1,116 @@
+"""Repairs the constant definitions, which TLC evaluates once, before its search.
+
+It does so in `SpecProcessor.processConstantDefns`. For each definition, `WorkerValue.demux` computes one value for each
+worker.
+"""
+
+from typing import Final
+
+# The definitions of an instantiated module are left out, since their values depend on the INSTANCE. TLC overlooked the
+# modules that it extends. So with `K = 2` in the configuration, their `Keys == 1..K` was 1..2 even within
+# `INSTANCE Inner WITH K <- 5`. They now count as instantiated too, if an INSTANCE replaces one of their constants.
+EXTENDED_BY_AN_INSTANCE: Final = """
+class OpDeclNode:
+    isReplaced: bool
+
+class SubstInNode:
+    @override
+    def levelCheck(self, round: int):
+        index = 0
+        while index < len(self.substs):
+            constant = self.substs[index].getOp()
+            given = self.substs[index].getExpr()
+            name: SymbolNode = None
+            if isinstance(given, OpApplNode):
+                name = cast(OpApplNode, given).getOperator()
+            if isinstance(given, OpArgNode):
+                name = cast(OpArgNode, given).getOp()
+            if name is not constant:
+                constant.isReplaced = True
+            index = index + 1
+        return original(round)
+
+class ModuleNode:
+    def markExtended(self) -> None:
+        constants = self.getConstantDecls()
+        index = 0
+        while index < len(constants) and not constants[index].isReplaced:
+            index = index + 1
+        if index == len(constants):
+            return
+        self.setInstantiated(True)
+        index = 0
+        while index < len(self.extendees):
+            self.extendees[index].markExtended()
+            index = index + 1
+
+class SpecProcessor:
+    @override
+    def processConstantDefns(self):
+        modules = self.moduleTbl.getModuleNodes()
+        index = 0
+        while index < len(modules):
+            if modules[index].isInstantiated():
+                modules[index].markExtended()
+            index = index + 1
+        original()
+"""
+
+# A constant such as `Secret == RandomElement(1..99)` had another value in each worker. With `CONSTANT N <- Secret` in
+# the configuration, N even had another one at each use. Such a definition now keeps one value. TLC may come to it
+# before the constants that it uses, as with `N <- Twice` and `Twice == 2 * Secret`. So a definition that turns out to
+# be random is evaluated a second time, in which each constant that it uses first gets its own value.
+RANDOM_CONSTANT: Final = """
+class OpDefNode:
+    drawn: Object
+    isPlain: bool  # has been evaluated without a draw
+
+    def isConstant(self) -> bool:  # has the same value wherever it is used
+        if self.getArity() > 0 or self.getLevel() > 0:
+            return False
+        module = self.getOriginallyDefinedInModuleNode()
+        if module is None:
+            return False
+        if module.isInstantiated() and len(module.getConstantDecls()) + len(module.getVariableDecls()) > 0:
+            return False
+        return True
+
+class WorkerValue:
+    drawing: ClassVar[OpDefEvaluator]  # set during that second time
+
+    @override
+    def demux(evaluator, name, definition):
+        if definition.drawn is not None:
+            return definition.drawn
+        draws = RandomEnumerableValues.draws()
+        values = original(evaluator, name, definition)
+        if RandomEnumerableValues.draws() == draws:
+            definition.isPlain = True
+            return values
+        outer = WorkerValue.drawing
+        WorkerValue.drawing = evaluator
+        definition.drawn = WorkerValue.mux(original(evaluator, name, definition))
+        WorkerValue.drawing = outer
+        return definition.drawn
+
+class SpecProcessor:
+    @override
+    def processConstantDefns(self):
+        original()
+        WorkerValue.drawing = None  # also after an error, which TLC ignores here
+
+class Spec:
+    @override
+    def lookup(self, name, context, state: TLCState, cutoff):
+        meaning = original(name, context, state, cutoff)
+        if not isinstance(meaning, OpDefNode):
+            return meaning
+        definition = cast(OpDefNode, meaning)
+        if WorkerValue.drawing is not None and not definition.isPlain and definition.isConstant():
+            WorkerValue.demux(WorkerValue.drawing, definition)
+        if definition.drawn is not None:
+            return definition.drawn
+        return meaning
+"""
+
+REPAIRS: Final = (EXTENDED_BY_AN_INSTANCE, RANDOM_CONSTANT)
