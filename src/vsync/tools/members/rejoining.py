@@ -1,8 +1,8 @@
 """``Service(rejoin=True)``: a member that joins again after each exclusion, while the block of its service continues.
 
 The memberships follow each other in a task of their own. Between two of them the member *is away*, and its tools make
-their calls as a client does. Before it joins again, its states are made as they were at first, and each tool drops what
-it knew of the last membership (``Hooks.on_rejoin``). So the group cannot tell it from a restarted program.
+their calls as a client does. Before it joins again, its states are made as they were at first, and each tool has
+dropped what it knew of the last membership (``Hooks.on_close``). So the group cannot tell it from a restarted program.
 """
 
 from __future__ import annotations
@@ -43,8 +43,6 @@ async def rejoining(member: Member) -> AsyncIterator[None]:
             await member.service.node._running()
             await asyncio.sleep(RETRY_SECONDS)  # so that a member that fails at each join does not spin
             await member.states.transferable.load_whole(initial)
-            for forget in member.hooks.on_rejoin:
-                forget()
 
     member.status.rejoins = member.status.is_away = True
     try:

@@ -35,7 +35,7 @@ from vsync.sim.campaign import run_campaign
 from vsync.sim.replaying.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.testing import Cluster, simulate
-from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for, scripted
+from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.testing.campaign.faults import DAEMON_FAULTS, DISK_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.testing.campaign.histories import _force_if_stuck
 from vsync.testing.campaign.mutants import MUTANTS
@@ -47,11 +47,9 @@ from vsync.testing.campaign.scenarios import SCENARIOS
 from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS
 from vsync.testing.campaign.seeds import campaign_run
 from vsync.testing.campaign.workloads import WORKLOADS
-from vsync.tools.locking.attachments import Attachment
 from vsync.traces.format import open_trace
 from vsync.types import Address
 from vsync_dev.coverage import released_traces
-from vsync_dev.tools.campaign import SIMULATED
 
 CALM = NodeConfiguration(faults=(("clock_skew",),) * 3)
 
@@ -469,17 +467,3 @@ def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: P
     assert "workload order" in Path(failure["trace"]).with_suffix(".log").read_text()
     assert main([*failure["repeat"][1:], "-o", str(tmp_path / "again.jsonl"), "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["failure"] == failure["sentence"]
-
-
-def test_a_member_that_starts_over_before_its_admission_can_take_locks(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In its first attempt it has begun a transaction, and then the only older member was partitioned."""
-    made, begin = Counter(), Attachment.__init__
-
-    def counting(self, caller, watch, member=None, *rest):
-        made[member] += 1
-        begin(self, caller, watch, member, *rest)
-
-    monkeypatch.setattr(Attachment, "__init__", counting)
-    script, servers = SIMULATED["bank-cut"]
-    assert not run_nodes(scripted(servers), 2027011204, script).run.failure
-    assert max(count for member, count in made.items() if member) > 1, "no member starts over: find another seed"

@@ -330,7 +330,7 @@ async def test_a_member_that_stops_just_after_its_group_has_got_logs_writes_its_
 async def test_a_member_that_rejoins_serves_only_when_its_new_view_is_covered(world):
     await world.start()
     await world.stop()
-    for forget in world.member.hooks.on_rejoin:
+    for forget in world.member.hooks.on_close:
         forget()
     world.hold("raise")
     await world.start()

@@ -61,5 +61,6 @@ class Hooks:
     # -- Leaving --------------------------------------------------------------------------------
 
     before_leaving: list[Work] = Factory(list)  # the block of the service has ended, but the member still serves
-    on_close: list[Callable[[], object]] = Factory(list)  # it is no longer a member
-    on_rejoin: list[Callable[[], object]] = Factory(list)  # each drops what a tool knows of the last membership
+    # It is no longer a member. A tool drops here what it knows of the membership, since another may follow: after an
+    # exclusion (``rejoining``), or if a joiner starts over before it is admitted (``Recovery``).
+    on_close: list[Callable[[], object]] = Factory(list)
