@@ -75,6 +75,6 @@ class Witnesses:
         return all(
             site.site == roster.number
             or idle_ms >= promise_ms(max(lease_ms_of(site, peers, roster.settings), self._machine.stored.lease_ms))
-            or (roster.trusts_refusals and has_ended(site, summons.system, peers))
+            or (roster.settings.trust_refusals and has_ended(site, summons.system, peers))
             for site in set(message.views[-1].sites).difference(message.proposal.view.sites)
         )

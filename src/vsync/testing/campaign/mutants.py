@@ -18,11 +18,11 @@ from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
 from vsync.node.durability import joins, restarts
 from vsync.node.durability.holders import Listing
-from vsync.node.lifecycle.roster import Roster
 from vsync.node.server.client_connection import ClientConnection
 from vsync.node.site.driver import Driver
 from vsync.node.site.flow import FlowControl
 from vsync.node.site.holders import Holders
+from vsync.node.site.leases import Leases
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.testing import virtual_loop
 from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS
@@ -89,8 +89,12 @@ def acts_without_a_lease(plant: Planting) -> None:
 @_mutant("A minority acts", "NoSplitBrain|mutual exclusion|freshness of plain reads|linearizability")
 def trusts_a_firewall(plant: Planting) -> None:
     """A refused connection ends the promise to a node, whatever the setting ``trust_refusals`` says."""
-    create = Roster.__init__
-    plant.setattr(Roster, "__init__", lambda self, settings: create(self, replace(settings, trust_refusals=True)))
+    create = Leases.__init__
+
+    def trusting(self: Leases, driver: Driver, system: str, peers: Any, settings: Any) -> None:
+        create(self, driver, system, peers, replace(settings, trust_refusals=True))
+
+    plant.setattr(Leases, "__init__", trusting)
 
 
 @_mutant("Work continues after an exclusion", "membership|serializability")

@@ -397,4 +397,4 @@ def test_a_node_that_was_never_listed_dials_nobody_and_is_not_removed():
 def test_refusals_are_trusted_only_if_the_settings_say_so():
     """A tunnel on loopback refuses connections for a node that still runs."""
     machines = started(), started(trust_refusals=True)
-    assert [each.roster.trusts_refusals for each in machines] == [False, True]
+    assert [each.settings.trust_refusals for each in machines] == [False, True]
