@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.lessons import ALL, SOLUTIONS, solution_of
-from support.student import served_lessons, serving, student_at
+from support.student import Student, served_lessons, serving, student_at
 from vsync.errors import InputError
 from vsync.learn.server import Server
 from vsync.learn.student_work import StudentWork
@@ -190,3 +190,15 @@ def test_the_plain_editor_indents_and_numbers_its_lines():
         assert page.inner_text(".numbered pre") == "1\n2"
         expect(page.locator("button[name=Grade]")).to_be_focused()
         student.looks("plain-editor")
+
+
+@in_chromium
+def test_a_tab_goes_on_from_what_was_done_in_another():
+    with served_lessons() as server, student_at(f"{server.address}#3.6") as first:
+        first.has_written()
+        second = Student(first.page.context.browser.new_page(), by_keys=False)
+        second.page.goto(f"{server.address}#3.6")
+        second.writes("an hour of work")
+        first.page.evaluate("dispatchEvent(new Event('focus'))")  # without a screen, all tabs have the focus
+        first.waits()
+        assert first.has_written() == "an hour of work"

@@ -149,6 +149,7 @@ function applySettings() {
 }
 
 if (DATA.course.backend.manual) Object.assign(byId("manual"), { href: DATA.course.backend.manual, hidden: false });
+addEventListener("focus", () => exchangeWork().then(() => Workbench.latest?.catchUp()));
 exchangeWork().then(() => {
   applySettings();
   onhashchange = () => showPlace().catch(error => notice(error.message));

@@ -3,6 +3,7 @@
 
 class Workbench {
   static checks = new Map();  // the last of each key, so that a look at another step does not lose it
+  static latest = null;
 
   // `check` is given a text, and gives a function that makes what `resultOfEditor` shows. `waiting` stands there meanwhile.
   constructor(key, original, { check, waiting, ...options }) {
@@ -10,7 +11,14 @@ class Workbench {
     this.editor = codeEditor(kept(key) ?? original, { ...options, onchange: text => this.changed(text) });
     this.undo = button("Back to your text", () => this.replace(kept(`${key} replaced`)), { disabled: !kept(`${key} replaced`) });
     this.startOver = button("Start over", () => this.replace(original));
+    Workbench.latest = this;
     queueMicrotask(() => this.show());  // when the caller has placed it
+  }
+
+  // Takes the text that another tab has written since. Otherwise the next key would put the old text in its place.
+  catchUp() {
+    const own = this.editor.read(), text = kept(this.key) ?? own;
+    if (text !== own) this.editor.write(text);
   }
 
   changed(text) {
