@@ -71,7 +71,7 @@ class Server(ThreadingTCPServer):
 
     def __init__(self, lessons: Sequence[Lesson], work: StudentWork, port: int = 0) -> None:
         self.work = work
-        self.files = files_of(lessons, {})
+        self.files = files_of(lessons, {"course": work.course})
         self.playing = threading.Lock()  # a mutant changes the classes of the machines
         self.root = f"/{secrets.token_urlsafe(12)}/"
         self.redirects: dict[str, str] = {}  # each is followed once

@@ -4,6 +4,7 @@ import contextlib
 import sqlite3
 import stat
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlsplit
 
 import pytest
 from playwright.sync_api import expect
@@ -202,3 +203,27 @@ def test_a_tab_goes_on_from_what_was_done_in_another():
         first.page.evaluate("dispatchEvent(new Event('focus'))")  # without a screen, all tabs have the focus
         first.waits()
         assert first.has_written() == "an hour of work"
+
+
+@in_chromium
+def test_on_a_full_disk_a_reload_shows_the_saved_and_the_unsaved_work(tmp_path):
+    """Another course at the same port gets none of it."""
+    work = StudentWork(path=tmp_path / "work")
+    work.updated({"code fifo": "saved"})
+    with contextlib.closing(sqlite3.connect(work.path)) as database:
+        database.execute("CREATE TRIGGER no_room BEFORE INSERT ON work BEGIN SELECT RAISE(ABORT, 'disk is full'); END")
+    with contextlib.ExitStack() as running, student_at(running.enter_context(serving(Server(ALL, work))).address) as s:
+        s.page.on("dialog", lambda dialog: dialog.accept())
+        s.goes_to("4.7", "delivering")
+        s.writes("unsaved")
+        s.page.reload()
+        s.sees("disk is full", "#unsaved")
+        assert s.has_written() == "unsaved"
+        s.goes_to("3.6", "Exercise")
+        assert s.has_written() == "saved"
+        running.close()
+        other = StudentWork("other", tmp_path / "other")
+        with serving(Server(ALL, other, urlsplit(s.page.url).port)) as server:
+            s.page.goto(server.address)
+            s.sees("Virtual synchrony", "h1")
+        assert other.updated({}) == {}

@@ -5,7 +5,8 @@ const NOT_KEPT = "Your latest work is not saved, so copy any text that you need.
 const hasServer = !DATA.course.backend.pyodide;
 let storedWork = {}, sending = Promise.resolve();
 // What the server has not confirmed. The browser keeps that too, so a reload cannot overtake it.
-const unsent = new Map(hasServer && remembered("unsent") || []);
+const UNSENT = `unsent ${DATA.course.backend.course}`;
+const unsent = new Map(hasServer && remembered(UNSENT) || []);
 
 // The browser also has what vsync learn left there before it had a file.
 const kept = key => (unsent.has(key) ? unsent.get(key) : storedWork[key] ?? remembered(key));
@@ -13,7 +14,7 @@ const kept = key => (unsent.has(key) ? unsent.get(key) : storedWork[key] ?? reme
 function keep(key, value) {
   unsent.set(key, value);
   if (hasServer) {
-    remembered("unsent", [...unsent]);
+    remembered(UNSENT, [...unsent]);
     exchangeWork();
   } else {
     if (isStoredInBrowser(key, value)) unsent.delete(key);
@@ -30,9 +31,10 @@ function isStoredInBrowser(key, value) {
 function exchangeWork() {
   const exchange = async () => {
     const changes = [...unsent];
-    storedWork = (await ask({ do: "keep", changes: Object.fromEntries(changes) })).work;
+    storedWork = (await ask({ do: "keep", changes: {} })).work;  // this succeeds on a full disk, too
+    if (changes.length) storedWork = (await ask({ do: "keep", changes: Object.fromEntries(changes) })).work;
     for (const [key, value] of changes) if (unsent.get(key) === value) unsent.delete(key);
-    remembered("unsent", [...unsent]);
+    remembered(UNSENT, [...unsent]);
     warnOfLoss("");
   };
   if (hasServer) sending = sending.then(exchange).catch(error => warnOfLoss(unsent.size && error.message));
