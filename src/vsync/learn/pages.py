@@ -47,7 +47,12 @@ def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Ca
     """The name of each file, and what makes it. Data comes as scripts, because a page on disk may fetch nothing."""
     course = {
         "lessons": [
-            {"title": each.head.title, "minutes": each.head.number("minutes", 15, range(1, 600))} for each in lessons
+            {
+                "name": each.folder.name,
+                "title": each.head.title,
+                "minutes": each.head.number("minutes", 15, range(1, 600)),
+            }
+            for each in lessons
         ],
         "backend": backend,
         "legend": legend(),

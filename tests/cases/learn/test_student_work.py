@@ -227,3 +227,16 @@ def test_on_a_full_disk_a_reload_shows_the_saved_and_the_unsaved_work(tmp_path):
             s.page.goto(server.address)
             s.sees("Virtual synchrony", "h1")
         assert other.updated({}) == {}
+
+
+@in_chromium
+def test_work_stays_with_its_lesson_when_a_teacher_puts_another_before_it(tmp_path):
+    work = StudentWork(path=tmp_path / "work")
+    with serving(Server(ALL[:1], work)) as server, student_at(f"{server.address}#1.8") as student:
+        student.makes(*solution_of(ALL[0]))
+        with serving(Server([ALL[2], ALL[0]], work)) as later:
+            student.page.goto(later.address)
+            student.sees("lab won", ".course li >> nth=1")
+            assert "lab won" not in student.page.inner_text(".course li >> nth=0")
+            student.goes_to("2.8", "Lab")
+            student.sees("You win")

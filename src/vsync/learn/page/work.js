@@ -8,16 +8,23 @@ let storedWork = {}, sending = Promise.resolve();
 const UNSENT = `unsent ${DATA.course.backend.course}`;
 const unsent = new Map(hasServer && remembered(UNSENT) || []);
 
-// The browser also has what vsync learn left there before it had a file.
-const kept = key => (unsent.has(key) ? unsent.get(key) : storedWork[key] ?? remembered(key));
+// "won 4" is stored as "won 04-causal", since the number changes when a teacher puts another lesson before this one.
+const storedAs = key => key.replace(/^(\w+) (\d+)/, (_, kind, number) => `${kind} ${DATA.course.lessons[number - 1].name}`);
+
+// Releases up to 0.12.0 kept all work in the browser, under the numbers.
+function kept(key) {
+  const name = storedAs(key);
+  return unsent.get(name) ?? storedWork[name] ?? remembered(name) ?? remembered(key);
+}
 
 function keep(key, value) {
-  unsent.set(key, value);
+  const name = storedAs(key);
+  unsent.set(name, value);
   if (hasServer) {
     remembered(UNSENT, [...unsent]);
     exchangeWork();
   } else {
-    if (isStoredInBrowser(key, value)) unsent.delete(key);
+    if (isStoredInBrowser(name, value)) unsent.delete(name);
     warnOfLoss(unsent.size && "This browser does not let the page store anything more.");
   }
 }
