@@ -1,4 +1,4 @@
-"""The runs whose files are stored for each release: traces with steps, recordings and journals.
+"""The runs whose files are stored for each release: traces with steps, recordings, journals and a student's work.
 
 `python released_files.py FOLDER` writes them with the vsync that it imports. The folder gets a copy of this file as
 `program.py`, so the journals keep their program when this one changes.
@@ -128,6 +128,27 @@ def record(folder, program, faults, daemons):
     (folder / "results.json").write_text(json.dumps(results))
 
 
+STUDENT_WORK = {
+    "won 01-groups": True,
+    "solved 03-fifo": True,
+    "code fifo": "def deliverable(number, delivered):\n    return number == delivered + 1  # ≥ is wrong\n",
+    "code fifo replaced": "an earlier attempt",
+    "rule 04-causal.7 Cbcast!Deliverable": "Deliverable(m, rank, delivered) == FALSE",
+    "run 01-groups.8": {"protocol": "right", "moves": ["A multicasts update"], "ahead": []},
+    "run free": {"protocol": "right", "moves": ["A multicasts m1"], "ahead": ["arrive A>B"]},
+    "run free forks": [{"protocol": "right", "moves": ["crash B"]}],
+    "run free replaced": {"protocol": "right", "moves": ["crash C"], "ahead": [], "isReset": True},
+    "dark": True,
+}
+"""The kinds of values that the pages of `vsync learn` keep."""
+
+
+def record_student_work(path):
+    from vsync.learn.student_work import StudentWork  # a later release imports this program, and may lack the module
+
+    StudentWork(path=path).updated(STUDENT_WORK)
+
+
 if __name__ == "__main__":
     logging.disable()
     shutil.copy(__file__, Path(sys.argv[1], "program.py"))
@@ -135,4 +156,5 @@ if __name__ == "__main__":
     tempfile.tempdir = "."  # the files name the data directories
     for name, run in RUNS.items():
         record(Path(name), *run)
+    record_student_work(Path("lessons.sqlite"))
     sys.exit(command(["simulate", "--seed", "3", "--additions", "1", "--kills", "1", "-o", "simulated.jsonl"]))
