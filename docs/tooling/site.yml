@@ -40,13 +40,13 @@ plugins:
         concepts/liveness.md: concepts/guarantees.md#liveness
         concepts/partitions.md: concepts/model.md#partitions-and-leases
         concepts/proofs.md: concepts/verification.md#proofs
-        contributing/add-a-guarantee.md: contributing/architecture.md#add-a-guarantee
-        contributing/add-a-packet-field.md: contributing/architecture.md#add-a-field-to-a-packet
+        contributing/add-a-guarantee.md: contributing/index.md#the-notes-beside-the-code
+        contributing/add-a-packet-field.md: contributing/index.md#the-notes-beside-the-code
         contributing/benchmarks.md: contributing/index.md#the-notes-beside-the-code
         contributing/campaigns.md: contributing/index.md#the-notes-beside-the-code
         contributing/dev-tools.md: contributing/index.md#the-notes-beside-the-code
         contributing/manual.md: contributing/index.md#the-notes-beside-the-code
-        contributing/message-path.md: contributing/architecture.md#the-path-of-a-message
+        contributing/message-path.md: contributing/index.md#the-notes-beside-the-code
         contributing/mutants.md: contributing/index.md#the-notes-beside-the-code
         contributing/real-faults.md: contributing/index.md#the-notes-beside-the-code
         contributing/tests.md: contributing/index.md#tests
@@ -100,7 +100,7 @@ plugins:
         reference/simulators.md: guides/simulation.md
         reference/spec-coverage.md: concepts/verification.md#limits-of-model-checking
         reference/verdicts.md: guides/checking-traces.md#when-the-logs-lack-something
-        reference/wire-format.md: contributing/architecture.md#add-a-field-to-a-packet
+        reference/wire-format.md: contributing/index.md#the-notes-beside-the-code
         start/fault-testing.md: start/replicated-service.md#test-it-under-faults
         start/install.md: index.md#install
   - mkdocstrings:

@@ -106,6 +106,6 @@ def page(name: str) -> Page:
 
 
 def manual(root: Path = ROOT) -> list[Page]:
-    """Return the README, all pages in `docs` and that of the developer tools, of this checkout or of another."""
-    pages = (root / "README.md", *sorted((root / "docs").rglob("*.md")), *root.glob("src/vsync_dev/README.md"))
+    """Return the README, all pages in `docs` and the notes of the two packages, of this checkout or of another."""
+    pages = (root / "README.md", *sorted((root / "docs").rglob("*.md")), *sorted(root.glob("src/vsync*/README.md")))
     return [Page(path, root) for path in pages]

@@ -16,7 +16,7 @@ multicast passes through the subpackages like this::
 
 Between ``client`` and ``server`` is a Unix socket if the node is a daemon, and a method call if it is embedded.
 
-The entry points are here. Begin with ``node``, or follow a multicast in ``docs/contributing/architecture.md``.
+The entry points are here. Begin with ``node``, or follow a multicast in ``src/vsync/README.md``.
 
 - ``node``: the class ``Node``. It starts a new process when the last one has failed.
 - ``running``: ``run``, which handles SIGTERM, and restarts the application after an exclusion.

@@ -363,7 +363,7 @@ def test_a_value_that_could_not_be_decoded_is_not_encoded(value, words):
 )
 def test_the_encoding_does_not_change_within_a_version(packet, expected):
     """Nodes of different releases that use the same version of the format read each other's packets."""
-    advice = "the wire format has changed: see docs/contributing/architecture.md, and raise its version"
+    advice = "the wire format has changed: see src/vsync/README.md, and raise its version"
     assert encode(packet) == bytes.fromhex(expected), advice
     assert decode(bytes.fromhex(expected)) == packet
 

@@ -24,7 +24,7 @@ Causal as following from it. Each checker also counts how often its guarantee wa
 says nothing about Virtual Synchrony, so the result is "not checked" rather than "held".
 
 Importing this package registers the checkers, in the order in which results list them.
-docs/contributing/architecture.md shows how to add one.
+src/vsync/README.md shows how to add one.
 
 Spec: VSProperties, VSGroups. Paper: 2.4, 3.1, 3.2.
 """
