@@ -79,7 +79,7 @@ def markers_of(example: Example) -> list[pytest.MarkDecorator]:
         block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
     )
     # The developers' commands are searches and benchmarks, and the gate has tests of its own for each.
-    markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
+    markers = [pytest.mark.long] if example.name.startswith(("docs/contributing/", "src/")) else []
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
     if "go build" in code:
