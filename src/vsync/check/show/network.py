@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from vsync.check.show.labels import SMALL, arrowhead, cross, cut, text_at, tooltip, width_of, wrapped
+from vsync.check.show.labels import SMALL, arrowhead, cross, cut_among, text_at, tooltip, width_of, wrapped
 from vsync.check.show.markup import quoteattr
 from vsync.check.show.mechanism import Link, Packet
 from vsync.check.show.model import Model, ProcessState, Queue
@@ -148,10 +148,14 @@ class Network:
 
     def _pill(self, p: Packet, fate: str, is_tight: bool) -> _Pill:
         # On a narrow stage, the arcs lie too close together to tell on which of them a packet is.
-        ends = f"{p.source} → {p.to}" if self.seating.width == NARROW else ""
+        ends = f"{self._end(p.source)} → {self._end(p.to)}" if self.seating.width == NARROW else ""
         colour = self._model.colour_of(p.messages[0]) if p.messages else None
         room = TIGHT_LABEL_WIDTH if is_tight or ends else LABEL_WIDTH
         return _pill(p.label, p.content, p.topic, p.has_message, p.is_acknowledgement, colour, fate, ends, room)
+
+    def _end(self, name: str) -> str:
+        """Returns the label of a packet's sender or receiver. It fits a line together with the arrow."""
+        return cut_among(name, self._model.seats, TIGHT_LABEL_WIDTH - width_of(" →", SMALL, bold=True), SMALL)
 
     def _lay_out(self, uses: Sequence[_Use], running: tuple[int, ...]) -> _Layout:
         places = []
@@ -247,7 +251,7 @@ def _pill(
     is_lost, lines_max = fate == "lost", 3 if topic == "flush" else 2  # a Flush names its view before its messages
     lines = wrapped(f"{label} (lost)" if is_lost else label, room, SMALL, bold=True, lines_max=lines_max) or [""]
     if ends:
-        lines.append(cut(ends, room, SMALL, bold=True))
+        lines += wrapped(ends, room, SMALL, bold=True)
     width = max([width_of(line, SMALL, bold=True) for line in lines]) // 4 * 4 + 18
     height = PILL_HEIGHT + LINE * (len(lines) - 1)
     half, top = width // 2, -(height // 2)

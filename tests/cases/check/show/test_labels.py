@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from support.pictures import playbacks_in
 from vsync.check.show.labels import SMALL, cut_among, width_of
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
@@ -26,3 +27,15 @@ def test_a_picture_tells_addresses_apart(vsync, tmp_path):
     assert vsync("show", tmp_path / "run.jsonl", "-o", tmp_path / "run.svg") == 0
     labels = re.findall(r'bold end"[^>]*>([^<]*)', (tmp_path / "run.svg").read_text(encoding="utf-8"))
     assert labels == ["…11:7800", "…12:7800", "…13:7800"]
+
+
+def test_on_a_narrow_stage_a_packet_tells_its_ends_apart(vsync, tmp_path):
+    sender = ADDRESSES[0]
+    with TraceWriter(tmp_path / "run.jsonl", Header()) as writer:
+        for address in ADDRESSES:
+            writer.write({"event": "install", "process": address, "view": {"id": 1, "members": ADDRESSES}})
+        writer.write({"event": "multicast", "process": sender, "message": "m"})
+        for address in ADDRESSES:
+            writer.write({"event": "deliver", "process": address, "message": "m"})
+    assert vsync("show", tmp_path / "run.jsonl", "-o", tmp_path / "run.html") == 0
+    assert "…11:7800 →" in str(playbacks_in(tmp_path / "run.html"))
