@@ -31,12 +31,17 @@ class SubstInNode:
         return original(round)
 
 class ModuleNode:
-    def markExtended(self) -> None:
+    def hasReplacedConstant(self) -> bool:
         constants = self.getConstantDecls()
         index = 0
-        while index < len(constants) and not constants[index].isReplaced:
+        while index < len(constants):
+            if constants[index].isReplaced:
+                return True
             index = index + 1
-        if index == len(constants):
+        return False
+
+    def markExtended(self) -> None:
+        if not self.hasReplacedConstant():
             return
         self.setInstantiated(True)
         index = 0
@@ -113,4 +118,17 @@ class Spec:
         return meaning
 """
 
-REPAIRS: Final = (EXTENDED_BY_AN_INSTANCE, RANDOM_CONSTANT)
+# TLC did evaluate a definition of an instantiated module if the configuration named it, as in `Used <- Keys`. Then
+# `Keys` again had that value within each INSTANCE. It now stays a definition.
+NAMED_BY_THE_CONFIGURATION: Final = """
+class WorkerValue:
+    @override
+    def demux(evaluator, name, definition):
+        values = original(evaluator, name, definition)
+        module = definition.getOriginallyDefinedInModuleNode()
+        if definition.drawn is None and module is not None and module.isInstantiated() and module.hasReplacedConstant():
+            return definition
+        return values
+"""
+
+REPAIRS: Final = (EXTENDED_BY_AN_INSTANCE, RANDOM_CONSTANT, NAMED_BY_THE_CONFIGURATION)

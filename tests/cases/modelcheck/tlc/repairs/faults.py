@@ -311,6 +311,21 @@ FAULTS = {
         right=HOLDS,
         wrong=VIOLATED,
     ),
+    "a definition of such a module that the configuration names": Fault(
+        repair=constants.NAMED_BY_THE_CONFIGURATION,
+        model=r"""
+            CONSTANT Used
+            VARIABLE x
+            I == INSTANCE Inner WITH K <- 5
+            Init == x \in I!All
+            Next == UNCHANGED x
+            Inv == x \in Used""",
+        inner="\nAll == Keys",
+        base="\nCONSTANT K\nKeys == 1..K",
+        config=f"{SAFETY} CONSTANTS K = 2 Used <- Keys",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
     "two strings that differ in an upper byte": Fault(
         repair=strings.BEYOND_ASCII,
         model=r"""
