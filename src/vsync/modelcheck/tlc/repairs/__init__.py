@@ -5,13 +5,14 @@ correct, and a correct one violated. So vsync edits some classes of the installe
 scratch directory of the run, and puts them first on the class path. The jar itself does not change, and any other jar
 runs as it is. Begin with `class_path`, which does this.
 
-The repairs are in six modules. Each says what went wrong, and with which formula. The whole models are in
+The repairs are in seven modules. Each says what went wrong, and with which formula. The whole models are in
 `tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
 
 - `values` repairs functions and sets.
 - `strings` repairs the characters beyond ASCII.
 - `evaluation` repairs how names, arguments and ENABLED are evaluated. It has the cache.
 - `constants` repairs the definitions that TLC evaluates before its search.
+- `overrides` repairs how a configuration replaces a definition, and refuses one that it would replace only in part.
 - `temporal` repairs the translation of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.
 

@@ -24,7 +24,12 @@ _PLAIN_TYPES: Final = {"int": "I", "bool": "Z", "None": "V", "str": "Ljava/lang/
 _OF_JAVA: Final = {
     OBJECT: ("<init> ()V", "equals (Ljava/lang/Object;)Z"),
     "java/lang/Character": ("static charCount (I)I",),
-    "java/lang/String": ("length ()I", "codePointAt (I)I", "indexOf (I)I"),
+    "java/lang/String": (
+        "length ()I",
+        "codePointAt (I)I",
+        "indexOf (I)I",
+        "concat (Ljava/lang/String;)Ljava/lang/String;",
+    ),
     "java/lang/StringBuilder": (
         "<init> ()V",
         "appendCodePoint (I)Ljava/lang/StringBuilder;",

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from vsync.modelcheck.tlc.repairs import constants, evaluation, strings, temporal, values
+from vsync.modelcheck.tlc.repairs import constants, evaluation, overrides, strings, temporal, values
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 HOLDS, VIOLATED, NOT_LIVE = TlcVerdict.HOLDS, TlcVerdict.INVARIANT, TlcVerdict.TEMPORAL
@@ -17,6 +17,7 @@ ERROR = TlcVerdict.EVALUATION_ERROR
 SAFETY = "INIT Init NEXT Next INVARIANT Inv"
 LIVENESS = "SPECIFICATION Spec PROPERTY Prop"
 UNSORTED = r"{(i * 7919) % 20011 : i \in 1..20000}"
+COUNTER = "\nVARIABLE x\nLimit == 3\nInit == x = 0\nNext == x' = (x + 1) % Limit"
 
 
 @attrs.frozen(kw_only=True)
@@ -325,6 +326,23 @@ FAULTS = {
         config=f"{SAFETY} CONSTANTS K = 2 Used <- Keys",
         right=VIOLATED,
         wrong=HOLDS,
+    ),
+    "a next-state relation that is replaced in its module": Fault(
+        repair=overrides.REPLACED_IN_A_MODULE,
+        model="\nVARIABLE x\nINSTANCE Inner\nFaulty == x' = 7\nInv == x < 4",
+        inner=COUNTER,
+        config=f"{SAFETY} CONSTANTS Next <- [Inner] Faulty Limit = 2 Limit = [Inner] 2",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "a definition that is replaced only outside its instance": Fault(
+        repair=overrides.REPLACED_OUTSIDE_ITS_INSTANCE,
+        model="\nVARIABLE x\nINSTANCE Inner\nInv == x < 4",
+        inner=COUNTER,
+        config=f"{SAFETY} CONSTANT Limit = 5",
+        right=ERROR,
+        wrong=HOLDS,
+        says="replaces Limit, but an INSTANCE would still use its own. Write [Inner] after",
     ),
     "two strings that differ in an upper byte": Fault(
         repair=strings.BEYOND_ASCII,
