@@ -59,3 +59,12 @@ def test_a_shared_jvm_rereads_refuses_and_stops(tmp_path: Path, monkeypatch: pyt
         with pytest.raises(EngineTimeout):
             run_tlc(*counter(tmp_path, "A", top=10**8, bound=10**8), jvm=jvm, timeout_seconds=0.2)
         assert list(scratch.iterdir()) == []
+
+
+def test_a_definition_does_not_get_its_value_from_the_run_before(tmp_path: Path) -> None:
+    """TLC takes a definition without variables for a constant, if it can evaluate it before the search."""
+    module, config = counter(tmp_path, "A", top=5)
+    text = module.read_text().replace("Naturals", "Naturals, TLC")
+    module.write_text(text.replace("SmallInv == x <= 2", 'Depth == TLCGet("level")\nSmallInv == x < 9 /\\ Depth < 3'))
+    with contextlib.closing(SharedJvm()) as jvm:
+        assert [run_tlc(module, config, jvm=jvm, brief=True).violated for _ in range(2)] == ["SmallInv", "SmallInv"]
