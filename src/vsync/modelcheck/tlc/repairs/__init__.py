@@ -8,12 +8,12 @@ runs as it is. Begin with `class_path`, which does this.
 The repairs are in seven modules. Each says what went wrong, and with which formula. The whole models are in
 `tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
 
-- `values` repairs functions and sets.
+- `values` repairs functions, sets and the division.
 - `strings` repairs the characters beyond ASCII.
 - `evaluation` repairs how names, arguments and ENABLED are evaluated. It has the cache.
 - `constants` repairs the definitions that TLC evaluates before its search.
 - `overrides` repairs how a configuration replaces a definition, and refuses one that it would replace only in part.
-- `temporal` repairs the translation of temporal formulas, and refuses two kinds that TLC cannot check.
+- `temporal` repairs the check of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.
 
 The Java that vsync installs has no compiler. So a repair is written in a small part of Python's syntax, about TLC's

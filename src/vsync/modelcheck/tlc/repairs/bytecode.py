@@ -30,6 +30,7 @@ OPCODES: Final = {
     "if_icmple": 164, "if_acmpeq": 165, "if_acmpne": 166, "goto": 167, "ireturn": 172, "areturn": 176, "return": 177,
     "getstatic": 178, "putstatic": 179, "getfield": 180, "putfield": 181, "invokevirtual": 182, "invokespecial": 183,
     "invokestatic": 184, "invokeinterface": 185, "new": 187, "arraylength": 190, "checkcast": 192, "instanceof": 193,
+    "lload": 22,
 }  # fmt: skip
 _ARITHMETIC: Final[dict[type, str]] = {
     ast.Add: "iadd", ast.Sub: "isub", ast.Mult: "imul", ast.FloorDiv: "idiv", ast.BitAnd: "iand", ast.BitOr: "ior",
@@ -44,7 +45,8 @@ _COMPARISONS: Final[dict[type, tuple[str, str]]] = {
 }
 """For each comparison, the jump that is taken if it is false, and the one that is taken if it is true."""
 _STACK_MAX: Final = 16
-_FULL_FRAME, _INT_IN_FRAME, _CLASS_IN_FRAME = 255, 1, 7
+_FULL_FRAME, _CLASS_IN_FRAME = 255, 7
+_NUMBER_IN_FRAME: Final = {"i": 1, "l": 4}
 
 
 class _Label:
@@ -57,7 +59,7 @@ def call_instruction(classes: Classes, caller: ClassFile, owner: str, method: Me
     """Returns the instruction with which the class `caller` calls a method of the class `owner`."""
     if classes[owner].is_interface:
         reference = shorts(caller.member_reference(INTERFACE_METHOD, owner, method))
-        return bytes([OPCODES["invokeinterface"], *reference, 1 + len(parameters_of(method)), 0])
+        return bytes([OPCODES["invokeinterface"], *reference, 1 + _slots(parameters_of(method)), 0])
     if method.flags & STATIC:
         instruction = "invokestatic"
     elif method.flags & PRIVATE or method.name == "<init>":
@@ -101,24 +103,27 @@ class MethodBody:
         start = self._start()
         code = start + self._code
         frames = self._frames(sorted({len(start) + label.place for label in self._jumps.values()}))
-        sizes = shorts(_STACK_MAX, len(self._variables)) + len(code).to_bytes(4)
+        sizes = shorts(_STACK_MAX, _slots(list(self._variables.values()))) + len(code).to_bytes(4)
         handlers = shorts(0)
         return self._owner.attribute("Code", sizes + code + handlers + self._owner.attribute("StackMapTable", frames))
 
     def _start(self) -> bytes:
         """Returns the code that sets each variable to 0 or null."""
         code = bytearray()
-        for slot, type_ in list(enumerate(self._variables.values()))[self._parameter_count :]:
+        for name, type_ in list(self._variables.items())[self._parameter_count :]:
             zero = "iconst_0" if _kind(type_) == "i" else "aconst_null"
-            code += bytes([OPCODES[zero], OPCODES[f"{_kind(type_)}store"], slot])
+            code += bytes([OPCODES[zero], OPCODES[f"{_kind(type_)}store"], self._slot(name)])
         return bytes(code)
+
+    def _slot(self, name: str) -> int:
+        return _slots(list(self._variables.values())[: list(self._variables).index(name)])
 
     def _frames(self, targets: Sequence[int]) -> bytes:
         """Returns the table with the types of the variables at these targets of jumps."""
         types = shorts(len(self._variables))
         for type_ in self._variables.values():
-            if _kind(type_) == "i":
-                types += bytes([_INT_IN_FRAME])
+            if _kind(type_) in _NUMBER_IN_FRAME:
+                types += bytes([_NUMBER_IN_FRAME[_kind(type_)]])
             else:
                 types += bytes([_CLASS_IN_FRAME]) + shorts(self._owner.class_reference(class_in(type_)))
         distances = [target - before - 1 for before, target in zip([-1, *targets], targets, strict=False)]
@@ -169,7 +174,7 @@ class MethodBody:
     def _store(self, name: str, type_: str) -> None:
         declared = self._variables.setdefault(name, type_)
         assert self._classes.fits(type_, declared), f"{name} is a {declared}, not a {type_}"
-        self._code += bytes([OPCODES[f"{_kind(declared)}store"], list(self._variables).index(name)])
+        self._code += bytes([OPCODES[f"{_kind(declared)}store"], self._slot(name)])
 
     def _jump_if(self, condition: ast.expr, target: _Label, *, is_true: bool) -> None:
         """Adds the code that jumps if the condition has this truth value, and otherwise continues."""
@@ -210,7 +215,7 @@ class MethodBody:
                 self._emit("ldc_w", self._owner.constant(STRING, shorts(self._owner.text(text))))
                 return "Ljava/lang/String;"
             case ast.Name(name):
-                self._code += bytes([OPCODES[f"{_kind(self._variables[name])}load"], list(self._variables).index(name)])
+                self._code += bytes([OPCODES[f"{_kind(self._variables[name])}load"], self._slot(name)])
                 return self._variables[name]
             case ast.Attribute(holder, name):
                 owner = self._holder(holder)
@@ -283,5 +288,10 @@ class MethodBody:
 
 
 def _kind(type_: str) -> str:
-    """Returns the letter with which the instructions for a type begin: one for numbers, and one for references."""
-    return "i" if type_ in ("I", "Z") else "a"
+    """Returns the letter with which the instructions for a type begin. A long, `J`, can only be passed on."""
+    return {"I": "i", "Z": "i", "J": "l"}.get(type_, "a")
+
+
+def _slots(types: Sequence[str]) -> int:
+    """Returns how many places variables of these types take. A long takes two."""
+    return len(types) + types.count("J")

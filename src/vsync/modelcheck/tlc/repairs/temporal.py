@@ -1,4 +1,4 @@
-"""Repairs how TLC translates temporal formulas, and refuses two kinds that it cannot check.
+"""Repairs how TLC translates and checks temporal formulas, and refuses two kinds that it cannot check.
 
 TLC looks for a fair run that violates a property. It joins the fairness with the negated property, and splits that
 formula into cases. Of each case it builds a tableau, which is a graph of the sets of formulas that can hold in a state.
@@ -162,4 +162,17 @@ class SpecProcessor:
             )
 """
 
-REPAIRS: Final = (FALSE_IN_TABLEAU, NEGATED_TEMPORAL_FORMULA, TOO_MANY_CASES, ALWAYS_IN_SPECIFICATION)
+# `<>(at = 6) => <>(at = 1)` held, although a long way to 6 avoids 1. TLC searches pairs of a state and a node of the
+# tableau. If a state gets a further pair after its steps were explored, TLC must explore them again. But a state's
+# first pair erased the mark that they were, so its later pairs had no steps, and the runs through them were lost.
+EXPLORED_STATE: Final = """
+class TableauDiskGraph:
+    @override
+    def recordNode(self, fingerprint, node):
+        wasExplored = self.isDone(fingerprint)
+        original(fingerprint, node)
+        if wasExplored:
+            self.setDone(fingerprint)
+"""
+
+REPAIRS: Final = (FALSE_IN_TABLEAU, NEGATED_TEMPORAL_FORMULA, TOO_MANY_CASES, ALWAYS_IN_SPECIFICATION, EXPLORED_STATE)

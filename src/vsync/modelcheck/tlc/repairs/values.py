@@ -1,4 +1,4 @@
-r"""Repairs TLC's functions and sets.
+r"""Repairs TLC's functions and sets, and its division.
 
 TLC has several forms of one value. A function such as `[i \in S |-> e]` may be a table, the class FcnRcdValue. Or it is
 still a formula, the class FcnLambdaValue, with a list of the EXCEPTs that apply to it, and the states in which it was
@@ -119,6 +119,76 @@ class TLCStateMut:
         original(stream)
 """
 
+# If S was empty, `\E a, b \in SUBSET S : TRUE` was false, and `\A a, b \in SUBSET S : FALSE` true. Both names went
+# through the subsets with one shared cursor, so only the first of them got the empty set.
+SUBSETS_OF_NOTHING: Final = """
+class SubsetValue:
+    @override
+    def elementsNormalized(self):
+        if self.set.size() > 0:
+            return original()
+        subsets = ValueVec(1)
+        subsets.addElement(SetEnumValue())
+        return SetEnumValue(subsets, True).elements()
+"""
+
+# With `U == UNION {3..4, 1..3}` in a LET, `{i \in U : i < Cardinality(U)}` was not {1, 2, 3}. TLC went through U as it
+# stood, unsorted and with 3 twice. The condition then sorted U, so TLC took the result for sorted too. Now it is that
+# only if U was sorted at the start. A difference, an intersection and a product had the same fault.
+SORTED_MEANWHILE: Final = """
+class SetEnumValue:
+    @staticmethod
+    def takenFrom(wasSorted: bool, elements: Value) -> Value:
+        if wasSorted or not elements.isNormalized():
+            return elements
+        return SetEnumValue(cast(SetEnumValue, elements).elems.toArray(), False)
+
+class SetPredValue:
+    @override
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
+
+class SetDiffValue:
+    @override
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
+
+class SetOfTuplesValue:
+    @override
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
+
+class SetCapValue:
+    @override
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
+"""
+
+# With `U == {3, 4, 2, 1}` in a LET, `U \cap {i \in Nat : \E j \in U : i < j}` was not {1, 2, 3}. TLC asked the formula
+# about each element of U in turn, and the formula sorted U in place meanwhile. So U is now sorted first.
+SORTED_BY_A_FORMULA: Final = """
+class SetEnumValue:
+    @override
+    def cap(self, other):
+        if not isinstance(other, Reducible):
+            self.normalize()
+        return original(other)
+
+    @override
+    def diff(self, other):
+        if not isinstance(other, Reducible):
+            self.normalize()
+        return original(other)
+"""
+
+# `(0 - 1) \div 2` was 0 in a model without the module Integers, whose division rightly gives -1.
+NEGATIVE_QUOTIENT: Final = """
+class Naturals:
+    @override
+    def Divide(dividend, divisor):
+        return Integers.Divide(dividend, divisor)
+"""
+
 REPAIRS: Final = (
     SEQUENCE_WITH_EXCEPT,
     FUNCTION_AS_CONDITION,
@@ -127,4 +197,8 @@ REPAIRS: Final = (
     PRINTED_FUNCTION,
     EQUAL_SETS_OF_FUNCTIONS,
     FORMULA_ON_DISK,
+    SUBSETS_OF_NOTHING,
+    SORTED_MEANWHILE,
+    SORTED_BY_A_FORMULA,
+    NEGATIVE_QUOTIENT,
 )

@@ -58,6 +58,11 @@ def true_formula(repair: str, formula: str) -> Fault:
     return Fault(repair=repair, model=model, right=HOLDS, wrong=VIOLATED)
 
 
+def of_a_union(formula: str) -> Fault:
+    """A formula for the set {1, 2, 3}. It may use U, which is 1..4, but not yet sorted."""
+    return true_formula(values.SORTED_MEANWHILE, rf"\E U \in {{UNION {{3..4, x..3}}}} : {formula} = {{1, 2, 3}}")
+
+
 def true_property(repair: str, formula: str) -> Fault:
     """A property that TLC calls violated. It may use x, which is 0 and 1 in turn."""
     model = f"\nVARIABLE x\nSpec == x = 0 /\\ [][x' = 1 - x]_x /\\ WF_x(x' = 1 - x)\nProp == {formula}"
@@ -165,6 +170,30 @@ FAULTS = {
     "functions into nothing": true_formula(values.EQUAL_SETS_OF_FUNCTIONS, "[{x} -> {}] = [{2} -> {}]"),
     "a set on the disk": outside_the_view(r"{p \in Pairs : p[1] = n}", "last = {<<0, 0>>}", wrong=VIOLATED),
     "a function on the disk": outside_the_view(r"[p \in {0} \X {0} |-> n]", "last[0, 0] = 0", wrong=None),
+    "a step that chooses two subsets of nothing": Fault(
+        repair=values.SUBSETS_OF_NOTHING,
+        model=r"""
+            VARIABLES sent, got, round
+            Init == sent = {} /\ got = <<{}, {}>> /\ round = 0
+            Next == round = 0 /\ round' = 1 /\ UNCHANGED sent /\ \E a, b \in SUBSET sent : got' = <<a, b>>
+            Inv == round = 0""",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "a filter that sorts its set": of_a_union(r"{i \in U : i < Cardinality(U)}"),
+    "a difference that sorts its set": of_a_union(r"U \ {i \in U : i = Cardinality(U)}"),
+    "an intersection that sorts its set": of_a_union(r"U \cap {i \in U : i < Cardinality(U)}"),
+    "a product that sorts its set": true_formula(
+        values.SORTED_MEANWHILE,
+        r"\E U \in {UNION {3..4, x..3}} : {<<i, 4>> : i \in 1..4} = U \X {i \in U : i = Cardinality(U)}",
+    ),
+    "a list without a formula that sorts it": true_formula(
+        values.SORTED_BY_A_FORMULA, r"\E U \in {{4, 3, 2, x}} : U \ {i \in Nat : \A j \in U : i >= j} = {1, 2, 3}"
+    ),
+    "a list within a formula that sorts it": true_formula(
+        values.SORTED_BY_A_FORMULA, r"\E U \in {{3, 4, 2, x}} : U \cap {i \in Nat : \E j \in U : i < j} = {1, 2, 3}"
+    ),
+    "a negative quotient": true_formula(values.NEGATIVE_QUOTIENT, r"(0 - x) \div 2 = 0 - 1"),
     "a definition named like a variable": misread("v == x\nBegin == x = 1\nStep == x' = v"),
     "an operator named like a variable": misread("LOCAL v(i) == x\nBegin == x = 1\nStep == x' = v(0)"),
     "a LET in an action": misread("Begin == x = 1\nStep == LET v == x IN x' = v"),
@@ -380,6 +409,18 @@ FAULTS = {
     "a condition on constants": true_property(temporal.FALSE_IN_TABLEAU, r"(2 \notin {2}) ~> (x = 2)"),
     "a temporal assumption": true_property(
         temporal.NEGATED_TEMPORAL_FORMULA, "[](<>(x = 1) => <>[](x = 0)) => <>(x = 2)"
+    ),
+    "a long way to a state that is explored": Fault(
+        repair=temporal.EXPLORED_STATE,
+        model=r"""
+            VARIABLE at
+            Roads == {<<0, 1>>, <<1, 5>>, <<0, 2>>, <<2, 3>>, <<3, 4>>, <<4, 5>>, <<5, 6>>, <<6, 5>>}
+            Next == \E road \in Roads : at = road[1] /\ at' = road[2]
+            Spec == at = 0 /\ [][Next]_at /\ WF_at(Next)
+            Prop == <>(at = 6) => <>(at = 1)""",
+        config=LIVENESS,
+        right=NOT_LIVE,
+        wrong=HOLDS,
     ),
     "36 strong fairnesses": Fault(
         repair=temporal.TOO_MANY_CASES,
