@@ -240,3 +240,70 @@ def test_work_stays_with_its_lesson_when_a_teacher_puts_another_before_it(tmp_pa
             assert "lab won" not in student.page.inner_text(".course li >> nth=0")
             student.goes_to("2.8", "Lab")
             student.sees("You win")
+
+
+@in_chromium
+def test_reset_can_be_undone_after_all_moves_have_been_taken_back():
+    with served_lessons() as server, student_at(f"{server.address}#free") as student:
+        student.makes(*MOVES[:2], "Back", "Back", "Reset")
+        assert student.page.get_attribute("button[name=Undo]", "aria-disabled") == "false"
+        student.makes("Undo", "Forward", "Forward")
+        assert student.has_made() == MOVES[:2]
+
+
+@in_chromium
+def test_a_link_of_an_earlier_server_gives_its_run_if_the_advice_is_followed():
+    with served_lessons() as server, student_at(f"{server.address}#free") as student:
+        student.makes(*MOVES[:2])
+        student.sees("paste it under “Open a saved run”", "#more")
+        link = student.page.get_by_text("Link to this run").evaluate("link => link.href")
+    with served_lessons() as server, student_at(server.address) as student:
+        student.page.get_by_text("Open a saved run").click()
+        field = student.page.get_by_label("Or its link")
+        field.fill(link.partition("#")[0])
+        field.press("Enter")
+        student.sees("not the link of a run", "#notice")
+        field.fill(link)
+        field.press("Enter")
+        student.sees("Free play", "h1")
+        assert student.has_made() == MOVES[:2]
+
+
+@in_chromium
+def test_a_link_with_another_protocol_says_what_is_so():
+    """Free play has only the right one. An unknown protocol is not the fault of a move."""
+    with served_lessons() as server, student_at(f"{server.address}#free?protocol=junk&moves=crash B") as student:
+        student.page.wait_for_selector("#notice:not(:empty)")
+        student.page.evaluate("async () => { while (jobsLeft) await jobs; }")
+        assert "unknown protocol 'junk'" in student.page.inner_text("#notice")
+        student.goes_to("free?protocol=installs_at_once&moves=crash B", "A saved run")
+        assert student.has_made() == ["crash B"]
+        assert "undefined" not in student.page.inner_text("main")
+
+
+@in_chromium
+def test_a_suggested_change_does_not_wait_for_tlc_and_its_verdict_stays():
+    with served_lessons() as server, student_at(f"{server.address}#4.7") as student:
+        page, held, is_check = student.page, [], '"do":"check"'
+        page.route(
+            "**/ask", lambda route: held.append(route) if is_check in route.request.post_data else route.fallback()
+        )
+        student.writes("my rule")
+        student.makes("Check with TLC", "Try")
+        assert "Violated." in page.inner_text("#controls")
+        held[0].fulfill(json={"verdict": "holds", "sentence": "This is about the first rule."})
+        page.evaluate("[...Workbench.checks.values()][0].done")
+        assert "Violated." in page.inner_text("#controls")
+
+
+@in_chromium
+def test_the_editor_stays_in_sight_when_a_typo_is_deleted_and_the_verdict_comes_back():
+    with served_lessons() as server, student_at(f"{server.address}#4.7") as student:
+        student.makes("Try", "Back to the editor")
+        student.page.click(".editor")
+        student.page.keyboard.press("x")
+        student.sees("The text has changed")
+        box = student.page.locator(".editor").bounding_box()
+        student.page.keyboard.press("Backspace")
+        student.sees("Violated.")
+        assert student.page.locator(".editor").bounding_box() == box

@@ -3,7 +3,7 @@
 "use strict";
 
 const DATA = {};
-const SERVER_GONE = "The server has stopped, or has a new address. If it is vsync learn, start it and open the address that it prints: your work is there.";
+const SERVER_GONE = "The server has stopped, or has a new address. If it is vsync learn, start it and open the address that it prints: your saved work is there.";
 
 const button = (text, onclick, more) => element("button", { onclick, name: text, ...more }, text);
 const row = (...children) => element("div.row", {}, children);

@@ -95,9 +95,10 @@ function runTold(frame) {
 function resultOfEditor() {
   const words = element("div", { role: "status" }), picture = element("div.counterexample");
   const back = () => picture.previousSibling.scrollIntoView({ block: "end" });
-  const show = ({ verdict, run, details }) => {
+  const show = ({ verdict, run, details }, { scrolls = true } = {}) => {
     fill(words, verdict, run && row(button("Back to the editor", back)), details);
     fill(picture, run);
+    if (!scrolls) return;
     if (run) picture.scrollIntoView({ block: "nearest" });
     words.children[run ? 1 : 0].scrollIntoView({ block: "nearest" });
     verdict.scrollIntoView({ block: "nearest" });

@@ -94,6 +94,7 @@ function showCourse(live) {
   const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title), " ",
     element("small", {}, `${each.minutes}\u00a0min${progress(index + 1)}`)];
   const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
+  const link = element("input", { type: "url", onchange: () => link.value && openLink(link.value) });
   byId("where").textContent = "";
   fill(byId("text"), heading("Virtual synchrony"),
     foldedIfLarge(paragraph("Three computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?")),
@@ -102,7 +103,7 @@ function showCourse(live) {
     list("ol.course", DATA.course.lessons.map(lesson)),
     paragraph("You need to know a little Python, and nothing about distributed systems. ",
       element("a", { href: "#free" }, "Free play"), " has the right protocol and no task."),
-    folded("Open a saved run", element("label", {}, "Its file: ", chooser)),
+    folded("Open a saved run", paragraph(element("label", {}, "Its file: ", chooser)), paragraph(element("label", {}, "Or its link: ", link))),
     paragraph("Keys: in a lesson, → and ←, or Page Down and Page Up, go through the steps of a run and on to the next page. With Shift, the arrows turn the page at once. Tab reaches every button and packet."));
   if (!isOnDisk) return new LiveRun(live, "").start();
   fill(byId("stage"), runShown(live.recorded, `A recorded run: ${HANDOVER}`, { before: { moves: [], entries: 0 } }));

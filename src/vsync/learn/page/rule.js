@@ -12,12 +12,17 @@ function ruleShown(rule, place) {
 }
 
 function experiment(rule, place) {
-  const check = async text => {
-    const recorded = rule.recorded.find(each => withoutTrailingSpaces(each.text) === withoutTrailingSpaces(text));
-    const found = recorded?.result ?? await checkedLive(rule, text), why = rule.whys[rule.changes.findIndex(change => change[2] === recorded?.text)];
+  const shown = (found, recorded) => {
+    const why = rule.whys[rule.changes.findIndex(change => change[2] === recorded?.text)];
     return () => verdictOfTlc(found, !!recorded, why ?? (found.verdict === "holds" && recorded?.text !== rule.text && STILL_HOLDS));
   };
-  const bench = new Workbench(`rule ${place} ${rule.name}`, rule.text, { check, label: "Your version of the rule", waiting: "TLC tries all runs. That can take a minute…" });
+  const lookUp = text => {
+    const recorded = rule.recorded.find(each => withoutTrailingSpaces(each.text) === withoutTrailingSpaces(text));
+    return recorded && shown(recorded.result, recorded);
+  };
+  const check = async text => shown(await checkedLive(rule, text));
+  const bench = new Workbench(`rule ${place} ${rule.name}`, rule.text,
+    { check, lookUp, label: "Your version of the rule", waiting: "TLC tries all runs. That can take a minute…" });
   bench.offered.push(...rule.changes.map(([, , text]) => text));
   const suggestion = ([old, replacement, text]) => row(button("Try", () => { bench.replace(text); bench.submit(); }, { ariaLabel: `Try ${replacement} in place of ${old}` }),
     element("div.change", {}, "Replace", element("code", {}, old), "by", element("code", {}, replacement)));

@@ -155,7 +155,7 @@ class Run {
       return { moves: all.slice(0, place), ahead: all.slice(place) };
     });
     const fork = () => { keep(`${this.key} forks`, [...this.forks, { moves: this.frame.moves, protocol: this.protocol }]); this.show(); };
-    const canReturn = !!replaced && String(replaced.moves) !== String(this.frame.moves);
+    const canReturn = !!replaced && (String(replaced.moves) !== String(this.frame.moves) || String(replaced.ahead) !== String(this.ahead));
     return [
       this.has("undo") && [control("Back", this.frame.moves.length > first, cut(-1)), control("Forward", this.ahead.length > 0, cut(+1))],
       button("Reset", () => this.go(() => ({ moves: this.step.frame.moves, ahead: [] }), { isReset: true })),
@@ -185,12 +185,19 @@ class Run {
     return folded("Your moves, as a link or a file", paragraph(frame.moves_in_words.join("; ") || "None yet."), list("ul", [
       element("a", { href: addressOf(place, protocol, frame.moves) }, "Link to this run"),
       element("a", { href: file, download: "run.jsonl" }, "Save this run")]),
-      hasServer && paragraph("vsync learn has a new address at each start. To use an older link, add its part from # on to that address."));
+      hasServer && paragraph("vsync learn has a new address at each start. To use an older link, go to “All lessons”, and paste it under “Open a saved run”."));
   }
 }
 
 function addressOf(place, protocol, moves) {
   return `#${place}?${new URLSearchParams({ protocol, moves })}`;
+}
+
+// Goes to the run of a link, whichever address the lessons had when it was made.
+function openLink(link) {
+  const [, place] = link.trim().split("#");
+  if (place) location.hash = place;
+  else notice("That is not the link of a run, which has a # in it.");
 }
 
 // Goes to the run in a file that "Save this run" has written.

@@ -57,7 +57,7 @@ function steer(step, place, { recorded, resumes = true }) {
   }
   enqueue(async () => {
     const fits = isKnown(protocol) && (await run.asked(protocol, moves)).moves.length === moves.length;
-    const opened = fits || !step.any_moves ? run : await savedEarlier(step, place, protocol, moves);
+    const opened = fits || (isKnown(protocol) && !step.any_moves) ? run : await savedEarlier(step, place, protocol, moves);
     opened.go(() => ({ protocol, moves }));
     enqueue(() => {
       const wrong = moves.findIndex((move, number) => opened.frame.moves[number] !== move);
@@ -68,8 +68,8 @@ function steer(step, place, { recorded, resumes = true }) {
 
 // A run that was saved when this step had another protocol, or other moves. It opens without the task.
 async function savedEarlier(step, place, protocol, moves) {
-  const frame = await ask({ do: "play", setting: step.any_moves, protocol, moves: [] });
-  const run = new Run({ protocol, frame, mistake: frame.mistake, setting: step.any_moves }, place, `run ${place} without its task`);
+  const setting = step.any_moves ?? step.setting, frame = await ask({ do: "play", setting, protocol, moves: [] });
+  const run = new Run({ protocol, frame, mistake: frame.mistake, setting }, place, `run ${place} without its task`);
   fill(byId("question"));
   fill(byId("hints"));
   fill(byId("text"), heading("A saved run"), paragraph("This run does not fit the step as it is today, so it opens without a task."));

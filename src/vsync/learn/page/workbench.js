@@ -6,8 +6,9 @@ class Workbench {
   static latest = null;
 
   // `check` is given a text, and gives a function that makes what `resultOfEditor` shows. `waiting` stands there meanwhile.
-  constructor(key, original, { check, waiting, ...options }) {
-    Object.assign(this, { key, original, check, waiting, result: resultOfEditor(), offered: [original] });
+  // `lookUp` gives such a function at once, if the result for that text was computed in advance.
+  constructor(key, original, { check, lookUp, waiting, ...options }) {
+    Object.assign(this, { key, original, check, lookUp, waiting, result: resultOfEditor(), offered: [original] });
     this.editor = codeEditor(kept(key) ?? original, { ...options, onchange: text => this.changed(text) });
     this.undo = button("Back to your text", () => this.replace(kept(`${key} replaced`)), { disabled: !kept(`${key} replaced`) });
     this.startOver = button("Start over", () => this.replace(original));
@@ -23,7 +24,7 @@ class Workbench {
 
   changed(text) {
     keep(this.key, text);
-    if (Workbench.checks.has(this.key)) this.show();
+    if (Workbench.checks.has(this.key)) this.show({ scrolls: false });  // the student is typing
   }
 
   // Puts another text into the editor. Unless the old one is among those that the page has `offered`, it can be had back.
@@ -36,20 +37,20 @@ class Workbench {
 
   // Text that is submitted during a check is checked next, unless a later one has taken its place by then.
   submit = () => {
-    const before = Workbench.checks.get(this.key), text = this.editor.read(), own = { text };
+    const before = Workbench.checks.get(this.key), text = this.editor.read(), own = { text, shown: this.lookUp?.(text) };
     own.done = Promise.resolve(before?.done).then(async () => {
-      if (Workbench.checks.get(this.key) === own) own.shown = await this.check(text);
+      if (Workbench.checks.get(this.key) === own) own.shown ??= await this.check(text);
     });
     Workbench.checks.set(this.key, own);
     this.show();
   };
 
-  show() {
+  show(options) {
     const last = Workbench.checks.get(this.key);
     if (!last || !this.result.words.isConnected) return;
     if (last.text !== this.editor.read()) return this.result.clear("The text has changed since its last check.");
-    if (last.shown) return this.result.show(last.shown());
-    this.result.show({ verdict: box("plain", this.waiting) });
+    if (last.shown) return this.result.show(last.shown(), options);
+    this.result.show({ verdict: box("plain", this.waiting) }, options);
     last.done.then(() => last === Workbench.checks.get(this.key) && this.show());
   }
 }
