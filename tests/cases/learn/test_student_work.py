@@ -307,3 +307,18 @@ def test_the_editor_stays_in_sight_when_a_typo_is_deleted_and_the_verdict_comes_
         student.page.keyboard.press("Backspace")
         student.sees("Violated.")
         assert student.page.locator(".editor").bounding_box() == box
+
+
+@in_chromium
+def test_the_warning_that_work_is_not_kept_covers_nothing(tmp_path):
+    """It may stay for the whole lesson."""
+    (tmp_path / "work").write_text("no database")
+    with serving(Server(ALL, StudentWork(path=tmp_path / "work"))) as server, student_at(server.address) as student:
+        student.goes_to("9.2", "The only witness")
+        for look in ("dark", "large"):
+            student.page.locator(f"#{look}").dispatch_event("click")
+            student.sees("not saved", "#unsaved")
+            warning = student.page.locator("#unsaved").bounding_box()
+            for part in ("header", "#stage"):
+                assert student.page.locator(part).bounding_box()["y"] >= warning["y"] + warning["height"], look
+            student.looks(f"unsaved-{look}")
