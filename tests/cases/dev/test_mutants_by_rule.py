@@ -15,6 +15,7 @@ from support.releases import for_a_release
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
 from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.measuring import sample_of_kills
@@ -438,6 +439,12 @@ def test_a_condition_that_raises_affects_its_mutant(tmp_path):
     with pytest.raises(ZeroDivisionError):
         names["enter"](lambda: 1 / 0)
     assert probes.affected == {7}
+
+
+def test_the_tests_of_every_target_exist():
+    """Otherwise none of its mutants can be tried."""
+    paths = [checkout_tests() / path for target in TARGETS.values() for path in target.tests]
+    assert not [path for path in paths if not path.exists()]
 
 
 def test_a_target_has_mutants_in_async_code_and_in_loops(tmp_path):

@@ -159,6 +159,7 @@ TARGETS: Final = {
             "cases/tools/members/test_session_failures.py",
             "cases/tools/coordination/test_clocks.py",
             "cases/tools/locking/test_guards.py",
+            "cases/tools/members/test_rollout.py",
         ),
     ),
     "SessionWrites": Target(
@@ -194,7 +195,7 @@ TARGETS: Final = {
             "cases/tools/rpc/test_upkeep.py",
             "cases/tools/members/test_session_failures.py",
             "cases/tools/members/test_stopping.py",
-            "cases/package/test_switches_of_0_9_0.py",
+            "cases/tools/test_corrected_faults.py",
         ),
     ),
     "Access": Target(

@@ -279,6 +279,18 @@ def test_a_restart_needs_no_permission(kept):
     assert founders(told, empty, hello(3, permission="none")) == [1, 2, 3]
 
 
+def test_a_node_with_join_needs_a_permission_even_without_a_directory():
+    assert started(directory="", join=(address(2),)).hello().permission == "none"
+
+
+def test_only_a_data_directory_of_0_1_0_is_a_lasting_permission_and_not_with_join():
+    """It has no generation to show that it was a site, so its cluster could otherwise never restart."""
+    oldest = disk(system="old", votes={}, counts=False)
+    assert started(1, oldest).hello().permission == "lasting"
+    assert started(1, oldest, join=(address(2),)).hello().permission == "none"
+    assert started(1, disk()).hello().permission == "none"
+
+
 def test_a_permission_lasts_for_one_attempt():
     machine = with_join(is_permitted=True)
     founders(machine, hello(2, permission="once"), hello(3, permission="once"))

@@ -164,6 +164,20 @@ def test_two_survivors_keep_their_votes() -> None:
     simulate(logged_service, nodes=4, faults=faults, directories=True, seconds=9)
 
 
+@cluster_test(4, worlds=VIRTUAL, remember=True, seconds=30, trace="", trust_refusals=True)
+async def test_a_lost_node_loses_its_vote_although_the_next_view_still_has_it(live: Live) -> None:
+    """The survivors notice one crash before the other, and have voted for a view with the second node."""
+    await start_with_logs(live)
+    lost = sites_of(live, 2, 3)
+    live.cut(2)
+    live.crash(2, 3)
+    await asyncio.sleep(1.5)
+    for number in (1, 4):
+        assert await order(live, number, lost) == ""
+    await until(lambda: live.nodes[1].status()["era"])
+    assert roles(live.nodes[1]) == ["voter", "learner", "learner", "voter"]
+
+
 @cluster_test(5, worlds=VIRTUAL, remember=True, seconds=30, trace="")
 async def test_one_era_begins_if_the_coordinator_is_the_last_to_get_the_order(live: Live) -> None:
     """The list that the other survivor has asked for is installed at that moment. A second era would end sessions."""
@@ -320,6 +334,21 @@ async def test_the_sites_that_were_joining_when_the_majority_was_lost_are_evicte
     await until(lambda: live.nodes[1].status()["suspected"])
     network = Plug(live.wires, "operator")
     assert await (await find_quorum_loss(live.addresses[0], network)).force_quorum(network)
+
+
+@cluster_test(worlds=VIRTUAL, seconds=30, trace="", lease_seconds=3)
+async def test_the_next_site_of_a_lost_node_is_evicted_with_its_last_one(live: Live) -> None:
+    """The node had restarted and asked to join, while the view still waited for the lease of its last site."""
+    await live.members(1)
+    lost = sites_of(live, 2, 3)
+    live.crash(3)
+    (restarted,) = await live.start(3)
+    await until(lambda: restarted.status()["site"])
+    await asyncio.sleep(0.1)
+    await lose(live, 2, 3)
+    assert await order(live, 1, lost) == ""
+    await asyncio.sleep(6)
+    assert live.nodes[1].status()["ready"]
 
 
 # -- Stored votes -----------------------------------------------------------------------------------------

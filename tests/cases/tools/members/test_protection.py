@@ -334,3 +334,14 @@ def test_a_service_that_checks_only_its_senders_is_refused(kind: str) -> None:
 
     with pytest.raises(vsync.Refused, match="any process may join it"):
         simulate(main, directories=True, seconds=3)
+
+
+def test_the_check_of_joiners_may_be_added_after_that_of_senders() -> None:
+    async def main(node: vsync.Node) -> bool:
+        service = Service(node, "s")
+        tools.check_senders(service, lambda request: False)
+        tools.check_joins(service, lambda process, credentials: False)
+        async with service:
+            return service.is_open
+
+    assert simulate(main, nodes=1).results[1]

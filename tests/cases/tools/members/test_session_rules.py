@@ -167,6 +167,15 @@ async def test_doubtful_keys_give_a_warning_and_restart_the_application(live: Li
 
 
 @one_node
+async def test_a_key_needs_a_session_where_a_restart_would_not_put_it_again(live: Live) -> None:
+    """At the node of a blocking service, only the member restarts."""
+    _, client = await services(live, build, 1)
+    NodeSessions.of(as_in_run(client.node)).restarts_put_keys = False
+    with pytest.raises(vsync.Refused, match="pass ephemeral=session"):
+        await build(client).put("k", 1, ephemeral=True)
+
+
+@one_node
 async def test_the_next_oldest_member_takes_over_all_sessions_of_all_tools(live: Live) -> None:
     """The one that leaves stops watching them."""
     (a,), _ = await services(live, two_maps, 1)
