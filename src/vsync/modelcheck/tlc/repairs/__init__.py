@@ -9,10 +9,10 @@ The repairs are in seven modules. Each says what went wrong, and with which form
 `tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
 
 - `values` repairs functions, sets and the division.
-- `strings` repairs the characters beyond ASCII.
+- `strings` repairs the characters beyond ASCII, and the backslashes in a configuration.
 - `evaluation` repairs how names, arguments and ENABLED are evaluated. It has the cache.
 - `constants` repairs the definitions that TLC evaluates before its search.
-- `overrides` repairs how a configuration replaces a definition, and refuses one that it would replace only in part.
+- `overrides` repairs how a configuration replaces a definition, and refuses two replacements that would go wrong.
 - `temporal` repairs the check of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.
 

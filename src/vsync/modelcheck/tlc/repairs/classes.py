@@ -42,6 +42,7 @@ _OF_JAVA: Final = {
     "java/net/Socket": ("<init> (Ljava/net/InetAddress;I)V",),
     "java/rmi/server/RMISocketFactory": ("<init> ()V", "static setSocketFactory (Ljava/rmi/server/RMISocketFactory;)V"),
     "java/rmi/server/RemoteServer": (),
+    "java/util/HashSet": ("contains (Ljava/lang/Object;)Z",),
 }
 """The methods of Java's own classes that the repairs call."""
 

@@ -8,29 +8,37 @@ from typing import Final
 
 # The definitions of an instantiated module are left out, since their values depend on the INSTANCE. TLC overlooked the
 # modules that it extends. So with `K = 2` in the configuration, their `Keys == 1..K` was 1..2 even within
-# `INSTANCE Inner WITH K <- 5`. They now count as instantiated too, if an INSTANCE replaces one of their constants.
+# `INSTANCE Inner WITH K <- 5`. If an INSTANCE replaces one of their constants, their definitions now stay definitions.
+# The exception is a random one that uses no such constant: it needs its one value, which the next repair gives it.
 EXTENDED_BY_AN_INSTANCE: Final = """
 class OpDeclNode:
     isReplaced: bool
+
+class Subst:
+    def isReplacement(self) -> bool:  # not so `K <- K`, if both are the same declaration
+        given = self.getExpr()
+        name: SymbolNode = None
+        if isinstance(given, OpApplNode):
+            name = cast(OpApplNode, given).getOperator()
+        if isinstance(given, OpArgNode):
+            name = cast(OpArgNode, given).getOp()
+        if name is self.getOp():
+            return False
+        return True
 
 class SubstInNode:
     @override
     def levelCheck(self, round: int):
         index = 0
         while index < len(self.substs):
-            constant = self.substs[index].getOp()
-            given = self.substs[index].getExpr()
-            name: SymbolNode = None
-            if isinstance(given, OpApplNode):
-                name = cast(OpApplNode, given).getOperator()
-            if isinstance(given, OpArgNode):
-                name = cast(OpArgNode, given).getOp()
-            if name is not constant:
-                constant.isReplaced = True
+            if self.substs[index].isReplacement():
+                self.substs[index].getOp().isReplaced = True
             index = index + 1
         return original(round)
 
 class ModuleNode:
+    isExtendedByAnInstance: bool
+
     def hasReplacedConstant(self) -> bool:
         constants = self.getConstantDecls()
         index = 0
@@ -43,11 +51,36 @@ class ModuleNode:
     def markExtended(self) -> None:
         if not self.hasReplacedConstant():
             return
-        self.setInstantiated(True)
+        self.isExtendedByAnInstance = True
         index = 0
         while index < len(self.extendees):
             self.extendees[index].markExtended()
             index = index + 1
+
+class OpDefNode:
+    def mayVary(self) -> bool:
+        module = self.getOriginallyDefinedInModuleNode()
+        if module is None:
+            return False
+        if module.isInstantiated():
+            return module.hasReplacedConstant()
+        return module.isExtendedByAnInstance
+
+    def usesReplacedConstant(self) -> bool:
+        constants = self.getOriginallyDefinedInModuleNode().getConstantDecls()
+        index = 0
+        while index < len(constants):
+            if constants[index].isReplaced and self.getAllParams().contains(constants[index]):
+                return True
+            index = index + 1
+        return False
+
+class WorkerValue:
+    @override
+    def demux(evaluator, definition: OpDefNode):
+        if definition.mayVary() and definition.usesReplacedConstant():
+            return definition
+        return original(evaluator, definition)
 
 class SpecProcessor:
     @override
@@ -119,14 +152,14 @@ class Spec:
 """
 
 # TLC did evaluate a definition of an instantiated module if the configuration named it, as in `Used <- Keys`. Then
-# `Keys` again had that value within each INSTANCE. It now stays a definition.
+# `Keys` again had that value within each INSTANCE. It now stays a definition, as do all others that may vary and are
+# not random.
 NAMED_BY_THE_CONFIGURATION: Final = """
 class WorkerValue:
     @override
     def demux(evaluator, name, definition):
         values = original(evaluator, name, definition)
-        module = definition.getOriginallyDefinedInModuleNode()
-        if definition.drawn is None and module is not None and module.isInstantiated() and module.hasReplacedConstant():
+        if definition.drawn is None and definition.mayVary():
             return definition
         return values
 """

@@ -25,17 +25,61 @@ class SpecProcessor:
 """
 
 # After `INSTANCE Inner`, `Limit = 5` replaced only the copy. Inner's own definitions went on with `Limit == 3`, so one
-# name had two values. That is refused, since replacing it in Inner would also change any other instance of Inner.
+# name had two values. That is refused, since replacing it in Inner would also change any other instance of Inner. Only
+# the uses that the check can reach count: `INIT Init` with `Init <- Start` is right, although Inner's Spec has Init.
 REPLACED_OUTSIDE_ITS_INSTANCE: Final = """
 class OpDefNode:
-    isUsed: bool
+    isVisited: bool
+    isUsed: bool  # under its own name, and not as the copy that the configuration replaces
 
 class SpecProcessor:
-    @override
-    def processConstants(self, formula):
-        if isinstance(formula, OpApplNode) and isinstance(cast(OpApplNode, formula).getOperator(), OpDefNode):
-            cast(OpDefNode, cast(OpApplNode, formula).getOperator()).isUsed = True
-        original(formula)
+    def visit(self, node: Object) -> None:
+        if isinstance(node, OpApplNode):
+            self.visit(cast(OpApplNode, node).getOperator())
+        if isinstance(node, OpArgNode):
+            self.visit(cast(OpArgNode, node).getOp())
+        if isinstance(node, OpDefNode):
+            definition = cast(OpDefNode, node)
+            if definition.isVisited or definition.getBody() is None:
+                return
+            definition.isVisited = True
+            if definition.getToolObject(self.toolId) is None:
+                if definition.getName() is definition.getSource().getName():
+                    definition.getSource().isUsed = True
+        if isinstance(node, OpDefNode) or isinstance(node, OpDeclNode):
+            name = cast(SymbolNode, node)
+            meaning = self.symbolNodeValueLookupProvider.lookup(name, Context.Empty, False, self.toolId)
+            if meaning is not node:
+                self.visit(meaning)
+                return
+        if not isinstance(node, SemanticNode):
+            return
+        parts = cast(SemanticNode, node).getChildren()
+        index = 0
+        while parts is not None and index < len(parts):
+            self.visit(parts[index])
+            index = index + 1
+
+    def visitAll(self, names: Vect) -> None:
+        index = 0
+        while index < names.size():
+            self.visit(self.defns.get(cast(str, names.elementAt(index))))
+            index = index + 1
+
+    def visitWhatIsChecked(self) -> None:
+        self.visit(self.defns.get(self.config.getSpec()))
+        self.visit(self.defns.get(self.config.getInit()))
+        self.visit(self.defns.get(self.config.getNext()))
+        self.visit(self.defns.get(self.config.getView()))
+        self.visit(self.defns.get(self.config.getSymmetry()))
+        self.visitAll(self.config.getInvariants())
+        self.visitAll(self.config.getProperties())
+        self.visitAll(self.config.getConstraints())
+        self.visitAll(self.config.getActionConstraints())
+        index = 0
+        while index < len(self.assumptions):
+            self.visit(self.assumptions[index])
+            index = index + 1
 
     def isHalfReplaced(self, copy: OpDefNode) -> bool:
         outside = copy.getToolObject(self.toolId)
@@ -51,6 +95,7 @@ class SpecProcessor:
     @override
     def processSpec(self):
         original()
+        self.visitWhatIsChecked()
         definitions = self.rootModule.getOpDefs()
         index = 0
         while index < len(definitions):
@@ -62,4 +107,43 @@ class SpecProcessor:
             index = index + 1
 """
 
-REPAIRS: Final = (REPLACED_IN_A_MODULE, REPLACED_OUTSIDE_ITS_INSTANCE)
+# Say that the model and Inner both extend the module that declares K, and `I == INSTANCE Inner WITH K <- 5`. Then the
+# LAMBDA in `I!Apply(LAMBDA v : v + K)` read 5, and not the model's K. So did an operator after WITH. TLC evaluates an
+# operator where it is applied, and does not keep the place where it was passed. That is refused.
+OPERATOR_PASSED_TO_AN_INSTANCE: Final = """
+class SubstInNode:
+    def refuseIfItReplacesIn(self, argument: ExprOrOpArgNode) -> None:
+        if not isinstance(argument, OpArgNode) or not isinstance(cast(OpArgNode, argument).getOp(), OpDefNode):
+            return
+        index = 0
+        while index < len(self.substs):
+            constant = self.substs[index].getOp()
+            if self.substs[index].isReplacement() and argument.getAllParams().contains(constant):
+                cause = "The operator at ".concat(argument.toString()).concat(" uses ")
+                cause = cause.concat(constant.getName().toString()).concat(", but is passed to an INSTANCE that ")
+                Assert.fail(EC.GENERAL, cause.concat("replaces this constant. Declare it in each module separately"))
+            index = index + 1
+        if isinstance(self.getBody(), SubstInNode):
+            cast(SubstInNode, self.getBody()).refuseIfItReplacesIn(argument)
+
+class SpecProcessor:
+    @override
+    def visit(self, node):
+        if isinstance(node, SubstInNode):
+            instance = cast(SubstInNode, node)
+            index = 0
+            while index < len(instance.getSubsts()):
+                if instance.getBody().getAllParams().contains(instance.getSubsts()[index].getOp()):
+                    instance.refuseIfItReplacesIn(instance.getSubsts()[index].getExpr())
+                index = index + 1
+        if isinstance(node, OpApplNode) and isinstance(cast(OpApplNode, node).getOperator(), OpDefNode):
+            body = cast(OpDefNode, cast(OpApplNode, node).getOperator()).getBody()
+            arguments = cast(OpApplNode, node).getArgs()
+            index = 0
+            while isinstance(body, SubstInNode) and index < len(arguments):
+                cast(SubstInNode, body).refuseIfItReplacesIn(arguments[index])
+                index = index + 1
+        original(node)
+"""
+
+REPAIRS: Final = (REPLACED_IN_A_MODULE, REPLACED_OUTSIDE_ITS_INSTANCE, OPERATOR_PASSED_TO_AN_INSTANCE)

@@ -1,4 +1,4 @@
-"""Repairs TLC's strings, of which it kept only the lower byte of each character."""
+"""Repairs TLC's strings: the characters beyond ASCII, and the backslashes in a configuration."""
 
 from typing import Final
 
@@ -62,4 +62,22 @@ class RecordValue:  # has the same fingerprint as the function with these string
         return name.inAscii()
 """
 
-REPAIRS: Final = (BEYOND_ASCII,)
+# With `CONSTANT Path = "a\\b"` in the configuration, `Path = "a\\b"` was false. Only in a module did a backslash and
+# the next character stand for one character. They now do so in both.
+ESCAPE_IN_THE_CONFIGURATION: Final = r"""
+class ModelConfig:
+    @staticmethod
+    @replaces("parseValue", "invokevirtual String.substring", times=1)
+    def unescaped(literal: str, index: int, end: int) -> str:
+        text = StringBuilder()
+        while index < end:
+            code = literal.codePointAt(index)
+            index = index + Character.charCount(code)
+            if code == 92:  # a backslash; the lexer allows only these six characters after it
+                code = "\n\t\r\f\\\"".codePointAt("ntrf\\\"".indexOf(literal.codePointAt(index)))
+                index = index + 1
+            text.appendCodePoint(code)
+        return text.toString()
+"""
+
+REPAIRS: Final = (BEYOND_ASCII, ESCAPE_IN_THE_CONFIGURATION)

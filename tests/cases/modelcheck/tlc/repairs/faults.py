@@ -136,6 +136,26 @@ def outside_the_view(value: str, invariant: str, wrong: TlcVerdict | None) -> Fa
     return Fault(repair=values.FORMULA_ON_DISK, model=model, config=f"{SAFETY} VIEW Seen", right=HOLDS, wrong=wrong)
 
 
+def passed(inner: str, replacements: str, formula: str) -> Fault:
+    """A formula that is 2, unless the operator Add reads the K of the instance."""
+    return Fault(
+        repair=overrides.OPERATOR_PASSED_TO_AN_INSTANCE,
+        model=f"""
+            VARIABLE x
+            Add(v) == v + K
+            I == INSTANCE Inner WITH K <- 5{replacements}
+            Init == x = {formula}
+            Next == UNCHANGED x
+            Inv == x = 5""",
+        inner=f"\n{inner}",
+        base="\nCONSTANT K",
+        config=f"{SAFETY} CONSTANT K = 2",
+        right=ERROR,
+        wrong=HOLDS,
+        says="uses K, but is passed to an INSTANCE that replaces this constant",
+    )
+
+
 FAULTS = {
     "Tail of an EXCEPT": true_formula(
         values.SEQUENCE_WITH_EXCEPT, r"Tail([[i \in 1..3 |-> 0] EXCEPT ![2] = x])[1] = 1"
@@ -372,6 +392,29 @@ FAULTS = {
         right=ERROR,
         wrong=HOLDS,
         says="replaces Limit, but an INSTANCE would still use its own. Write [Inner] after",
+    ),
+    "such a definition that its instance uses only as an argument": Fault(
+        repair=overrides.REPLACED_OUTSIDE_ITS_INSTANCE,
+        model="\nVARIABLE x\nINSTANCE Inner\nFive(i) == 5\nInv == x < 4",
+        inner="\nVARIABLE x\nLimit(i) == 3\nAt(F(_)) == F(0)\nInit == x = 0\nNext == x' = (x + 1) % At(Limit)",
+        config=f"{SAFETY} CONSTANT Limit <- Five",
+        right=ERROR,
+        wrong=HOLDS,
+        says="replaces Limit",
+    ),
+    "an operator after WITH that uses a replaced constant": passed("CONSTANT F(_)\nAt == F(0)", ", F <- Add", "I!At"),
+    "a LAMBDA that uses a replaced constant": passed("At(F(_)) == F(0)", "", "I!At(LAMBDA v : Add(v))"),
+    "backslashes in the configuration": Fault(
+        repair=strings.ESCAPE_IN_THE_CONFIGURATION,
+        model=r"""
+            CONSTANT Texts
+            VARIABLE x
+            Init == x \in Texts
+            Next == UNCHANGED x
+            Inv == x \in {"", "a\\n\\", "\"\n\t\r\f"}""",
+        config=SAFETY + r' CONSTANT Texts = {"", "a\\n\\", "\"\n\t\r\f"}',
+        right=HOLDS,
+        wrong=VIOLATED,
     ),
     "two strings that differ in an upper byte": Fault(
         repair=strings.BEYOND_ASCII,

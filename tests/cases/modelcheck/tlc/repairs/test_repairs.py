@@ -118,6 +118,29 @@ def test_the_cache_is_quick_and_keeps_no_value_too_long(tmp_path, jvm):
         assert result.distinct > 1, name
 
 
+def test_the_repairs_of_instances_leave_a_right_model_right(tmp_path, jvm):
+    """Only the unused Spec has Inner's own Init. Secret has one value. Add reads K, which only I replaces."""
+    model = r"""
+        VARIABLE x
+        Add(v) == v + K
+        INSTANCE Inner WITH y <- x
+        I == INSTANCE Inner WITH y <- x, K <- 5
+        Start == x = Secret
+        Inv == x = Secret /\ At(Add) = 2 /\ I!At(LAMBDA v : v + 1) = 1 /\ I!Drawn = 5"""
+    inner = r"""
+        VARIABLE y
+        At(F(_)) == F(0)
+        Drawn == OfK
+        Init == y = 0
+        Next == UNCHANGED y
+        Spec == Init /\ [][Next]_y"""
+    base = "\nCONSTANT K\nSecret == RandomElement(1..9999)\nOfK == RandomElement({K})"
+    config = f"{SAFETY} CONSTANTS K = 2 Init <- Start"
+    fault = Fault(repair="", model=model, inner=inner, base=base, config=config, right=HOLDS, wrong=None)
+    result = run_tlc(*fault.write(tmp_path), brief=True, jvm=jvm)
+    assert result.verdict is HOLDS, result.message
+
+
 def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path):
     """A random value is kept, but this function must be computed again once x' has its value."""
     model = r"""
