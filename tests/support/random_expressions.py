@@ -2,12 +2,14 @@ r"""Draws expressions of TLA+, each with its value as Python computes it.
 
 They are typed, so that all have a value. They read the variable x, which is 1 before the step and 2 after it. TLC has
 several forms of a set or a function, so each is written in many ways: `1..2`, `{2, 1}`, `{n \in 0..3 : ...}`.
+It also changes the form of a value as it uses it, so some expressions use one set again and again.
 """
 
 from __future__ import annotations
 
 import itertools
 import random
+import re
 from collections.abc import Callable
 
 import attrs
@@ -56,6 +58,10 @@ def constant(text, value):
     return Expression(text, lambda _: value)
 
 
+def named(name):
+    return Expression(name, lambda scope: scope.names[name](scope.x))
+
+
 def pairs_of(value):
     return dict(value) if isinstance(value, Function) else dict(enumerate(value, 1))
 
@@ -79,9 +85,12 @@ def subsets(elements):
     return frozenset(frozenset(each) for size in sizes for each in itertools.combinations(elements, size))
 
 
+def product(keys, *sets):
+    return frozenset(function(dict(zip(keys, each, strict=True))) for each in itertools.product(*sets))
+
+
 def functions(domain, values):
-    choices = itertools.product(values, repeat=len(domain))
-    return frozenset(function(dict(zip(domain, each, strict=True))) for each in choices)
+    return product(domain, *[values] * len(domain))
 
 
 @attrs.frozen
@@ -89,12 +98,14 @@ class Drawing:
     """Draws expressions of a limited depth. `bound` has the names that they may use, with their types.
 
     A type is NUMBER, TRUTH, ("set", element), ("sequence", element) or ("function", domain, value).
+    `shared` is the name of a set that they use often.
     """
 
     rng: random.Random
     depth: int
     bound: tuple = ()
     may_prime: bool = True
+    shared: str = ""
 
     def any_type(self, nesting=2):
         kind = self.rng.choice(["number", "number", "truth", "set", "sequence", "function", "function"])
@@ -106,9 +117,10 @@ class Drawing:
     def of(self, type_) -> Expression:
         names = [name for name, its_type in self.bound if its_type == type_]
         if names and self.rng.random() < (0.3 if self.depth > 0 else 0.8):
-            name = self.rng.choice(names)
-            return Expression(name, lambda scope: scope.names[name](scope.x))
+            return named(self.rng.choice(names))
         inner = attrs.evolve(self, depth=self.depth - 1)
+        if self.shared and self.depth >= 0 and type_ in (NUMBER, TRUTH) and self.rng.random() < 0.5:
+            return inner.about_the_shared_set(type_)
         if self.depth <= 0:
             return inner.literal(type_)
         ways = [inner.literal, *[getattr(inner, type_[0])] * 6, inner.applied, inner.applied, inner.general]
@@ -188,6 +200,76 @@ class Drawing:
 
         return Expression(f"({template.format(name=name, set=elements.text, body=body.text)})", value_in)
 
+    def binding_two(self, template, combine, element_type, body_type):
+        """Return an expression that binds two names to one set. `combine` gets the values of the body."""
+        elements = self.of(("set", element_type))
+        first, outer = self.with_name(element_type)
+        second, inner = outer.with_name(element_type)
+        body = inner.of(body_type)
+
+        def value_in(scope):
+            pairs = itertools.product(elements.value_in(scope), repeat=2)
+            return combine(body.value_in(scope.bind(first, a).bind(second, b)) for a, b in pairs)
+
+        text = template.format(name=f"{first}, {second}", set=elements.text, body=body.text)
+        return Expression(f"({text})", value_in)
+
+    def filtered(self, elements, element_type):
+        template = "{{{name} \\in {set} : {body}}}"
+        return self.binding(template, lambda pairs: frozenset(a for a, b in pairs if b), elements, element_type, TRUTH)
+
+    def unsorted(self, element):
+        """Return a set that TLC has not sorted yet: a list, or a union that is still a formula."""
+        if element == NUMBER and self.rng.random() < 0.7:
+            ends = [sorted(self.rng.choices(range(4), k=2)) for _ in range(self.rng.randint(2, 3))]
+            text = ", ".join(f"{low}..{high}" for low, high in ends)
+            return constant(f"(UNION {{{text}}})", frozenset(n for low, high in ends for n in range(low, high + 1)))
+        elements = [self.of(element) for _ in range(self.rng.randint(2, 4))]
+        return applying("{{" + ", ".join(["{}"] * len(elements)) + "}}", lambda *each: frozenset(each), *elements)
+
+    def about_the_shared_set(self, type_):
+        """Return a number or a truth value for which TLC sorts that set."""
+        shared = named(self.shared)
+        if type_ == NUMBER:
+            return applying("Cardinality({}) % 4", lambda s: len(s) % 4, shared)
+        if self.rng.random() < 0.6:
+            return applying("{} < Cardinality({})", lambda n, s: n < len(s), self.of(NUMBER), shared)
+        element = dict(self.bound)[self.shared][1]
+        template = "\\E {name} \\in {set} : {body}"
+        return self.binding(template, lambda pairs: any(b for _, b in pairs), shared, element, TRUTH)
+
+    def made_of_the_shared_set(self):
+        """Return a set for which TLC goes through the shared one, and meanwhile through a formula that may sort it."""
+        shared, element = named(self.shared), dict(self.bound)[self.shared][1]
+        if element != NUMBER:
+            numbers = self.filtered(constant("UNION {0..3}", frozenset(range(4))), NUMBER)
+            if self.rng.random() < 0.5:
+                return applying("{{{} \\in {}}}", lambda e, s: frozenset([e in s]), numbers, shared)
+            part = applying("{{{}}}", lambda e: frozenset([e]), numbers)
+        else:
+            part = self.filtered(self.rng.choice([shared, constant("UNION {0..3}", frozenset(range(4)))]), NUMBER)
+        forms = [
+            ("{1}", lambda _, t: t),
+            ("{0} \\ {1}", frozenset.difference),
+            ("{0} \\cap {1}", frozenset.intersection),
+            ("UNION {{{1}, {0}}}", frozenset.union),
+            ("{0} \\X {1}", lambda s, t: product((1, 2), s, t)),
+            ("[a : {0}, b : {1}]", lambda s, t: product(("a", "b"), s, t)),
+            ("[1..2 -> {1}]", lambda _, t: functions((1, 2), t)),
+            ("{{s \\cup t : s, t \\in SUBSET {1}}}", lambda _, t: subsets(t)),
+        ]
+        return applying(*self.rng.choice(forms), shared, part)
+
+    def with_a_shared_set(self):
+        """Return a set that is made of a named one, and whether it equals the list of its own elements."""
+        element = self.rng.choice([NUMBER, NUMBER, ("set", NUMBER)])
+        meaning = attrs.evolve(self, depth=0).unsorted(element)
+        name, inner = self.with_name(("set", element))
+        body = attrs.evolve(inner, shared=name).made_of_the_shared_set()
+        definitions = f"{name} == {meaning.text} made == TLCEval({body.text})"
+        text = f"LET {definitions} IN <<made = {{each : each \\in made}}, made>>"
+        return Expression(f"({text})", lambda scope: (True, body.value_in(scope.bind(name, meaning.value_in(scope)))))
+
     def number(self, _):
         other = self.any_type(1)
         match self.rng.randrange(3):
@@ -201,7 +283,7 @@ class Drawing:
     def truth(self, _):
         other = self.any_type()
         sets = ("set", other)
-        match self.rng.randrange(8):
+        match self.rng.randrange(9):
             case 0:
                 return applying("{} = {}", lambda a, b: a == b, self.of(other), self.of(other))
             case 1:
@@ -214,6 +296,10 @@ class Drawing:
                 return applying("{} /\\ ~ {}", lambda a, b: a and not b, self.of(TRUTH), self.of(TRUTH))
             case 5:
                 return self.applied(TRUTH)
+            case 8:
+                quantifier, combine = self.rng.choice([("\\A", all), ("\\E", any)])
+                element = self.rng.choice([other, ("set", NUMBER)])
+                return self.binding_two(quantifier + " {name} \\in {set} : {body}", combine, element, TRUTH)
             case choice:
                 quantifier, combine = ("\\A", all) if choice == 6 else ("\\E", any)
                 template = quantifier + " {name} \\in {set} : {body}"
@@ -221,20 +307,19 @@ class Drawing:
 
     def set(self, type_):
         element, other = type_[1], self.any_type(1)
-        match self.rng.randrange(10):
+        match self.rng.randrange(11):
             case 0 | 1 | 2 as choice:
                 sign, operation = [("\\cup", "union"), ("\\cap", "intersection"), ("\\", "difference")][choice]
                 return applying(f"{{}} {sign} {{}}", getattr(frozenset, operation), self.of(type_), self.of(type_))
             case 3:
                 return applying("UNION {}", lambda sets: frozenset().union(*sets), self.of(("set", type_)))
             case 4:
-                template, elements = "{{{name} \\in {set} : {body}}}", self.of(type_)
-                return self.binding(
-                    template, lambda pairs: frozenset(a for a, b in pairs if b), elements, element, TRUTH
-                )
+                return self.filtered(self.of(type_), element)
             case 5:
                 template, elements = "{{{body} : {name} \\in {set}}}", self.of(("set", other))
                 return self.binding(template, lambda pairs: frozenset(b for _, b in pairs), elements, other, element)
+            case 6:
+                return self.binding_two("{{{body} : {name} \\in {set}}}", frozenset, ("set", NUMBER), element)
         return self.set_of_its_kind(element)
 
     def set_of_its_kind(self, element):
@@ -248,14 +333,8 @@ class Drawing:
             return applying("SUBSET {}", subsets, self.of(values))
         keys = element[1]
         if keys in [(1, 2), ("a", "b")] and self.rng.random() < 0.5:
-
-            def product(first, second):
-                return frozenset(
-                    function(dict(zip(keys, each, strict=True))) for each in itertools.product(first, second)
-                )
-
             template = "{} \\X {}" if keys == (1, 2) else self.rng.choice(["[a : {0}, b : {1}]", "[b : {1}, a : {0}]"])
-            return applying(template, product, self.of(values), self.of(values))
+            return applying(template, lambda s, t: product(keys, s, t), self.of(values), self.of(values))
         return applying("[{} -> {}]", functions, self.domain(keys), self.of(values))
 
     def sequence(self, type_):
@@ -292,7 +371,13 @@ class Drawing:
             part = part[2]
         name, inner = self.with_name(part)
         old, new = self.of(type_), attrs.evolve(inner, may_prime=False).of(part)  # @ has no meaning under a prime
-        text = f"LET At{name}({name}) == {new.text} IN At{name}(@)" if name in new.text else new.text
+        text = new.text
+        if name in text and self.rng.random() < 0.5:
+            text = f"LET At{name}({name}) == {text} IN At{name}(@)"
+        elif name in text:  # an operator that is called within another EXCEPT
+            other = attrs.evolve(self, depth=0, bound=(), shared="").of(part)
+            text = re.sub(rf"\b{name}\b", f"At{name}(0)", text)
+            text = f"LET At{name}(unused{name}) == @ IN [<<{other.text}>> EXCEPT ![1] = {text}][1]"
 
         def value_in(scope):
             return changed(old.value_in(scope), path, lambda at: new.value_in(scope.bind(name, at)))
@@ -304,5 +389,8 @@ def expression(seed: int) -> tuple[str, object]:
     """Return the text and the value of an expression."""
     rng = random.Random(seed)
     drawing = Drawing(rng, depth=rng.randint(2, 4))
-    drawn = drawing.of(TRUTH if seed % 4 == 0 else drawing.any_type())
+    if seed % 4 == 1:
+        drawn = Drawing(rng, depth=1).with_a_shared_set()
+    else:
+        drawn = drawing.of(TRUTH if seed % 4 == 0 else drawing.any_type())
     return drawn.text, drawn.value_in(Scope())

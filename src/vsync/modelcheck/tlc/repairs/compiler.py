@@ -20,7 +20,8 @@ compares objects, and `==`, `!=`, `<` and `>` compare numbers.
 
 Some faults are in the middle of a long method. For those, `@replaces("evalApplImpl", "imul", times=2)` puts a call of
 the new method in the place of some instructions, which must occur that often in that method of the class. The new
-method gets their operands as its arguments. `javap -c -p` lists the instructions of a class.
+method gets their operands as its arguments. With `variables=(1, 13)`, it also gets the objects in these local
+variables. `javap -c -p` lists the instructions of a class.
 """
 
 import ast
@@ -116,22 +117,26 @@ def _add_method(definition: ast.FunctionDef, edited: ClassFile, classes: Classes
     method.attributes = MethodBody(classes, edited, method, names).compiled(definition.body)
     for decorator in definition.decorator_list:
         match decorator:
-            case ast.Call(ast.Name("replaces"), arguments, [ast.keyword("times", ast.Constant(int(times)))]):
+            case ast.Call(ast.Name("replaces"), arguments, keywords):
                 within, *instructions = map(ast.literal_eval, arguments)
+                options = {keyword.arg: ast.literal_eval(keyword.value) for keyword in keywords}
                 (changed,) = (each for each in edited.methods if each.name == within)
-                call = call_instruction(classes, edited, edited.name, method)
-                _replace(changed, _pattern(instructions, edited, classes), call, times)
+                loads = b"".join(bytes([OPCODES["aload"], number]) for number in options.get("variables", ()))
+                call = loads + call_instruction(classes, edited, edited.name, method)
+                _replace(changed, _pattern(instructions, edited, classes), call, options["times"])
             case _:
                 assert ast.unparse(decorator) == "staticmethod", f"unknown decorator {ast.unparse(decorator)}"
 
 
 def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -> re.Pattern[bytes]:
-    """Returns what finds instructions such as `imul`, `instanceof Value` and `invokevirtual Tool.eval` in a class."""
+    """Returns what finds instructions such as `imul`, `aload 17` and `invokevirtual Tool.eval` in a class."""
     pattern = b""
     for instruction in instructions:
         opcode, _, operand = instruction.partition(" ")
         pattern += re.escape(bytes([OPCODES[opcode]]))
-        if operand:
+        if operand.isdigit():
+            pattern += re.escape(bytes([int(operand)]))
+        elif operand:
             owner, dot, method = operand.partition(".")
             numbers = edited.references_to(classes.full_name(owner) + dot + method)
             assert numbers, f"{edited.name} does not use {operand}"

@@ -245,4 +245,54 @@ class SetPredValue:
         return elements
 """
 
-REPAIRS: Final = (DEFINITION_NAMED_LIKE_A_VARIABLE, OPERATOR_WITHIN_ENABLED, CACHE, SHARED_ARGUMENT, SHARED_FORMULA)
+# A variable outside the VIEW can keep a function as a formula, such as `[p \in S \X S |-> x = 0]`. If a later step had
+# `f[p]` as a conjunct, TLC went on with that formula, and read the x of the later state. The values of a finished state
+# are shared, and such a function is now simply applied, as in `values.FUNCTION_AS_CONDITION`.
+FORMULA_OF_AN_EARLIER_STATE: Final = """
+class Tool:
+    @override
+    def isPlainFormula(value):
+        if isinstance(value, FcnLambdaValue) and cast(FcnLambdaValue, value).isShared:
+            return False
+        return original(value)
+"""
+
+# In `[f EXCEPT ![1] = Update(g, LAMBDA v : v + @)]`, the @ was not f[1] if Update called the LAMBDA within an EXCEPT of
+# its own. TLC evaluates an operator in the context of its call, where it took the latest @. So it did for an operator
+# of a LET. The context now says to which `![key] = value` each @ belongs.
+AT_OF_ANOTHER_EXCEPT: Final = """
+class Context:
+    change: OpApplNode
+
+    def atOf(self, change: OpApplNode) -> Object:
+        context = self
+        while context.change is not change:
+            context = context.next
+        return context.value
+
+class Tool:
+    @staticmethod
+    @replaces(
+        "evalApplImpl", "getstatic Tool.EXCEPT_AT", "aload 17", "invokevirtual Context.cons",
+        variables=(17, 13), times=1,
+    )
+    def bindAt(context: Context, value: Value, change: OpApplNode) -> Context:
+        inner = context.cons(Tool.EXCEPT_AT, value)
+        inner.change = change
+        return inner
+
+    @staticmethod
+    @replaces("evalImpl", "getstatic Tool.EXCEPT_AT", "invokevirtual Context.lookup", variables=(1,), times=1)
+    def lookUpAt(context: Context, at: SemanticNode) -> Object:
+        return context.atOf(cast(AtNode, at).getExceptComponentRef())
+"""
+
+REPAIRS: Final = (
+    DEFINITION_NAMED_LIKE_A_VARIABLE,
+    OPERATOR_WITHIN_ENABLED,
+    CACHE,
+    SHARED_ARGUMENT,
+    SHARED_FORMULA,
+    FORMULA_OF_AN_EARLIER_STATE,
+    AT_OF_ANOTHER_EXCEPT,
+)

@@ -132,16 +132,43 @@ class SubsetValue:
         return SetEnumValue(subsets, True).elements()
 """
 
-# With `U == UNION {3..4, 1..3}` in a LET, `{i \in U : i < Cardinality(U)}` was not {1, 2, 3}. TLC went through U as it
-# stood, unsorted and with 3 twice. The condition then sorted U, so TLC took the result for sorted too. Now it is that
-# only if U was sorted at the start. A difference, an intersection and a product had the same fault.
+# TLC sorts a value when it first needs the order. A formula can thus sort a set while TLC goes through it. With
+# `U == UNION {3..4, 1..3}` in a LET, `{i \in U : i < Cardinality(U)}` was not {1, 2, 3}: TLC went through U unsorted
+# and with 3 twice, and then took the result for sorted, since U was by then. In a list such as `{3, 4, 2, 1}`, or in a
+# table, the elements even changed places, so that it missed some. A quantifier is right, since it sorts a list first.
+#
+# Now sorting a set makes a new list, and whoever goes through the old one can finish. `cap` and `diff` would go on in
+# the new one, so they begin again, as does the search for a key. A result counts as sorted only if its source was so
+# at the start. A bag is sorted first.
 SORTED_MEANWHILE: Final = """
 class SetEnumValue:
+    @override
+    def normalize(self):
+        if not self.isNorm and self.elems.size() > 1:
+            self.elems = ValueVec(self.elems.toArray())
+        return original()
+
+    @override
+    def cap(self, other):
+        elements = self.elems
+        result = original(other)
+        if self.elems is elements:
+            return result
+        return original(other)
+
+    @override
+    def diff(self, other):
+        elements = self.elems
+        result = original(other)
+        if self.elems is elements:
+            return result
+        return original(other)
+
     @staticmethod
     def takenFrom(wasSorted: bool, elements: Value) -> Value:
         if wasSorted or not elements.isNormalized():
             return elements
-        return SetEnumValue(cast(SetEnumValue, elements).elems.toArray(), False)
+        return SetEnumValue(cast(SetEnumValue, elements).elems, False)
 
 class SetPredValue:
     @override
@@ -153,32 +180,42 @@ class SetDiffValue:
     def toSetEnum(self):
         return SetEnumValue.takenFrom(self.isNormalized(), original())
 
+class SetCapValue:
+    @override
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
+
 class SetOfTuplesValue:
     @override
     def toSetEnum(self):
         return SetEnumValue.takenFrom(self.isNormalized(), original())
 
-class SetCapValue:
+class SetOfRcdsValue:
     @override
     def toSetEnum(self):
         return SetEnumValue.takenFrom(self.isNormalized(), original())
-"""
 
-# With `U == {3, 4, 2, 1}` in a LET, `U \cap {i \in Nat : \E j \in U : i < j}` was not {1, 2, 3}. TLC asked the formula
-# about each element of U in turn, and the formula sorted U in place meanwhile. So U is now sorted first.
-SORTED_BY_A_FORMULA: Final = """
-class SetEnumValue:
+class SetOfFcnsValue:
     @override
-    def cap(self, other):
-        if not isinstance(other, Reducible):
-            self.normalize()
-        return original(other)
+    def toSetEnum(self):
+        return SetEnumValue.takenFrom(self.isNormalized(), original())
 
+class FcnRcdValue:
     @override
-    def diff(self, other):
-        if not isinstance(other, Reducible):
-            self.normalize()
-        return original(other)
+    def select(self, key: Value):
+        wasSorted = self.isNorm
+        result = original(key)
+        if wasSorted or not self.isNorm:
+            return result
+        return original(key)
+
+class Bags:
+    @override
+    def BagOfAll(operator, bag):
+        table = bag.toFcnRcd()
+        if table is not None:
+            table.normalize()
+        return original(operator, bag)
 """
 
 # `(0 - 1) \div 2` was 0 in a model without the module Integers, whose division rightly gives -1.
@@ -199,6 +236,5 @@ REPAIRS: Final = (
     FORMULA_ON_DISK,
     SUBSETS_OF_NOTHING,
     SORTED_MEANWHILE,
-    SORTED_BY_A_FORMULA,
     NEGATIVE_QUOTIENT,
 )

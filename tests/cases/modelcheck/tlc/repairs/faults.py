@@ -208,10 +208,61 @@ FAULTS = {
         r"\E U \in {UNION {3..4, x..3}} : {<<i, 4>> : i \in 1..4} = U \X {i \in U : i = Cardinality(U)}",
     ),
     "a list without a formula that sorts it": true_formula(
-        values.SORTED_BY_A_FORMULA, r"\E U \in {{4, 3, 2, x}} : U \ {i \in Nat : \A j \in U : i >= j} = {1, 2, 3}"
+        values.SORTED_MEANWHILE, r"\E U \in {{4, 3, 2, x}} : U \ {i \in Nat : \A j \in U : i >= j} = {1, 2, 3}"
     ),
     "a list within a formula that sorts it": true_formula(
-        values.SORTED_BY_A_FORMULA, r"\E U \in {{3, 4, 2, x}} : U \cap {i \in Nat : \E j \in U : i < j} = {1, 2, 3}"
+        values.SORTED_MEANWHILE, r"\E U \in {{3, 4, 2, x}} : U \cap {i \in Nat : \E j \in U : i < j} = {1, 2, 3}"
+    ),
+    "a set of records that sorts its set": true_formula(
+        values.SORTED_MEANWHILE,
+        r"\E U \in {UNION {3..4, x..3}} : [a : U, b : {i \in U : i = Cardinality(U)}] = {[a |-> i, b |-> 4] : i \in U}",
+    ),
+    "a set of functions that sorts its set": true_formula(
+        values.SORTED_MEANWHILE,
+        r"\E U \in {UNION {3..4, x..3}} : [1..1 -> {i \in U : i < Cardinality(U)}] = {<<1>>, <<2>>, <<3>>}",
+    ),
+    "an element that sorts its set": true_formula(
+        values.SORTED_MEANWHILE, r"\E U \in {{x..3, x..2}} : {i \in UNION U : \A s \in U : i \in s} \in U"
+    ),
+    "an element that sorts a part of a union": true_formula(
+        values.SORTED_MEANWHILE,
+        r"\E U \in {{{2}, {x}}} : {1} \in UNION {{{i \in UNION {1..3} : i > Cardinality(U)}}, U}",
+    ),
+    "a key that sorts its table": true_formula(
+        values.SORTED_MEANWHILE,
+        r"\E f \in {{2} :> 5 @@ {x} :> 7} : f[{i \in UNION {1..2} : i = Cardinality(DOMAIN f)}] = 5",
+    ),
+    "an operator that sorts its bag": Fault(
+        repair=values.SORTED_MEANWHILE,
+        model=r"""
+            INSTANCE Bags
+            VARIABLE x
+            Init == x = 1
+            Next == UNCHANGED x
+            Shifted(B) == BagOfAll(LAMBDA e : e + Cardinality(DOMAIN B), B)
+            Inv == \E B \in {2 :> 5 @@ x :> 7} : Shifted(B) = 3 :> 7 @@ 4 :> 5""",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a function outside the view as a condition": Fault(
+        repair=evaluation.FORMULA_OF_AN_EARLIER_STATE,
+        model=r"""
+            VARIABLES x, wasZero
+            Init == x = 0 /\ wasZero = [p \in {0} \X {0} |-> TRUE]
+            Next == wasZero[0, 0] /\ x' = x + 1 /\ wasZero' = [p \in {0} \X {0} |-> x = 0]
+            Inv == x < 2
+            View == x""",
+        config=f"{SAFETY} VIEW View CHECK_DEADLOCK FALSE",
+        right=VIOLATED,
+        wrong=HOLDS,
+    ),
+    "the @ of a LAMBDA within another EXCEPT": true_formula(
+        evaluation.AT_OF_ANOTHER_EXCEPT,
+        "LET Up(f, F(_)) == [f EXCEPT ![1] = F(@)] IN [<<x>> EXCEPT ![1] = Up(<<5>>, LAMBDA v : v + @)[1]] = <<6>>",
+    ),
+    "the @ of a LET within another EXCEPT": true_formula(
+        evaluation.AT_OF_ANOTHER_EXCEPT,
+        "[<<1>> EXCEPT ![1] = LET Plus(v) == v + @ IN [<<5>> EXCEPT ![1] = Plus(x)][1]] = <<2>>",
     ),
     "a negative quotient": true_formula(values.NEGATIVE_QUOTIENT, r"(0 - x) \div 2 = 0 - 1"),
     "a definition named like a variable": misread("v == x\nBegin == x = 1\nStep == x' = v"),
