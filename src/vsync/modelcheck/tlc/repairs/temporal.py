@@ -175,4 +175,23 @@ class TableauDiskGraph:
             self.setDone(fingerprint)
 """
 
-REPAIRS: Final = (FALSE_IN_TABLEAU, NEGATED_TEMPORAL_FORMULA, TOO_MANY_CASES, ALWAYS_IN_SPECIFICATION, EXPLORED_STATE)
+# `<>[](x # 7)` held, although x goes round a ring of 96 states. TLC puts each strongly connected component into a hash
+# table, and goes through its slots to find a fair cycle. With exactly 96, 192, 386, ... states the table is full, so
+# the first look-up doubled it, and TLC missed about half of the states. Now it grows before its slots are counted.
+COMPONENT_THAT_FILLS_ITS_TABLE: Final = """
+class TableauNodePtrTable:
+    @override
+    def getSize(self):
+        if self.count > self.thresh - 1:
+            self.grow()
+        return original()
+"""
+
+REPAIRS: Final = (
+    FALSE_IN_TABLEAU,
+    NEGATED_TEMPORAL_FORMULA,
+    TOO_MANY_CASES,
+    ALWAYS_IN_SPECIFICATION,
+    EXPLORED_STATE,
+    COMPONENT_THAT_FILLS_ITS_TABLE,
+)

@@ -516,6 +516,17 @@ FAULTS = {
         right=NOT_LIVE,
         wrong=HOLDS,
     ),
+    "a ring of 96 states": Fault(
+        repair=temporal.COMPONENT_THAT_FILLS_ITS_TABLE,
+        model=r"""
+            VARIABLE x
+            Hop(n) == x = n /\ x' = (n + 1) % 96
+            Spec == x = 0 /\ [][\E n \in 0..95 : Hop(n)]_x /\ WF_x(\E n \in 0..95 : Hop(n))
+            Prop == \E n \in 0..95 : <>[](x # n)""",
+        config=LIVENESS,
+        right=NOT_LIVE,
+        wrong=HOLDS,
+    ),
     "36 strong fairnesses": Fault(
         repair=temporal.TOO_MANY_CASES,
         model=r"""
