@@ -3,8 +3,6 @@
 Both properties fail on the bundled TLC without its repairs.
 """
 
-import itertools
-
 import pytest
 
 from support import effort
@@ -12,6 +10,7 @@ from support.plain_tlc import another_jar
 from support.random_expressions import expression
 from support.random_temporal_formulas import Graph
 from vsync.modelcheck.tla.values import read_value
+from vsync.modelcheck.tlc.repairs import class_path, temporal
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 pytestmark = pytest.mark.java
@@ -19,6 +18,7 @@ pytestmark = pytest.mark.java
 EXPRESSIONS_IN_A_MODEL = 400
 TRUE_FORMULAS, FALSE_FORMULAS = 22, 3
 """For each graph. The true ones share a run of TLC, but each false one needs its own."""
+FALSE_FORMULAS_DRAWN = 100
 UNDECIDED_SHARE_MAX = 0.02
 
 # Each expression has an initial state, and one step. `last` is still open when it is evaluated, as in most actions.
@@ -97,13 +97,25 @@ def verdicts_by_tlc(vsync, folder, graph, groups):
     return verdicts
 
 
+def formulas_about(graph):
+    """Return true formulas, and false ones: the first that is drawn, and those that only the longest runs violate.
+
+    Most false formulas have so many violations that TLC could lose some and still be right. Unfair runs count here,
+    since fairness makes every run long.
+    """
+    true, false = [], []
+    while len(true) < TRUE_FORMULAS or len(false) < FALSE_FORMULAS_DRAWN:
+        formula = graph.property()
+        (true if graph.holds(formula) else false).append(formula)
+    others = sorted(false[1:], key=lambda formula: graph.shortest_violation(formula, graph.loops), reverse=True)
+    return true[:TRUE_FORMULAS], [false[0], *others[: FALSE_FORMULAS - 1]]
+
+
 def compare_formulas(vsync, folder, seeds):
     """Return the formulas on which TLC gives a wrong verdict, and those on which it gives none."""
     wrong, undecided = [], []
     for graph in map(Graph, seeds):
-        drawn = iter(graph.property, None)
-        true = list(itertools.islice(filter(graph.holds, drawn), TRUE_FORMULAS))
-        false = list(itertools.islice(itertools.filterfalse(graph.holds, drawn), FALSE_FORMULAS))
+        true, false = formulas_about(graph)
         verdicts = verdicts_by_tlc(vsync, folder, graph, [true, *([formula] for formula in false)])
         for formula in (*true, *false):
             if verdicts[formula] is not (formula in true):
@@ -133,4 +145,14 @@ def test_the_seeds_of_the_gate_find_the_faults_of_tlc_without_its_repairs(vsync,
     """So the properties would notice if the repairs were not loaded."""
     monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path))
     wrong, _ = compare(vsync, tmp_path, range(count))
+    assert wrong
+
+
+@pytest.mark.long
+def test_the_seeds_of_the_gate_find_runs_that_tlc_loses(vsync, tmp_path, monkeypatch):
+    """That takes a graph with a long way to a state, and a formula that few runs violate."""
+    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+    monkeypatch.setattr(class_path, "REPAIRS", [each for each in class_path.REPAIRS if each != temporal.EXPLORED_STATE])
+    monkeypatch.setattr(class_path, "_repaired_classes", class_path._repaired_classes.__wrapped__)
+    wrong, _ = compare_formulas(vsync, tmp_path, range(2))
     assert wrong
