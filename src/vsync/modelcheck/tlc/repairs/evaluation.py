@@ -248,6 +248,9 @@ class SetPredValue:
 # A variable outside the VIEW can keep a function as a formula, such as `[p \in S \X S |-> x = 0]`. If a later step had
 # `f[p]` as a conjunct, TLC went on with that formula, and read the x of the later state. The values of a finished state
 # are shared, and such a function is now simply applied, as in `values.FUNCTION_AS_CONDITION`.
+#
+# In a random run, any variable could keep a formula, since only a fingerprint evaluates it, and TLC takes none there.
+# The formulas in each state of such a run are now evaluated, as in a full search.
 FORMULA_OF_AN_EARLIER_STATE: Final = """
 class Tool:
     @override
@@ -255,6 +258,27 @@ class Tool:
         if isinstance(value, FcnLambdaValue) and cast(FcnLambdaValue, value).isShared:
             return False
         return original(value)
+
+class TLCStateMut:
+    def evaluateFormulas(self) -> None:
+        index = 0
+        while index < len(self.values):
+            value = cast(Value, self.values[index])
+            if value is not None and not value.isComputed():
+                value.hashCode()  # takes its fingerprint
+            index = index + 1
+
+class SimulationWorker:
+    @override
+    def randomNextStates(self, random, state):
+        if state.isInitial():
+            cast(TLCStateMut, state).evaluateFormulas()
+        successors = original(random, state)
+        index = 0
+        while successors is not None and index < successors.size():
+            cast(TLCStateMut, successors.elementAt(index)).evaluateFormulas()
+            index = index + 1
+        return successors
 """
 
 # In `[f EXCEPT ![1] = Update(g, LAMBDA v : v + @)]`, the @ was not f[1] if Update called the LAMBDA within an EXCEPT of

@@ -13,7 +13,7 @@ from vsync.errors import EngineError
 from vsync.modelcheck.tlc.installation import find_jar, find_java
 from vsync.modelcheck.tlc.repairs.class_path import REPAIRS, class_path
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, jvm_library
-from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 
 from .faults import FAULTS, HOLDS, SAFETY, Fault
 
@@ -155,6 +155,21 @@ def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path
     files = Fault(repair="", model=model, config=SAFETY, right=HOLDS, wrong=None).write(tmp_path)
     result = run_tlc(*files, brief=True, workers=2)
     assert result.verdict is HOLDS, result.message
+
+
+@pytest.mark.parametrize(("was_up", "right"), [("TRUE", TlcVerdict.INVARIANT), ("FALSE", HOLDS)])
+def test_a_function_in_a_random_run_keeps_the_values_of_its_own_step(tmp_path, was_up, right):
+    """TLC read the `up` of the third step, and so gave the opposite verdict."""
+    model = rf"""
+        VARIABLES step, up, link
+        Pairs == {{1, 2}} \X {{1, 2}}
+        Init == step = 0 /\ up = {was_up} /\ link = [pair \in Pairs |-> FALSE]
+        Next == \/ step = 0 /\ link' = [pair \in Pairs |-> up] /\ step' = 1 /\ UNCHANGED up
+                \/ step = 1 /\ up' = ~up /\ step' = 2 /\ UNCHANGED link
+                \/ step = 2 /\ link[1, 2] /\ step' = 3 /\ UNCHANGED <<up, link>>
+        Inv == step < 3"""
+    files = Fault(repair="", model=model, right=right, wrong=None).write(tmp_path)
+    assert run_tlc(*files, brief=True, random=RandomRuns(runs=2, steps=5, seed=1)).verdict is right
 
 
 def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
