@@ -42,6 +42,10 @@ class Scope:
     def define(self, name, meaning):
         return Scope(self.x, {**self.names, name: meaning})
 
+    def let(self, name, expression):
+        """Let the name stand for the expression, so that a prime on the name reaches the x in it."""
+        return self.define(name, lambda x: expression.value_in(Scope(x, self.names)))
+
 
 @attrs.frozen
 class Expression:
@@ -184,11 +188,7 @@ class Drawing:
         text = f"LET {name} == {meaning.text} IN {body.text}"
         if is_argument:
             text = f"LET Op{name}({name}) == {body.text} IN Op{name}({meaning.text})"
-
-        def value_in(scope):
-            return body.value_in(scope.define(name, lambda x: meaning.value_in(Scope(x, scope.names))))
-
-        return Expression(f"({text})", value_in)
+        return Expression(f"({text})", lambda scope: body.value_in(scope.let(name, meaning)))
 
     def binding(self, template, combine, elements, element_type, body_type):
         """Return an expression with a bound name. `combine` gets each element with the value of the body."""
@@ -268,7 +268,7 @@ class Drawing:
         body = attrs.evolve(inner, shared=name).made_of_the_shared_set()
         definitions = f"{name} == {meaning.text} made == TLCEval({body.text})"
         text = f"LET {definitions} IN <<made = {{each : each \\in made}}, made>>"
-        return Expression(f"({text})", lambda scope: (True, body.value_in(scope.bind(name, meaning.value_in(scope)))))
+        return Expression(f"({text})", lambda scope: (True, body.value_in(scope.let(name, meaning))))
 
     def number(self, _):
         other = self.any_type(1)
