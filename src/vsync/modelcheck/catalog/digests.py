@@ -5,9 +5,6 @@ not use, and no module that only such a definition instantiates. A definition co
 anything that is used, in whichever module. The digest of a model also covers the `tla2tools.jar` that checks it,
 whether that TLC's own cache is on, and the theorem that it stands for, if any. The bundled jar with its repairs counts
 as another jar than without them, so a result from before the repairs is checked again.
-
-The results that come with the specification are the exception. They are from before the repairs, and checking all of
-them again takes hours. A model whose text has such a result keeps its digest, which does not claim the repairs.
 """
 
 import hashlib
@@ -22,9 +19,7 @@ from typing import Final
 import attrs
 
 from vsync.errors import EngineError, InputError
-from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.results import DEFERRED, FILE, MODELS, read_results
 from vsync.modelcheck.catalog.theorems import refuse_other_theorem, theorems_in
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, hides_a_unit, reading_once, without_comments
@@ -44,13 +39,7 @@ _INSTANCE: Final = re.compile(r"\bINSTANCE\s+(\w+)")
 def model_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
     """Returns the digest of each model by name. Raises InputError if a module is missing or ambiguous."""
     jar = _jar_in_use()
-    bundled = _bundled_digests() if jar == REPAIRED_JAR else set()
-    digests = {}
-    for model, source in _with_sources(_as_checked(models), library):
-        before_repairs = _digest(model, source, _WITHOUT_REPAIRS)
-        is_bundled = (model.name, before_repairs) in bundled
-        digests[model.name] = before_repairs if is_bundled else _digest(model, source, jar)
-    return digests
+    return {model.name: _digest(model, source, jar) for model, source in _with_sources(_as_checked(models), library)}
 
 
 def text_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
@@ -182,12 +171,6 @@ def _parts_of(module: Module) -> dict[str, _Part]:
 
 def _without_theorems(text: str) -> str:
     return UNNAMED_THEOREM.sub(lambda theorem: theorem[0] if hides_a_unit(theorem[0]) else "", _compact(text))
-
-
-def _bundled_digests() -> set[tuple[str, int | str | None]]:
-    """Returns the name and the digest of each model that the specification records as checked, or as deferred."""
-    record = read_results(spec_directory() / FILE)
-    return {(name, entry.get("digest")) for section in (MODELS, DEFERRED) for name, entry in record[section].items()}
 
 
 def _jar_in_use() -> str:
