@@ -99,10 +99,7 @@ def _is_fixed(variable: str, specifying: Collection[Definition]) -> bool:
 
 
 class Counterexample:
-    """The states of the counterexample in a result of TLC, and the service events of each.
-
-    Raises InputError for a state that cannot be read.
-    """
+    """The states of the counterexample in a result of TLC, and the service events of each."""
 
     def __init__(self, tlc: TlcResult) -> None:
         self.tlc = tlc

@@ -100,8 +100,17 @@ def texts_of_state(text: str) -> dict[str, str]:
 
 
 def read_state(text: str) -> dict[str, Any]:
-    """Returns the value of each variable in a state of TLC. Raises InputError if the text is not in TLC's notation."""
-    return {name: read_value(value) for name, value in texts_of_state(text).items()}
+    """Returns the value of each variable in a state of TLC.
+
+    TLC writes a large set as its formula, such as `SUBSET 1..20`. A value that has one stays text.
+    """
+    state: dict[str, Any] = {}
+    for name, value in texts_of_state(text).items():
+        try:
+            state[name] = read_value(value)
+        except InputError:
+            state[name] = on_one_line(value)
+    return state
 
 
 def read_value(text: str) -> Any:

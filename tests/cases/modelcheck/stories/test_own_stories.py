@@ -149,6 +149,16 @@ Done == <>(n = 2)"""
     assert ("has no fairness condition" in report(module, "SPECIFICATION Spec PROPERTY Done")) == is_missed
 
 
+@pytest.mark.java
+def test_a_set_that_tlc_writes_as_its_formula_is_told_so(report):
+    module = """EXTENDS Naturals
+VARIABLE sets
+Init == sets = {}
+Next == sets' = SUBSET (1..10)
+Inv == sets = {}"""
+    assert "SUBSET 1..10" in report(module, "INIT Init NEXT Next INVARIANT Inv")
+
+
 @pytest.mark.parametrize("is_found", [True, False])
 def test_a_packet_is_not_called_lost_unless_a_bundled_action_drops_it(tmp_path, is_found):
     (tmp_path / "Ping.tla").write_text("---- MODULE Ping ----\nHand(p, q) == net' = net\n====\n")
