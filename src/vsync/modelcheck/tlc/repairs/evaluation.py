@@ -32,6 +32,16 @@ class OpLambdaValue:
         return original(arguments, control)
 """
 
+# With `F == [i \in S |-> u]`, `ENABLED (u' = 0 /\ F'[1] = 0)` read what the INSTANCE puts in the place of u. TLC
+# applied the formula in the states in which it was built, but with the flags of the place where it is applied.
+FUNCTION_WITHIN_ENABLED: Final = """
+class FcnLambdaValue:
+    @override
+    def apply(self, argument: Value, control):
+        own = self.control & (EvalControl.Enabled | EvalControl.Primed)
+        return original(argument, own | control & (EvalControl.KeepLazy | EvalControl.Init))
+"""
+
 # An argument or the value of a LET is a LazyValue, which TLC computes at its first use, and then keeps. It kept the
 # value too long. With `LET a == x' IN Op(a)`, an `Op(v) == v \in S /\ y' = v` went on with the first choice for x', so
 # the search lost states. Computing it at each use is no way out: a recursive operator then takes exponential time, and
@@ -311,12 +321,56 @@ class Tool:
         return context.atOf(cast(AtNode, at).getExceptComponentRef())
 """
 
+# TLC keeps the replacements of an INSTANCE away from the primed variables within ENABLED by a mark in the context. An
+# argument or a LET from outside the ENABLED has its own context, which lacked that mark. With `Can(a) == ENABLED a` and
+# `WITH u <- x, v <- x`, the formula `Can(u' = 0 /\ v' = 1)` was false. ENABLED now takes a copy of the context, with a
+# mark after each replacement of a variable, also in the contexts of these values. Without an INSTANCE, it needs none.
+#
+# A context does not tell where an operator was written. So an ENABLED that is passed into the instance, as part of an
+# operator, gets the marks too, although it should not.
+ARGUMENT_OF_ENABLED: Final = """
+class LazyValue:
+    def within(self, context: Context) -> LazyValue:
+        if context is self.con:
+            return self
+        copy = LazyValue(self.expr, context, self.getCostModel())
+        copy.val = self.val  # says whether it may be cached
+        return copy
+
+class Context:
+    marked: Context
+
+    def withMarks(self) -> Context:
+        if self.next is None:
+            return self
+        if self.marked is not None:
+            return self.marked
+        value = self.value
+        if isinstance(value, LazyValue):
+            value = cast(LazyValue, value).within(cast(LazyValue, value).con.withMarks())
+        copy = self
+        if value is not self.value or self.next.withMarks() is not self.next:
+            copy = self.next.withMarks().cons(self.name, value)
+            copy.change = self.change
+        if self.name is not None and self.name.getKind() == ASTConstants.VariableDeclKind:
+            copy = copy.cons(None, None)
+        copy.marked = copy
+        self.marked = copy
+        return copy
+
+    @override
+    def branch(base):
+        return original(base.withMarks())
+"""
+
 REPAIRS: Final = (
     DEFINITION_NAMED_LIKE_A_VARIABLE,
     OPERATOR_WITHIN_ENABLED,
+    FUNCTION_WITHIN_ENABLED,
     CACHE,
     SHARED_ARGUMENT,
     SHARED_FORMULA,
     FORMULA_OF_AN_EARLIER_STATE,
     AT_OF_ANOTHER_EXCEPT,
+    ARGUMENT_OF_ENABLED,
 )

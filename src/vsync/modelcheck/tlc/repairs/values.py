@@ -105,6 +105,48 @@ class SetOfFcnsValue:
         return SetOfFcnsValue.hasNoElement(functions.range)
 """
 
+# `IsFiniteSet(Nat \X {})` was false, although that set is empty. TLC called a set infinite if it is built from an
+# infinite one. So it did for `[{} -> Nat]`, `[Nat -> {0}]` and `Seq({})`, each of which has one element. Where TLC
+# cannot tell whether a part is empty, as for `Seq({n \in Nat : n > 0})`, it now stops with an error.
+FINITE_FROM_INFINITE: Final = """
+class SetOfFcnsValue:
+    @staticmethod
+    def oneHasNoElement(sets: list[Value]) -> bool:
+        index = 0
+        while index < len(sets):
+            if SetOfFcnsValue.hasNoElement(sets[index]):
+                return True
+            index = index + 1
+        return False
+
+    @override
+    def isFinite(self):
+        if original() or SetOfFcnsValue.hasNoElement(self.domain) or self.range.isFinite() and self.range.size() < 2:
+            return True
+        return False
+
+class SetOfTuplesValue:
+    @override
+    def isFinite(self):
+        if original():
+            return True
+        return SetOfFcnsValue.oneHasNoElement(self.sets)
+
+class SetOfRcdsValue:
+    @override
+    def isFinite(self):
+        if original():
+            return True
+        return SetOfFcnsValue.oneHasNoElement(self.values)
+
+class Sequences:
+    @override
+    def isFinite(self):
+        if original():
+            return True
+        return SetOfFcnsValue.hasNoElement(self.range)
+"""
+
 # TLC writes a long queue of states to the disk, and expects that taking their fingerprints has evaluated all formulas.
 # Under a VIEW, that is not so for the other variables. `{p \in Pairs : p[1] = 1}` then came back as all of Pairs, and a
 # function ended the search with a null pointer.
@@ -233,6 +275,7 @@ REPAIRS: Final = (
     EXCEPT_OVER_INTERVAL,
     PRINTED_FUNCTION,
     EQUAL_SETS_OF_FUNCTIONS,
+    FINITE_FROM_INFINITE,
     FORMULA_ON_DISK,
     SUBSETS_OF_NOTHING,
     SORTED_MEANWHILE,

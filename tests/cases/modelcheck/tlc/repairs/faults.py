@@ -58,6 +58,13 @@ def true_formula(repair: str, formula: str) -> Fault:
     return Fault(repair=repair, model=model, right=HOLDS, wrong=VIOLATED)
 
 
+def finite(elements: str) -> Fault:
+    """A finite set. Those beside it are infinite."""
+    others = r"Nat \X {x}, [a : Nat, b : {x}], [{x} -> Nat], [Nat -> {0, x}], Seq({x})"
+    formula = rf"IsFiniteSet({elements}) /\ \A i \in 1..5 : ~IsFiniteSet(<<{others}>>[i])"
+    return true_formula(values.FINITE_FROM_INFINITE, formula)
+
+
 def of_a_union(formula: str) -> Fault:
     """A formula for the set {1, 2, 3}. It may use U, which is 1..4, but not yet sorted."""
     return true_formula(values.SORTED_MEANWHILE, rf"\E U \in {{UNION {{3..4, x..3}}}} : {formula} = {{1, 2, 3}}")
@@ -156,10 +163,37 @@ def passed(inner: str, replacements: str, formula: str) -> Fault:
     )
 
 
+def enabled(replacements: str, formula: str, repair: str = evaluation.ARGUMENT_OF_ENABLED) -> Fault:
+    """A true formula of a module with the variables u and v, unless ENABLED takes them for what replaces them."""
+    return Fault(
+        repair=repair,
+        model=f"""
+            VARIABLES x, y
+            I == INSTANCE Inner WITH {replacements}
+            Init == x = 0 /\\ y = 0
+            Next == UNCHANGED <<x, y>>
+            Inv == I!True""",
+        inner=f"""
+            VARIABLES u, v
+            Step == u' = 0 /\\ v' = 1
+            Can(action) == ENABLED action
+            CanWithTwo(action) == ENABLED (action /\\ u' = 2)
+            CanDiffer(w) == ENABLED (w' = 0 /\\ u' = 1)
+            True == {formula}""",
+        right=HOLDS,
+        wrong=VIOLATED,
+    )
+
+
 FAULTS = {
     "Tail of an EXCEPT": true_formula(
         values.SEQUENCE_WITH_EXCEPT, r"Tail([[i \in 1..3 |-> 0] EXCEPT ![2] = x])[1] = 1"
     ),
+    "a product with nothing": finite(r"Nat \X {}"),
+    "records with a field of nothing": finite("[a : Nat, b : {}]"),
+    "functions from nothing": finite("[{} -> Nat]"),
+    "functions to one value": finite("[Nat -> {x}]"),
+    "sequences of nothing": finite("Seq({})"),
     "an EXCEPT in a guard": guarded("Only(x)[<<x, 0>>] /\\ x' = 1", start="FALSE"),
     "an EXCEPT in the initial predicate": guarded("UNCHANGED x", start="Only(x)[<<1, 0>>]"),
     "an EXCEPT within ENABLED": guarded("UNCHANGED x", "~ ENABLED (Only(x)[<<x, 0>>] /\\ x' = 1)", start="FALSE"),
@@ -541,6 +575,15 @@ FAULTS = {
     ),
     "[]P in the specification": ignored("[](x < 3)"),
     "[]P behind a quantifier and a definition": ignored(r"\A n \in {3, 4} : Below(n)"),
+    "ENABLED of an argument, with one variable for two": enabled("u <- x, v <- x", "Can(Step)"),
+    "ENABLED of a LET, with a number for a variable": enabled("u <- 5, v <- y", "LET s == Step IN ENABLED s"),
+    "ENABLED of a variable as an argument, with other names": enabled("u <- x, v <- y", "~CanDiffer(u)"),
+    "ENABLED of a LET for a variable": enabled("u <- x, v <- y", "LET w == u IN ~ENABLED (w' = 0 /\\ u' = 1)"),
+    "ENABLED of an argument beside a prime": enabled("u <- x, v <- y", "~CanWithTwo(Step)"),
+    "ENABLED of an argument with @": enabled("u <- x, v <- x", "[<<1>> EXCEPT ![1] = Can(Step /\\ u' < @)][1]"),
+    "ENABLED of a primed function": enabled(
+        "u <- 5, v <- y", r"ENABLED (Step /\ [i \in {1} |-> u]'[1] = 0)", evaluation.FUNCTION_WITHIN_ENABLED
+    ),
     "[]P of an argument": ignored("Always(x < 3)"),
     "[]P as an argument": ignored("Both(WF_x(x' = x + 1), Below(3))"),
     "[]P as a negation": ignored("~<>(x >= 3)"),

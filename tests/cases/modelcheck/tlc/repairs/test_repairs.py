@@ -141,6 +141,28 @@ def test_the_repairs_of_instances_leave_a_right_model_right(tmp_path, jvm):
     assert result.verdict is HOLDS, result.message
 
 
+def test_an_action_from_outside_an_instance_keeps_its_replacements_within_enabled(tmp_path, jvm):
+    """So Merged!Step is impossible there, though not within Inner. A variable without a prime is always replaced."""
+    model = r"""
+        VARIABLES u, v
+        Same == INSTANCE Inner
+        Merged == INSTANCE Inner WITH v <- u
+        Init == u = 0 /\ v = 0
+        Next == UNCHANGED <<u, v>>
+        Inv == Same!Passed /\ ~Merged!Can(Merged!Step) /\ Merged!Direct /\ Merged!Read"""
+    inner = r"""
+        VARIABLES u, v
+        Step == u' = 0 /\ v' = 1
+        Can(action) == ENABLED action
+        CanAt(now) == ENABLED (now = 0 /\ Step)
+        Passed == Can(Step)
+        Direct == ENABLED Step
+        Read == CanAt(u)"""
+    fault = Fault(repair="", model=model, inner=inner, right=HOLDS, wrong=None)
+    result = run_tlc(*fault.write(tmp_path), brief=True, jvm=jvm)
+    assert result.verdict is HOLDS, result.message
+
+
 def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path):
     """A random value is kept, but this function must be computed again once x' has its value."""
     model = r"""
