@@ -121,7 +121,7 @@ class NodesMachine(RuleBasedStateMachine):
     Attributes:
         nodes: The number of nodes at the start.
         daemons: Whether each node is a daemon, with the application in a process of its own.
-        node_settings: The settings of the nodes, as for ``Node``.
+        node_settings: The settings of the nodes, as for ``Node``; and ``restart``, as for ``vsync.run``.
         faults: The names of the faults that may occur. ``start``, ``heal`` and ``wait`` always may. By default, all do
             but those that may lose acknowledged updates: ``lose_disk``, ``damage_disk``, ``roll_back_disk``,
             ``force_quorum`` and ``restore``.

@@ -89,7 +89,7 @@ def search(
         schedule: Make just one run, with these faults, and do not shrink it. Each is a kind (``"crash"``,
             ``"power loss"`` or ``"partition"``), a node, the seconds before it once all nodes are in one view, and
             the seconds that it lasts.
-        **settings: Further arguments of ``simulate``, and settings of the nodes.
+        **settings: Further arguments of ``simulate``, such as ``restart``, and settings of the nodes.
 
     Raises:
         ReplicasDiffer: Two members have different states, or give different results for an update.
@@ -246,7 +246,7 @@ class _Application:
         of_simulate = inspect.signature(simulate).parameters
         self._cluster_options = {
             name: self._settings.pop(name, of_simulate[name].default)
-            for name in ("delay_seconds", "directories", "daemons")
+            for name in ("delay_seconds", "directories", "daemons", "restart")
         }
 
     def doubts(self) -> Iterator[str]:

@@ -30,6 +30,7 @@ class SteppedCluster:
         delay_seconds: The least and the greatest one-way delay of the network.
         directories: Give each node a data directory, which survives its crashes.
         daemons: Run each node as a daemon, with the application attached from a process of its own.
+        restart: Whether ``main`` is called again after an exclusion, as for ``vsync.run``.
         **settings: Settings of the nodes, as for ``Node``.
 
     Attributes:
@@ -45,9 +46,10 @@ class SteppedCluster:
         delay_seconds: tuple[float, float] = (0.0002, 0.005),
         directories: bool = False,
         daemons: bool = False,
+        restart: bool | None = None,
         **settings: Any,
     ) -> None:
-        self._simulation = Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings)
+        self._simulation = Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings, restart)
         self.cluster: Cluster = self._simulation.cluster
         self._has_started = self._is_closed = False
         self._on_failure: Callable[[FailedRun], object] = lambda run: report_failure(run, main)

@@ -7,7 +7,9 @@ import pytest
 
 import vsync
 from vsync import tools
-from vsync.testing import simulate
+from vsync.errors import InputError
+from vsync.testing import SteppedCluster, replay, search, simulate
+from vsync.testing.local import free_addresses
 
 
 async def in_session(client):
@@ -27,6 +29,37 @@ async def from_another_process(client):
 
 async def under_a_lock(client):
     async with tools.Semaphores(client).hold("lock"):
+        await client.call("pay")
+
+
+async def after_acquire(client):
+    await tools.Semaphores(client).acquire("lock")
+    await client.call("pay")
+
+
+async def under_the_lock_of_a_session(client):
+    async with tools.Session(client.node) as session, tools.Semaphores(client).hold("lock", session=session):
+        await client.call("pay")
+
+
+async def as_a_leader(client):
+    async with tools.Election(client.node, "e").lead():
+        await client.call("pay")
+
+
+async def as_a_leader_on_semaphores(client):
+    async with tools.Election(tools.Semaphores(client), "e").lead():
+        await client.call("pay")
+
+
+async def as_a_worker(client):
+    await tools.Queue(client, "q").put(1)
+    async with tools.Queue(client, "q").take():
+        pass
+
+
+async def as_a_launcher(client):
+    async with tools.Launcher(client.node, {}):
         await client.call("pay")
 
 
@@ -50,10 +83,17 @@ WRITERS = {
     "session": in_session,
     "commit": commit,
     "spawn": from_another_process,
+    "hold": under_a_lock,
+    "acquire": after_acquire,
+    "hold in a session": under_the_lock_of_a_session,
 }
 OTHERS = {
     "reader": reading,
-    "holder": under_a_lock,
+    "holder": lambda client: entered(tools.Semaphores(client).hold("lock")),
+    "leader": as_a_leader,
+    "leader on semaphores": as_a_leader_on_semaphores,
+    "worker": as_a_worker,
+    "launcher": as_a_launcher,
     "member": as_a_member,
     "key": lambda client: tools.Map(client, "m").put("a", 1, ephemeral=True),
 }
@@ -72,6 +112,7 @@ def test_only_a_mere_writer_is_not_restarted(name):
             tools.Semaphores(service)
             tools.Store(service, "store")
             tools.Clock(service)
+            tools.Queue(service, "q")
             await service.serve()
         starts.append(node.number)
         if len(starts) == 1:
@@ -79,9 +120,64 @@ def test_only_a_mere_writer_is_not_restarted(name):
             await (WRITERS | OTHERS)[name](tools.Client(node, "s", wait=True))
             raise vsync.Excluded("a partition")
 
-    with pytest.raises(vsync.Excluded, match="not called again") if name in WRITERS else contextlib.nullcontext():
+    with pytest.raises(vsync.Excluded, match="restart=True") if name in WRITERS else contextlib.nullcontext():
         simulate(main, nodes=2, seconds=2)
     assert len(starts) == (1 if name in WRITERS else 2)
+
+
+def excluded_once(starts, *, writes):
+    async def main(node):
+        starts.append(node.number)
+        if len(starts) > 1:
+            return "again"
+        if writes:
+            await node.cbcast((await node._running()).address, 1)
+        raise vsync.Excluded("a partition")
+
+    return main
+
+
+def run_alone(main, **arguments):
+    addresses = free_addresses(1)
+    vsync.run(main, cluster=addresses, address=addresses[0], **arguments)
+
+
+def stepped(main, **arguments):
+    with SteppedCluster(main, nodes=1, **arguments) as cluster:
+        cluster.wait(2)
+
+
+RUNNERS = {
+    "run": run_alone,
+    "simulate": lambda main, **arguments: simulate(main, nodes=1, **arguments),
+    "search": lambda main, **arguments: search(main, nodes=1, schedule=[], **arguments),
+    "stepped": stepped,
+}
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_restart_true_calls_a_writer_again(runner):
+    starts = []
+    RUNNERS[runner](excluded_once(starts, writes=True), restart=True)
+    assert len(starts) == 2
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_restart_false_does_not_call_even_a_reader_again(runner):
+    starts = []
+    with pytest.raises(vsync.Excluded, match="restart=False"):
+        RUNNERS[runner](excluded_once(starts, writes=False), restart=False)
+    assert len(starts) == 1
+
+
+def test_a_replay_restarts_as_the_recorded_run_did(tmp_path):
+    simulate(excluded_once([], writes=True), nodes=1, restart=True, journal=str(tmp_path / "journal"))
+    assert replay(excluded_once([], writes=True), tmp_path / "journal") == "again"
+
+
+def test_restart_is_true_or_false():
+    with pytest.raises(InputError, match="pass True or False"):
+        simulate(excluded_once([], writes=False), nodes=1, restart="no")
 
 
 async def entered(block):

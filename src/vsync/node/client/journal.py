@@ -25,6 +25,7 @@ from msgspec.structs import asdict
 
 from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
+from vsync.node.client.conduct import Conduct
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
 from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, READ, TASK, Entry, redacted
 from vsync.node.host.log import Log
@@ -53,12 +54,13 @@ class Recorder:
     is_replay = False
     loop: asyncio.AbstractEventLoop
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, conduct: Conduct) -> None:
         self.is_open = False
         self.records_reads = False  # for a journal that is read without its program
         self.spawns = count(1)
         self.path = path = Path(settings.journal)
         self._settings = settings
+        self._conduct = conduct
         rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
         self._file = _JournalFile(path.absolute(), "journal", Log(str(path)), rotation, private=True)
         self._step = self._timers = 0
@@ -86,9 +88,8 @@ class Recorder:
         OWNER.set(self)
         date = None if is_virtual else time.time()
         self._file.unwritten.append(entries.HEAD)
-        self.write(
-            entries.Opened(__version__, platform.python_version(), asdict(self._settings), about, self._began, date)
-        )
+        python, settings = platform.python_version(), asdict(self._settings)
+        self.write(entries.Opened(__version__, python, settings, about, self._began, date, self._conduct.restart))
 
     def close(self) -> None:
         """End the file."""

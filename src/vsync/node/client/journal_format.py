@@ -64,7 +64,10 @@ class _Tagged(Struct, frozen=True, omit_defaults=True, tag=str.lower):
 
 
 class Opened(_Tagged, frozen=True):
-    """The first entry. ``clock`` is the time of the event loop, and ``date`` the Unix time; None in a simulation."""
+    """The first entry. ``clock`` is the time of the event loop, and ``date`` the Unix time; None in a simulation.
+
+    ``restart`` is that argument of ``vsync.run``. Journals from before 0.14.0 lack it.
+    """
 
     release: str
     python: str
@@ -72,6 +75,7 @@ class Opened(_Tagged, frozen=True):
     about: calls.About
     clock: float
     date: float | None
+    restart: bool | None = None
 
 
 class Sample(_Tagged, frozen=True):

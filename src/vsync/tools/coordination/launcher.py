@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from types import EllipsisType
-from typing import Final
+from typing import Final, Self
 
 from attrs import Factory, define
 
@@ -129,6 +129,10 @@ class Launcher(Service):
         self._member.life.drain_seconds = drain_seconds
         self._member.life.remedy = "pass the Launcher a larger drain_seconds, or None for no limit"
         self._member.entries.always_served |= {"start", "run", "wait"}  # ``_launch`` refuses, and says why
+
+    async def __aenter__(self) -> Self:
+        self.node._conduct.note_belonging()  # a ``Service`` does not in a group of vsync's own, such as an election's
+        return await super().__aenter__()
 
     def _known(self, name: str) -> str:
         if name not in self.programs:
