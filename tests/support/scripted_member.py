@@ -24,6 +24,7 @@ from vsync.tools.logs import log
 from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, write_log
 from vsync.tools.members.interface import MemberInterface
+from vsync.tools.members.interface.level import LEVEL
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.states import ToolStates
 from vsync.tools.rpc.envelopes import LOGGED
@@ -350,6 +351,7 @@ class ScriptedMember(MemberInterface):
         self._world, self.group, self.watch = world, world.group, None
         self.states = _ScriptedStates(self, world)
         self.dispatcher = SimpleNamespace(applied=0)
+        self.level = SimpleNamespace(value=LEVEL)
         self.log = SimpleNamespace(
             warning=lambda event, **fields: world.note("warning", event, fields),
             info=noting("info"),

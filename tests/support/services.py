@@ -5,7 +5,7 @@ import asyncio
 import vsync
 from support.node_clusters import Live, until
 from vsync.tools import Client, Recovery, Service
-from vsync.tools.members import presence, upgrades
+from vsync.tools.members.interface import level
 
 VIRTUAL = ("virtual", "virtual daemons")
 
@@ -18,10 +18,17 @@ def serving(node: vsync.Node, build, **named) -> Service:
     return service
 
 
-def as_released(service: Service) -> None:
-    """Let a member pose as one of an older release, which cannot confirm an upgrade."""
-    for entry in (*(each.value for each in upgrades.Upgrade), presence.RENEW):
-        del service._member.entries.required[entry]
+def without_level(service: Service) -> None:
+    """Let a service that has not joined yet pose as a member of 0.13.0, which knows no level."""
+    member = service._member
+    del member.entries.required[level.HIGHEST], member.states.transient[level.STATE]
+    member.hooks.on_create.remove(member.level._begin)
+    member.hooks.background.remove(member.level._keep_raising)
+
+
+def of_0_13(build):
+    """Return a function that builds the same tools at a member ``without_level``."""
+    return lambda service: (without_level(service), build(service))[1]
 
 
 async def services(live: Live, build, how_many: int = 3) -> tuple[list[Service], Client]:

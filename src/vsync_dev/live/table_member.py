@@ -15,9 +15,8 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
-from inspect import signature
 from random import random
-from typing import Any, Final
+from typing import Final
 
 from vsync import tools
 from vsync.node import Node, run
@@ -63,9 +62,7 @@ async def gap(operation: Operation, seconds: float) -> float:
 async def main(node: Node) -> None:
     """Serve the table in memory, with a log, and with transactions; and run the workloads that are asked for."""
     listen()
-    # This program also runs on 0.12.0, which lacks the argument.
-    options: dict[str, Any] = {"in_memory": True} if "in_memory" in signature(tools.Service).parameters else {}
-    plain = tools.Service(node, "plain", **options)
+    plain = tools.Service(node, "plain", in_memory=True)
     durable, bank = tools.Service(node, "durable"), tools.Service(node, "bank")
     in_memory = tools.Replicated(plain, "table", Table)
     doors, store = tools.Semaphores(plain), tools.Store(bank, "accounts", bytes)

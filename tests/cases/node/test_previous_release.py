@@ -166,7 +166,7 @@ def test_a_real_node_of_the_release_before_the_last_is_refused(tmp_path, key):
 
 
 @pytest.mark.sockets
-def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path, key):
+def test_a_cluster_is_upgraded_node_by_node_and_rolled_back_only_before_the_last(tmp_path, key):
     """The state is in memory only, so each release has to give it to the other."""
     old, new = command_of_previous_release(tmp_path, shop.__file__), [*PYTHON, shop.__file__]
 
@@ -181,13 +181,19 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path, key):
             for number in cluster.addresses:
                 await sees_all(number)
             had_sold = True
-            for number, command in ((1, new), (2, new), (3, new), (1, old)):
+            for number, command in ((1, new), (2, new), (1, old), (1, new), (3, new)):
                 await cluster.kill(number)
                 while (await cluster.line())[1] != "2 42":
                     pass
                 cluster.commands[number] = command
                 await cluster.start(number)
                 await sees_all(number)
+            for _ in range(20):  # node 2 is the oldest, and looks at the releases once a second, or every ten lines
+                await sees_all(2)
+            await cluster.kill(1)
+            cluster.commands[1] = old
+            await cluster.start(1)
+            await until(lambda: b"so upgrade this member" in cluster.errors[1], 100)
 
     asyncio.run(run())
 
@@ -197,12 +203,10 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path, key):
 def test_a_logged_service_is_upgraded_node_by_node_under_load(tmp_path, key, has_key):
     """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice.
 
-    Two of them do so in sessions. In the end, a member of that release joins while the others remember their results.
-    Nodes without a key get `insecure` when they are upgraded, as the changelog says.
+    Two of them do so in sessions. One member is rolled back, and joins while the others remember their results.
+    Nodes without the setting `keys` have the user's key.
     """
     old, new = command_of_previous_release(tmp_path, tickets.__file__), [*PYTHON, tickets.__file__]
-    if not has_key:
-        new = ["env", "VSYNC_INSECURE=true", *new]
     drawn = []
 
     async def each_draws(cluster, numbers):
@@ -221,7 +225,7 @@ def test_a_logged_service_is_upgraded_node_by_node_under_load(tmp_path, key, has
             cluster.commands = dict.fromkeys(cluster.addresses, old)
             await cluster.start()
             await each_draws(cluster, {1, 2, 3})
-            for number, command in ((1, new), (2, new), (3, new), (1, old)):
+            for number, command in ((1, new), (2, new), (1, old), (1, new), (3, new)):
                 await cluster.kill(number)
                 await each_draws(cluster, {1, 2, 3} - {number})
                 cluster.commands[number] = command

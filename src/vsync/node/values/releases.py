@@ -13,20 +13,25 @@ from vsync.node.values.settings import normalized
 from vsync.version import OLDEST_PEER, __version__
 
 
-def too_old(release: str) -> str:
-    """Return the clause that says why a peer with this release is refused; empty if it is accepted.
-
-    A version such as ``0.12.0.dev0`` comes before ``0.12.0``. Releases up to 0.7.0 do not name themselves.
-    """
+def is_at_least(release: str, oldest: str) -> bool:
+    """Whether a peer's release is this one, or ``oldest`` or later. ``0.13.0.dev0`` comes before ``0.13.0``."""
     if release == __version__:
-        return ""
+        return True
     from packaging.version import InvalidVersion, Version  # only an upgrade needs it, and it takes time to import
 
     try:
-        if Version(release) >= Version(OLDEST_PEER):
-            return ""
+        return Version(release) >= Version(oldest)
     except InvalidVersion:
-        pass
+        return False
+
+
+def too_old(release: str) -> str:
+    """Return the clause that says why a peer with this release is refused; empty if it is accepted.
+
+    Releases up to 0.7.0 do not name themselves.
+    """
+    if is_at_least(release, OLDEST_PEER):
+        return ""
     return f"runs vsync {release or '0.7.0 or earlier'}, but {__version__} works only with {OLDEST_PEER} or later"
 
 

@@ -5,7 +5,7 @@ later; the worker then repeats its ``Take``. Only a ``Take`` starts an attempt, 
 uses up none. All changes of workers are idempotent, and can be repeated after a restart of the service.
 
 Logs have every kind of change that a release has sent, so a released kind keeps its exact effect, and a new effect gets
-a new kind (``members.upgrades``). ``Take``, ``Retry`` and ``Postpone`` are no longer sent, and stay for those logs.
+a new kind. ``Take``, ``Retry`` and ``Postpone`` are no longer sent, and stay for those logs.
 
 The errors of attempts and the ``countdown`` of delays decide no change. They are optional fields at the end of a row,
 which the logs of releases up to 0.3.0 lack.

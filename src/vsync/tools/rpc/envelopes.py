@@ -34,7 +34,7 @@ class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True
     """A member's replies to consecutive requests of one caller, from the request with this ``number`` on.
 
     A member that ``is_gated`` shows nothing of a map, counter or queue before all members have logged it: it has a log,
-    its reads wait for the logs, and no filter sees its requests. Only a request that ``takes_direct`` is told so.
+    its reads wait for the logs, and no filter sees its requests.
     """
 
     caller: Address

@@ -2,12 +2,10 @@
 
 import io
 import logging
-from collections import defaultdict
 
 import pytest
 
 from support.command_line import CommandLine
-from vsync.cli.cluster.status import _rows
 from vsync.errors import InputError
 from vsync.node.operations.force_quorum import QuorumLoss
 
@@ -79,12 +77,6 @@ def test_a_remedy_repeats_the_key(vsync: CommandLine, monkeypatch: pytest.Monkey
     assert "jobs waits to restart from its logs: 1.1.1" in vsync.out
     assert vsync("evict", "127.0.0.1:7001", "2.1", "--key", "k") == 2
     assert "`vsync status --key k`" in " ".join(vsync.err.split())
-
-
-def test_the_status_of_0_12_0_shows_a_peer_that_names_no_release() -> None:
-    """That node has to be upgraded first."""
-    status = defaultdict(dict, sites={"2.1": "b:1"}, view=1, releases={"b:1": None})
-    assert next(_rows(status)) == ("view 1", "site 2.1 at b:1, vsync 0.7.0 or earlier")
 
 
 @pytest.mark.parametrize(("options", "level"), [((), logging.INFO), (("--log-level", "error"), logging.ERROR)])

@@ -11,7 +11,6 @@ from support.services import services, serving
 from vsync import tools
 from vsync.testing import Cluster, simulate
 from vsync.tools import Service
-from vsync.tools.members.upgrades import Upgrade
 
 
 @cluster_test(worlds=("virtual",))
@@ -150,8 +149,7 @@ def test_an_action_that_is_set_again_while_it_runs_is_not_lost() -> None:
     assert len(ran) == 2
 
 
-@pytest.mark.parametrize("is_upgraded", [True, False])
-def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost(is_upgraded: bool) -> None:
+def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost() -> None:
     """The member has not seen that call when it reports the end, but the call is applied first."""
     ran, calls = [], []
 
@@ -163,8 +161,6 @@ def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost(is_upgraded: bo
                 await asyncio.sleep(0)
 
         scheduler = tools.Scheduler(tools.Clock(service := tools.Service(node, "s")), "jobs", flush)
-        if not is_upgraded:
-            del service._member.entries.required[Upgrade.AFTER_0_12.value]
         async with service:
             await scheduler.set("flush", 0)
             await asyncio.sleep(2)

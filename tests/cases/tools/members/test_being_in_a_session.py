@@ -9,14 +9,13 @@ from msgspec import Raw
 
 import vsync
 from support.effort import seeds
-from support.node_clusters import Live, as_in_run, cluster_test, until
-from support.services import logged_services, services, serving
+from support.node_clusters import Live, as_in_run, cluster_test
+from support.services import logged_services, services
 from vsync import tools
 from vsync.node.values.bodies import encoded
 from vsync.testing import simulate
 from vsync.tools.members import results
 from vsync.tools.members.space_alarm import Report, SpaceAlarm
-from vsync.tools.members.upgrades import Upgrade
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=60)
 three_nodes = cluster_test(worlds=("virtual",), seconds=60)
@@ -252,31 +251,22 @@ def test_the_writes_of_a_tool_keep_their_order_through_any_faults(seed: int) -> 
 @pytest.mark.guarantee("CallOrderInv")
 @one_node
 async def test_members_turn_away_a_write_that_would_overtake_another(live: Live) -> None:
-    """Unless its holder, or any member, is of release 0.4.0."""
     (a,), client = await services(live, Kit, 1)
 
-    async def is_served(number: int, floor: int, *is_ordered: bool) -> bool:
-        write = session._keeper.name, number, floor, "update counter c", Raw(encoded((None, 1))), *is_ordered
+    async def is_served(number: int, floor: int) -> bool:
+        write = session._keeper.name, number, floor, "update counter c", Raw(encoded((None, 1)))
         try:
             return bool(await client.ask(results.WRITE, write, by="abcast"))
         except tools.EntryFailed as error:
-            refusal = results.refusal_in(error, results.WRITE)
+            refusal = results.refusal_in(error)
         assert refusal in (results.Refusal.OUT_OF_ORDER, results.Refusal.UNCONFIRMED)
-        return refusal is results.Refusal.UNCONFIRMED and await is_served(number, floor, *is_ordered)
-
-    def as_last_release(service: tools.Service) -> None:
-        Kit(service)
-        del service._member.entries.required[Upgrade.AFTER_0_4.value]
+        return refusal is results.Refusal.UNCONFIRMED and await is_served(number, floor)
 
     async with tools.Session(client.node) as session:
         await Kit(client).counter.add()
         attempts = (3, 1), (2, 1), (3, 1), (6, 4), (6, 6), (7, 1)
-        assert [await is_served(*each, True) for each in attempts] == [False, True, True, False, True, True]
-        assert await is_served(9, 6)
-        serving(await client.node.spawn().__aenter__(), as_last_release)
-        await until(lambda: len(a.members) == 2)
-        assert await is_served(20, 6, True)
-    assert await a.tool.counter.get() == 7
+        assert [await is_served(*each) for each in attempts] == [False, True, True, False, True, True]
+    assert await a.tool.counter.get() == 5
 
 
 @one_node
@@ -286,7 +276,7 @@ async def test_a_late_attempt_of_a_withdrawn_write_is_not_applied(live: Live) ->
     async with tools.Session(client.node) as session:
         await Kit(client).counter.add()
         for entry in (results.NO_ENTRY, "update counter c"):
-            write = results.Write(session._keeper.name, 2, 2, entry, Raw(encoded((None, 1))), is_ordered=True)
+            write = results.Write(session._keeper.name, 2, 2, entry, Raw(encoded((None, 1))))
             with pytest.raises(tools.EntryFailed, match=results.WITHDRAWN):
                 await client.ask(results.WRITE, write, by="abcast")
     assert await a.tool.counter.get() == 1

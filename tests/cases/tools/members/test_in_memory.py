@@ -116,14 +116,11 @@ def test_beside_a_log_only_the_state_of_the_application_is_lost():
     assert found == [(1, 1), (2, 1)]
 
 
-@pytest.mark.parametrize("unreported", ["has_directory", "disk"])
 @cluster_test(1, worlds=["virtual daemons"], remember=True)
-async def test_the_directory_of_a_daemon_counts(live: Live, unreported):
-    """A daemon of 0.12.0 reports only its disk, and a disk may not tell its size."""
+async def test_the_directory_of_a_daemon_counts(live: Live):
+    """Even if its disk does not tell its size."""
     status = StatusReporter.status
-    live.patch.setattr(
-        StatusReporter, "status", lambda self: {k: v for k, v in status(self).items() if k != unreported}
-    )
+    live.patch.setattr(StatusReporter, "status", lambda self: {k: v for k, v in status(self).items() if k != "disk"})
     await live.start_daemon(1)
     async with live.node(1, directory="") as node:
         assert "in_memory=True" in await refusal_of(having(DATA["map"])(node))

@@ -43,6 +43,7 @@ class Hooks:
     on_hangs: list[Callable[[Hang, Address], object]] = Factory(list)  # a daemon reports that a member hangs
     on_renewals: list[Callable[[Address], None]] = Factory(list)  # this process continues a session
     on_era: list[Callable[[int], object]] = Factory(list)  # a part of the history may be lost
+    on_level: list[Callable[[], object]] = Factory(list)  # the level has risen, at the same point at all members
     # By entry: serves a request together with the like ones that follow, and returns the first event that it has left.
     runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = Factory(dict)
     # Returns those members of a view that have a rank, in its order (``Migration``).
