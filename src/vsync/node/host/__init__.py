@@ -11,6 +11,7 @@ These modules know nothing of the protocols, and each can be read by itself.
 - ``forks``: keeps a forked child from holding on to the node's sockets, SQLite files and signal handlers.
 - ``allocator``: has the C library keep the freed buffers of large messages for the next ones.
 - ``tasks``: starts each task of the node and the tools, so that a task factory changes nothing for them.
+- ``task_graph``: finds the tasks that await another one.
 - ``waiters``: lets tasks wait for a condition, and wakes only those whose condition holds.
 
 An application may fork at any time, for example for a process pool, and the child gets a copy of every descriptor.

@@ -12,7 +12,7 @@ Semaphores:
 - ``process_permits``, ``semaphore_entries``: a permit that ends with its process, at its holder and at the members.
 - ``fencing``: keeps fencing tokens increasing across restarts.
 - ``actors``: who holds a semaphore and waits for one: a task, or a thread of a blocking program.
-- ``blocked_holders``, ``task_graph``: a holder that awaits another task also waits for that task's semaphore.
+- ``blocked_holders``: a holder that awaits another task also waits for that task's semaphore.
 - ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
   of a failed holder's permit, and the detection of deadlocks among *semaphores*.
 - ``session_permits``, ``session_entries``: a permit that belongs to a ``Session``, at its holder and at the members.

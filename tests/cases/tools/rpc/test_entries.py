@@ -170,19 +170,6 @@ def test_an_update_that_is_no_function_gets_its_change_undecoded() -> None:
     assert simulate(main, nodes=1).results[1] == {"count": 1, "note": "kept"}
 
 
-@pytest.mark.parametrize("by_gather", [False, True])
-def test_a_block_that_outlasts_the_task_that_entered_it_is_warned_of(by_gather: bool, caplog) -> None:
-    """Nothing can interrupt it."""
-
-    async def main(node):
-        async with contextlib.AsyncExitStack() as stack:
-            entering = stack.enter_async_context(tools.Election(node, "boss").lead())
-            await (asyncio.gather(entering) if by_gather else entering)
-
-    simulate(main, nodes=1)
-    assert caplog.text.count("has entered a block has ended") == by_gather
-
-
 def test_an_entry_that_updates_is_called_in_total_order_unless_another_is_asked_for() -> None:
     """It still accepts the CBCAST by which a client of the last release calls it."""
 

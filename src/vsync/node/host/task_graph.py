@@ -1,4 +1,4 @@
-"""Which tasks of an event loop cannot continue before another one has ended.
+"""Which tasks of an event loop await another one, and which cannot continue before that has ended.
 
 It reads private fields of asyncio, and ``tests/cases/tools/locking/test_task_graph.py`` fails if they change.
 Where it does not understand a wait, it finds nobody: a deadlock is then missed, but none is invented.
@@ -24,9 +24,22 @@ def held_up_by(task: Future) -> list[Future]:
 
     They await it directly, or through ``gather``, ``wait_for``, ``wait``, ``shield`` or the end of a ``TaskGroup``.
     """
+    return _waiting_for(task, only_held_up=True)
+
+
+def tasks_awaiting(task: Future) -> list[asyncio.Task[Any]]:
+    """Return the tasks that await this one, the nearest first.
+
+    Besides those that it holds up, they are those in a ``wait`` that may end earlier, or in the block of its group.
+    """
+    return [each for each in _waiting_for(task, only_held_up=False) if isinstance(each, asyncio.Task)]
+
+
+def _waiting_for(task: Future, *, only_held_up: bool) -> list[Future]:
     futures, seen = [task], {task}
     for future in futures:
-        for each in (*_tasks_suspended_at(future), *map(_future_resolved_by, _callbacks_of(future))):
+        resolved = [_future_resolved_by(callback, only_held_up) for callback in _callbacks_of(future)]
+        for each in (*_tasks_suspended_at(future), *resolved):
             if each is not None and each not in seen and not each.done():
                 seen.add(each)
                 futures.append(each)
@@ -48,10 +61,11 @@ def _callbacks_of(future: Future) -> list[Any]:
     return [callback for callback, _context in getattr(future, "_callbacks", None) or ()]
 
 
-def _future_resolved_by(callback: Any) -> Future | None:
-    """Return the future that one of asyncio's own callbacks resolves, if that has to wait for this call of it."""
+def _future_resolved_by(callback: Any, only_held_up: bool) -> Future | None:
+    """Return the future that one of asyncio's own callbacks resolves; perhaps only if it has to wait for that."""
     if isinstance(group := getattr(callback, "__self__", None), asyncio.TaskGroup):
-        return getattr(group, "_on_completed_fut", None)  # None until the block of the group has reached its end
+        # The former is None until the block of the group has reached its end.
+        return getattr(group, "_on_completed_fut" if only_held_up else "_parent_task", None)
     function = callback.func if isinstance(callback, partial) else callback
     if getattr(function, "__module__", None) != "asyncio.tasks":
         return None
@@ -66,7 +80,8 @@ def _future_resolved_by(callback: Any) -> Future | None:
             ends_with_another = (
                 variables.get("return_when") == asyncio.FIRST_COMPLETED and variables.get("counter") != 1
             )
-            return None if ends_with_another or variables.get("timeout_handle") else variables.get("waiter")
+            may_end_earlier = ends_with_another or variables.get("timeout_handle")
+            return None if only_held_up and may_end_earlier else variables.get("waiter")
     return None
 
 

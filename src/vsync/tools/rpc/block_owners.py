@@ -1,0 +1,142 @@
+"""The task that an open block belongs to, and that is therefore cancelled to interrupt the block.
+
+That is the task which has entered it. But in ``await wait_for(stack.enter_async_context(locks.hold(name)), 5)``, that
+task ends at once, and the one that was awaiting it does the work. So the blocks of a task that ends pass to its first
+*heir* that still runs: the tasks that were awaiting it, and after them the task that opened the node.
+
+asyncio forgets who awaits a task as soon as that ends. So the heirs are noted earlier, when the task enters a block.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import weakref
+from collections.abc import Iterable
+from typing import Any, Final
+
+from vsync.node.host.log import Log
+from vsync.node.host.task_graph import tasks_awaiting
+from vsync.tools.rpc.interruptions import interrupt
+
+Task = asyncio.Task[Any]
+Heirs = dict[weakref.ref[Task], None]
+"""In their order. The references are weak, since a task that awaits another keeps that alive."""
+
+
+class OpenBlock:
+    """A block that the running task enters.
+
+    Attributes:
+        error: Why it has been interrupted; None if it has not.
+        cancelled_before: How many cancellations its task had when it got the block.
+    """
+
+    def __init__(self) -> None:
+        self.error: Exception | None = None
+        self._is_open = True
+        self._is_orphan = False  # whether it has passed to a task that was not awaiting its own
+        self._pass_to(_Owner.of(_running_task()))
+        self._owner.note_heirs()
+
+    @property
+    def cancellations(self) -> int:
+        """How many cancellations its task has now."""
+        task = self._owner.task()
+        return task.cancelling() if task else 0
+
+    def interrupt(self, error: Exception) -> None:
+        """Cancel its task, unless the block has ended or is interrupted already."""
+        if self._is_open and not self.error:
+            self.error = error
+            self._cancel()
+
+    def close(self) -> None:
+        """Note the end of the block, and withdraw the cancellation that has interrupted it."""
+        self._is_open = False
+        self._owner.remove(self)
+        if self.error and (task := self._owner.task()):
+            task.uncancel()
+
+    def _pass_to(self, owner: _Owner) -> None:
+        self._owner = owner
+        self.cancelled_before = self.cancellations
+        owner.add(self)
+
+    def _cancel(self) -> None:
+        if self._is_orphan:  # that task may not be inside the block, and then only sees a cancellation
+            event = "cancelling the task that opened the node, since the one that has entered a block has ended"
+            Log("").warning(event, reason=self.error)
+        if task := self._owner.task():
+            interrupt(task)  # if it has just ended, its heir is cancelled when that gets the block
+
+
+def note_heirs(openers: Iterable[Task]) -> None:
+    """Let the running task's open blocks pass to those who await it now, or else to those who have opened the node."""
+    owner = _Owner.of(_running_task())
+    owner.note_heirs()
+    owner.openers |= _references(openers)
+
+
+class _Owner:
+    """A task, and its open blocks. It gets one callback for all: the search for deadlocks looks at each callback."""
+
+    def __init__(self, task: Task) -> None:
+        self.task = weakref.ref(task)
+        self.awaiting: Heirs = {}
+        self.openers: Heirs = {}
+        self._blocks: dict[OpenBlock, None] = {}
+
+    @classmethod
+    def of(cls, task: Task) -> _Owner:
+        return _OWNERS.get(task) or _OWNERS.setdefault(task, cls(task))
+
+    def add(self, block: OpenBlock) -> None:
+        if not self._blocks and (task := self.task()):
+            task.add_done_callback(self._bequeath)
+        self._blocks[block] = None
+
+    def remove(self, block: OpenBlock) -> None:
+        del self._blocks[block]
+        if not self._blocks and (task := self.task()):
+            task.remove_done_callback(self._bequeath)
+            del _OWNERS[task]
+
+    def note_heirs(self) -> None:
+        if task := self.task():
+            self.awaiting = _references(tasks_awaiting(task)) | self.awaiting
+
+    def _bequeath(self, ended: Task) -> None:
+        is_killed = getattr(ended.get_loop(), "is_killed", lambda: False)
+        if not self._blocks or is_killed():  # a simulated crash parks a task inside its blocks
+            return
+        heirs = (each() for each in self.awaiting | self.openers)
+        task = next((each for each in heirs if each and not each.done()), None)
+        if task is None:
+            Log("").warn_once(
+                "the task that has entered a block has ended, so no exclusion or lost lock can interrupt that block",
+                remedy="enter it in the task that runs it, or in one that this task awaits",
+            )
+            return
+        heir, blocks, self._blocks = _Owner.of(task), self._blocks, {}
+        heir.awaiting |= self.awaiting
+        heir.openers |= self.openers
+        heir.note_heirs()
+        for block in blocks:
+            block._pass_to(heir)
+            block._is_orphan |= weakref.ref(task) not in self.awaiting
+        for block in blocks:
+            if block.error:  # the task has ended without passing its interruption on
+                block._cancel()
+
+
+def _running_task() -> Task:
+    task = asyncio.current_task()
+    assert task is not None
+    return task
+
+
+def _references(tasks: Iterable[Task]) -> Heirs:
+    return dict.fromkeys(map(weakref.ref, tasks))
+
+
+_OWNERS: Final = weakref.WeakKeyDictionary[Task, _Owner]()
