@@ -12,7 +12,6 @@ import select
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from collections import deque
@@ -31,9 +30,8 @@ from vsync.conform.protocol import (
     read_output,
 )
 from vsync.errors import EngineError, InputError
-from vsync.jobs import reaper
 from vsync.jobs.interrupts import deferred_signals
-from vsync.jobs.process_tree import kill_tree, resident_bytes
+from vsync.jobs.process_tree import Reaper, kill_tree, resident_bytes
 
 STDERR_BYTES_MAX: Final = 1 << 20
 """How much of the end of a node's standard error is kept for one run."""
@@ -274,7 +272,7 @@ class Processes:
         if os.name != "posix":
             raise EngineError("vsync conform needs Linux or macOS. On Windows, run it in WSL")
         self._command, self._memory_mib, self._folder = command, memory_mib, folder
-        self._reaper: subprocess.Popen[bytes] | None = None
+        self._reaper = Reaper()
         self._data: Path | None = None  # has the directories of the nodes
         self.running: dict[str, NodeProcess] = {}
 
@@ -284,9 +282,7 @@ class Processes:
     def __exit__(self, *_: object) -> None:
         with deferred_signals():
             self.end_run(keep=False)
-            if self._reaper:
-                self._reaper.communicate()
-                self._reaper = None
+            self._reaper.close()
             if self._data:
                 shutil.rmtree(self._data, ignore_errors=True)
                 self._data = None
@@ -307,7 +303,7 @@ class Processes:
             if name not in self.running:
                 with deferred_signals():
                     self.running[name] = NodeProcess(name, self._command, self._memory_mib, self._folder)
-                    self._tell_reaper(b"+", self.running[name])
+                    self._reaper.watch(self.running[name].process.pid)
             nodes[name] = node = self.running[name]
             node.stderr.clear()
             node.last_lines.clear()
@@ -319,7 +315,7 @@ class Processes:
             with deferred_signals():
                 node = self.running.pop(name)
                 node.kill()
-                self._tell_reaper(b"-", node)
+                self._reaper.forget(node.process.pid)
 
     def wait_for_output(self, names: Iterable[str], seconds: float) -> None:
         """Wait at most so long until one of these nodes has written something."""
@@ -328,16 +324,6 @@ class Processes:
             for descriptor in self.running[name].readable:
                 poll.register(descriptor, select.POLLIN)
         poll.poll(min(seconds, MEMORY_PERIOD_SECONDS) * 1000)
-
-    def _tell_reaper(self, sign: bytes, node: NodeProcess) -> None:
-        if self._reaper is None:
-            script = [sys.executable, "-I", "-S", reaper.__file__, str(Path(reaper.__file__).parents[2]), *sys.path]
-            self._reaper = subprocess.Popen(
-                script, 0, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True
-            )
-        assert self._reaper.stdin is not None
-        with contextlib.suppress(BrokenPipeError):
-            self._reaper.stdin.write(b"%b%d\n" % (sign, node.process.pid))
 
 
 def _word(end: type) -> str:

@@ -20,7 +20,7 @@ The other modules stop work:
 
 - ``interrupts``: turns SIGTERM and SIGHUP into an orderly exit, and defers signals during steps that must be atomic.
 - ``process_tree``: kills a child process with all its descendants, and measures their memory.
-- ``reaper``: a script that kills the programs under test if the harness itself is killed.
+- ``reaper``: a script that kills TLC, or the programs under test, if vsync itself is killed.
 - ``solver``: runs z3 in a second thread, so that Ctrl-C stops it instead of making it answer "unknown".
 - ``time_limit``: ends a block of Python code that may loop forever, such as a mutant.
 

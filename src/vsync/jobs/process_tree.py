@@ -7,10 +7,13 @@ import contextlib
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from vsync.jobs import reaper
 from vsync.jobs.interrupts import deferred_signals
 
 if TYPE_CHECKING:
@@ -18,7 +21,52 @@ if TYPE_CHECKING:
 
 EXIT_SECONDS_MAX: Final = 10.0
 """How long to wait for killed descendants. One that is blocked on a failed disk may never exit."""
+OWN_GROUP: Final[int] = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
+"""Keeps Ctrl-C from a process on Windows; on other systems, its session does."""
 _POLL_SECONDS: Final = 0.001
+
+
+class Reaper:
+    """A small process that kills the children of this one if this one is killed, and then removes their `scratch`.
+
+    A child in its own session gets no signal that is meant for its parent, and after SIGKILL the parent can tell it
+    nothing. But the reaper's input then ends. It starts with the first child.
+    """
+
+    def __init__(self, scratch: Path | None = None) -> None:
+        self._scratch = scratch
+        self._process: subprocess.Popen[bytes] | None = None
+
+    def watch(self, pid: int) -> None:
+        """Add a child that leads its own session."""
+        self._tell(b"+%d\n" % pid)
+
+    def forget(self, pid: int) -> None:
+        """Remove a child that has ended, since another process may get its number."""
+        self._tell(b"-%d\n" % pid)
+
+    def close(self) -> None:
+        """End the reaper. All children must have ended."""
+        if self._process is not None:
+            # A fork of this process may hold the pipe open, so the reaper might not see its end.
+            self._process.kill()
+            self._process.communicate()
+            self._process = None
+
+    def _tell(self, line: bytes) -> None:
+        if self._process is None:
+            arguments = (str(self._scratch or ""), str(Path(reaper.__file__).parents[2]), *sys.path)
+            self._process = subprocess.Popen(
+                [sys.executable, "-I", "-S", reaper.__file__, *arguments],
+                bufsize=0,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL,
+                start_new_session=True,
+                creationflags=OWN_GROUP,
+            )
+        assert self._process.stdin is not None
+        with contextlib.suppress(BrokenPipeError):
+            self._process.stdin.write(line)
 
 
 def resident_bytes(pid: int) -> int:
@@ -35,14 +83,25 @@ def resident_bytes(pid: int) -> int:
 def kill_tree(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
     """Kill a child process with all that it has started, and wait until they have exited."""
     if hasattr(os, "killpg"):
-        groups = kill_sessions({process.pid})
+        groups = _kill_sessions({process.pid})
         process.wait()
         _wait_for_exit(groups)
     else:
-        _kill_on_windows(process)
+        if process.poll() is None:
+            _kill_on_windows(process.pid)
+        process.wait()
 
 
-def kill_sessions(leaders: set[int]) -> set[int]:
+def kill_orphans(leaders: set[int]) -> None:
+    """Like `kill_tree`, for the children of a process that has ended."""
+    if hasattr(os, "killpg"):
+        _wait_for_exit(_kill_sessions(leaders))
+    else:
+        for pid in leaders:
+            _kill_on_windows(pid)
+
+
+def _kill_sessions(leaders: set[int]) -> set[int]:
     """Send SIGKILL to these sessions and to those of their descendants, and return the process groups that got it.
 
     All are stopped first, so that none starts another process meanwhile.
@@ -70,14 +129,12 @@ def _wait_for_exit(groups: set[int]) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def _kill_on_windows(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
+def _kill_on_windows(pid: int) -> None:
     import psutil
 
-    if process.poll() is None:
-        for each in _with_descendants(process.pid):
-            with contextlib.suppress(psutil.Error):
-                each.kill()
-    process.wait()
+    for each in _with_descendants(pid):
+        with contextlib.suppress(psutil.Error):
+            each.kill()
 
 
 def _signal_groups(groups: set[int], number: int) -> set[int]:

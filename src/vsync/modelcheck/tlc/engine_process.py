@@ -1,7 +1,8 @@
 """Runs a checking engine as a separate process, which leaves no process or file behind.
 
 The process has its own session (on Windows, its own process group), so that its child processes end with it. That holds
-whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGTERM. Its output is read while it runs.
+whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGTERM. After SIGKILL, a reaper ends it.
+Its output is read while it runs.
 """
 
 import contextlib
@@ -18,14 +19,12 @@ import attrs
 
 from vsync.errors import EngineError, EngineStopped, EngineTimeout
 from vsync.jobs.interrupts import deferred_signals
-from vsync.jobs.process_tree import kill_tree
+from vsync.jobs.process_tree import OWN_GROUP, Reaper, kill_tree
 
 TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH", "TLA_PATH")
 """Environment variables that would override the options or the search path of an engine; they are not passed on."""
 
 POLL_SECONDS = 0.1
-OWN_GROUP = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
-"""Keeps Ctrl-C from the process on Windows; on other systems, its session does."""
 
 
 @attrs.frozen(kw_only=True)
@@ -82,8 +81,9 @@ def execute(
     *,
     read: Callable[[str], None] = lambda _: None,
     environment: Mapping[str, str] | None = None,
+    directory: Path | None = None,
 ) -> tuple[int, str, str]:
-    """Runs `command` in `scratch`, and passes its output to `read` in whole lines.
+    """Runs `command` in `directory`, or else in `scratch`, and passes its output to `read` in whole lines.
 
     `environment` is added to the environment of this process. Returns the exit code, standard output and standard
     error. Raises EngineTimeout, EngineStopped, or EngineError if the process cannot be started.
@@ -93,10 +93,11 @@ def execute(
     with disk_needed():
         out, err = (scratch / "stdout").open("wb"), (scratch / "stderr").open("wb")
     process: subprocess.Popen[bytes] | None = None
-    with out, err:
+    with out, err, contextlib.closing(Reaper(scratch)) as reaper:
         try:
             with deferred_signals():  # otherwise Ctrl-C could leave an unknown process behind
-                process = _start(run, command, scratch, variables, out, err)
+                process = _start(run, command, directory or scratch, variables, out, err)
+                reaper.watch(process.pid)
             exit_code = _wait(process, run, scratch / "stdout", read)
         finally:
             if process is not None:
@@ -121,7 +122,7 @@ def outputs_in(scratch: Path) -> tuple[str, str]:
 def _start(
     run: EngineRun,
     command: Sequence[str],
-    scratch: Path,
+    directory: Path,
     variables: Mapping[str, str],
     out: IO[bytes],
     err: IO[bytes],
@@ -130,7 +131,7 @@ def _start(
     try:
         return subprocess.Popen(
             list(command),
-            cwd=scratch,
+            cwd=directory,
             env=variables,
             stdin=subprocess.DEVNULL,
             stdout=out,

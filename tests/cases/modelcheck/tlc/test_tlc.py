@@ -1,5 +1,6 @@
 """A verdict of TLC counts only if its output and its exit code agree, and no run leaves anything behind."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -12,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 
 from vsync import locate
@@ -553,6 +555,33 @@ def test_a_signal_ends_java_and_removes_its_files(
     assert program.returncode != 0
     assert ending in stderr
     assert java_processes(str(temporary)) == []
+    assert list(temporary.iterdir()) == []
+
+
+@pytest.mark.java
+def test_java_ends_and_its_files_go_after_the_whole_group_was_killed(spec: Path, tmp_path: Path) -> None:
+    """`timeout -s KILL` does that, and leaves the program no time to clean up."""
+    temporary = tmp_path / "temporary"
+    temporary.mkdir()
+    environment = dict(os.environ, TMPDIR=str(temporary), PYTHONPATH=os.pathsep.join(sys.path))
+    arguments = [write(spec, ENDLESS), config(spec, "SPECIFICATION Spec\n")]
+    program = subprocess.Popen([sys.executable, "-c", ALONE, *arguments], env=environment, process_group=0)
+    deadline = time.monotonic() + 60
+    try:
+        while not any(temporary.glob("*/states")) and time.monotonic() < deadline:
+            time.sleep(0.05)
+        children = psutil.Process(program.pid).children()
+    finally:
+        os.killpg(program.pid, signal.SIGKILL)
+        program.wait()
+    while any(temporary.iterdir()) and time.monotonic() < deadline:
+        time.sleep(0.05)
+    left = java_processes(str(temporary))
+    for child in children:
+        with contextlib.suppress(psutil.Error):
+            child.kill()
+    assert children
+    assert left == []
     assert list(temporary.iterdir()) == []
 
 
