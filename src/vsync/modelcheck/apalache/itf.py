@@ -23,6 +23,8 @@ from vsync.modelcheck.tla.values import Function
 
 VIOLATES: Final = "violates"
 """The key in the `#meta` of a counterexample under which vsync names the violated formula. Apalache names none."""
+NESTING_MAX: Final = 200
+"""How deep the JSON may nest. Reading, comparing and describing a value each take a few Python frames for a level."""
 _DIGITS_MAX: Final = 1000
 """A longer integer is kept as text, since Python limits the digits that it converts."""
 
@@ -46,8 +48,11 @@ def read_itf(content: bytes, *, name: str) -> Behaviour:
     """
     try:
         trace = json.loads(content, parse_constant=_no_number, object_pairs_hook=_object)
-    except (ValueError, RecursionError) as error:
+    except RecursionError:
+        raise _too_deep(name) from None
+    except ValueError as error:
         raise InputError(f"{name}: not valid JSON ({error}): use a file that Apalache wrote") from error
+    _refuse_deep_nesting(name, trace)
     if not isinstance(trace, dict):
         _refuse(name, "an object", trace)
     variables, constants = _names(trace, "vars", name), _names({"params": []} | trace, "params", name)
@@ -67,6 +72,20 @@ def read_itf(content: bytes, *, name: str) -> Behaviour:
             for number, state in enumerate(states)
         ),
     )
+
+
+def _refuse_deep_nesting(name: str, trace: Any) -> None:
+    level = [trace]
+    for _ in range(NESTING_MAX):
+        level = [part for each in level if isinstance(each, list) for part in each] + [
+            part for each in level if isinstance(each, dict) for part in each.values()
+        ]
+    if any(isinstance(each, list | dict) for each in level):
+        raise _too_deep(name)
+
+
+def _too_deep(name: str) -> InputError:
+    return InputError(f"{name}: its lists and objects nest more than {NESTING_MAX} levels deep: use flatter values")
 
 
 def _names(trace: dict[str, Any], key: str, where: str) -> list[str]:

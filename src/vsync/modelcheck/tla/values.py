@@ -36,6 +36,8 @@ STRING: Final = r'"(?:[^"\\]|\\.)*"'
 """A regular expression for a string. Whatever rewrites the text of a value has to skip these."""
 _SPACES: Final = re.compile(rf"({STRING})|\s+")
 _GLANCE_MAX: Final = 100
+_NESTING_MAX: Final = 150
+"""Reading a level takes up to four frames, and Python allows a thousand."""
 _CLOSES: Final = {"<<": ">>", "{": "}", "[": "]", "(": ")"}
 
 
@@ -102,7 +104,8 @@ def texts_of_state(text: str) -> dict[str, str]:
 def read_state(text: str) -> dict[str, Any]:
     """Returns the value of each variable in a state of TLC.
 
-    TLC writes a large set as its formula, such as `SUBSET 1..20`. A value that has one stays text.
+    TLC writes a large set as its formula, such as `SUBSET 1..20`. A value that has one stays text, and so does one that
+    nests too deeply.
     """
     state: dict[str, Any] = {}
     for name, value in texts_of_state(text).items():
@@ -123,6 +126,7 @@ class _Reader:
 
     def __init__(self, text: str) -> None:
         self._text = text
+        self._depth = 0
         self._words = self._split()
         self._next = next(self._words, None)
 
@@ -152,6 +156,9 @@ class _Reader:
 
     def _value(self) -> Any:
         """Reads a value, which may be a function written as pairs."""
+        self._depth += 1
+        if self._depth > _NESTING_MAX:
+            raise InputError(f"TLC's value {self._text[:100]!r} nests more than {_NESTING_MAX} levels deep: flatten it")
         value = self._operand()
         if self._takes(":>"):
             pairs = {value: self._operand()}
@@ -159,7 +166,8 @@ class _Reader:
                 argument = self._operand()
                 self._expect(":>")
                 pairs[argument] = self._operand()
-            return function(pairs)
+            value = function(pairs)
+        self._depth -= 1
         return value
 
     def _operand(self) -> Any:

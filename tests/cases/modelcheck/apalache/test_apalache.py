@@ -20,7 +20,7 @@ from vsync.errors import EngineError, InputError
 from vsync.locate import spec_directory, spec_file
 from vsync.modelcheck.apalache import listing
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
-from vsync.modelcheck.apalache.itf import read_itf
+from vsync.modelcheck.apalache.itf import NESTING_MAX, read_itf
 from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicResult,
     load_symbolic_models,
@@ -394,6 +394,19 @@ def test_what_is_not_of_the_format_is_refused(content: str) -> None:
     """Values of an unknown form are refused."""
     with pytest.raises(InputError, match="it"):
         read_itf(content.encode(), name="it")
+
+
+@pytest.mark.parametrize(("opens", "closes"), [("[", "]"), ('{"a": ', "}")])
+def test_a_file_that_nests_too_deeply_is_refused(opens: str, closes: str) -> None:
+    """The object, its states and the state are the first three levels."""
+
+    def nested(depth: int) -> bytes:
+        return ('{"vars": ["x"], "states": [{"x": ' + opens * depth + "1" + closes * depth + "}]}").encode()
+
+    assert read_itf(nested(NESTING_MAX - 3), name="it").states
+    for depth in (NESTING_MAX - 2, 700, 100_000):
+        with pytest.raises(InputError, match=f"nest more than {NESTING_MAX} levels"):
+            read_itf(nested(depth), name="it")
 
 
 def test_a_run_without_histories_is_no_trace() -> None:
