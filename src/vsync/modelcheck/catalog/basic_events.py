@@ -74,6 +74,6 @@ def _bundled_variables(modules: Mapping[str, Module], root: str) -> set[str]:
 
 def _names_of_actions(model: Model, modules: Mapping[str, Module]) -> str:
     sections = model.configuration.sections
-    actions = Actions(modules, model.module.stem, model.configuration.replacements)
+    actions = Actions(modules, model.module.stem, model.configuration.constants)
     next_state = actions.next_of("".join(sections.get("SPECIFICATION") or sections.get("NEXT", ())))
     return " ".join(actions.original(each).name for each in actions.reached(next_state))

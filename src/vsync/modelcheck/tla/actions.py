@@ -20,6 +20,7 @@ from vsync import protocols
 from vsync.actions import ACTIONS
 from vsync.locate import spec_directory
 from vsync.modelcheck.tla.comments import sentence_for_step
+from vsync.modelcheck.tla.configurations import names_a_module
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
 
@@ -32,6 +33,7 @@ _CONJUNCTION: Final = re.compile(r"/\\|\\land\b")
 _BRACKETS: Final = re.compile(r"<<|>>|[][(){},:]|\\[EA]\b")
 _NEXT: Final = re.compile(r"(?<!<>)\[\]\s*\[(.*?)\]_", re.DOTALL)
 """The next-state relation of a specification. `<>[][A]_v` is only an assumption about its late steps."""
+_ANY_INSTANCE: Final = "*"
 
 
 @cache
@@ -43,14 +45,23 @@ def implemented_actions() -> frozenset[str]:
 
 
 class Actions:
-    """The actions and dispatchers of the module `root`, whose configuration replaces the definitions in `replaced`."""
+    """The actions and dispatchers of the module `root`, with the `constants` of its `Configuration`."""
 
-    def __init__(self, modules: Mapping[str, Module], root: str, replaced: Mapping[str, str]) -> None:
+    def __init__(self, modules: Mapping[str, Module], root: str, constants: Mapping[str, str]) -> None:
         self._modules = modules
         self._root = root
-        pairs = ((resolve(modules, root, old), resolve(modules, root, new)) for old, new in replaced.items())
-        self._replacements = {old: new for old, new in pairs if old and new}
-        self._originals = {new: old for old, new in self._replacements.items()}
+        # By the definition, and the instance through which it is named: none, one such as `Inner`, or any.
+        self._replacements: dict[tuple[Definition, str], Definition] = {}
+        for key, given in constants.items():
+            scope, _, name = key.partition("(")[0].rpartition("!")
+            if names_a_module(given):
+                old, instance = resolve(modules, scope, name), _ANY_INSTANCE
+            else:
+                old, instance = resolve(modules, root, key.partition("(")[0]), scope
+            new = resolve(modules, root, re.split(r"[^\w!]", given)[-1]) if given.startswith("<-") else None
+            if old and new:
+                self._replacements[old, instance] = new
+        self._originals = {new: old for (old, _), new in self._replacements.items()}
         self._used: dict[Definition, tuple[Definition, ...]] = {}
         self._changing: dict[Definition, bool] = {}
         self._combinators: set[Definition] = set()
@@ -117,8 +128,11 @@ class Actions:
     def named_in(self, module: str, formula: str) -> Iterator[Definition]:
         """Yields the definitions that a formula evaluates, except those of which it only asks if they are enabled."""
         for enabled, name in _NAME.findall(formula):
-            if not enabled and (found := resolve(self._modules, module, re.sub(r"\(.*?\)", "", name))):
-                yield self._replacements.get(found, found)
+            name = re.sub(r"\(.*?\)", "", name)
+            if not enabled and (found := resolve(self._modules, module, name)):
+                # `Add <- Bounded` leaves `Original!Add` as it is, so that Bounded can call it.
+                replacement = self._replacements.get((found, name.rpartition("!")[0]))
+                yield replacement or self._replacements.get((found, _ANY_INSTANCE), found)
 
     def used_by(self, definition: Definition) -> tuple[Definition, ...]:
         """Returns the definitions that a definition names, itself or in its combinators."""
