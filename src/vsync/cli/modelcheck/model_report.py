@@ -14,6 +14,7 @@ from vsync.modelcheck.catalog.deadlocks import runs_end_by_design
 from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.catalog.running import ModelResult, own_among
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, held_in, remark_on, verdict_of
+from vsync.modelcheck.tla.library import original_of
 from vsync.modelcheck.tla.older_copies import edited
 from vsync.modelcheck.tlc.newer_features import name_of_tlc
 from vsync.modelcheck.tlc.tlc import TlcVerdict
@@ -62,7 +63,9 @@ def of_single(result: ModelResult) -> Iterator[Text | Hanging]:
     yield Hanging(f"{result.model.name}  ", _verdict(result))
     yield from scope(result)
     if result.is_wrong:
-        yield Text(f"Not as expected: {remark_on(result).removesuffix('.')}.", style="yellow")
+        remark = remark_on(result)
+        full_stop = "" if remark.endswith((".", "?")) else "."
+        yield Text(f"Not as expected: {remark}{full_stop}", style="yellow")
     else:
         yield from unclaimed(result.model)
 
@@ -171,16 +174,21 @@ def _names(models: Sequence[Model]) -> str:
 
 
 def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:
-    """Yield which files the model checker has read: the author's, and those of the bundled specification."""
+    """Yield which files the model checker has read: the author's, the bundled specification's and a library's."""
     files = list(dict.fromkeys(path for each in of_runs for path in each))
     bundled = [path for path in files if path.is_relative_to(spec_directory())]
-    if own := [path for path in files if path not in bundled]:
+    of_libraries = [path for path in files if original_of(path) != path]
+    if own := [path for path in files if path not in bundled and path not in of_libraries]:
         top = Path(os.path.commonpath([path.parent for path in own]))
         named = own if len(own) <= FILE_NAMES_MAX else edited(own)
         yield _files_line(str(top), [path.relative_to(top).as_posix() for path in named], len(own))
     if bundled:
         names = [path.name for path in bundled] if len(bundled) <= FILE_NAMES_MAX else []
         yield _files_line(f"the bundled specification, {spec_directory()}", names, len(bundled))
+    originals = [original_of(path) for path in of_libraries]
+    for place in dict.fromkeys(path.parent for path in originals):
+        names = [path.name for path in originals if path.parent == place]
+        yield _files_line(str(place), names if len(names) <= FILE_NAMES_MAX else [], len(names))
 
 
 def _files_line(place: str, names: Sequence[str], number: int) -> Text:

@@ -35,22 +35,24 @@ from vsync.jobs.cores import usable_cores
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.deadlocks import checks_deadlock
-from vsync.modelcheck.catalog.models import Model, random_runs, refuse_unknown_constants, table_beside
+from vsync.modelcheck.catalog.models import Model, random_runs, table_beside
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import (
     ModelResult,
     differences_from,
     modules_of,
     refuse_empty,
+    refuse_ignored_constants,
     refuse_other_text,
     with_warnings_on,
 )
 from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
+from vsync.modelcheck.tla.library import missing_module
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.newer_features import advice_on
 from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
-from vsync.modelcheck.tlc.tlc_output import missing_module, parsed_in, reason_of_failure
+from vsync.modelcheck.tlc.tlc_output import parsed_in, reason_of_failure
 
 HEAP_MB = 4096
 """How much memory TLC may use for such a model."""
@@ -204,6 +206,7 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
     """Run TLC on a model. Raises InputError or EngineError, with the cause, if it gets no verdict."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
+    refuse_ignored_constants(model, library)
     events = basic_events(model, library)
     with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
@@ -220,7 +223,6 @@ def _check(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> M
         )
     refuse_failure(model, tlc, arguments, terminal)
     refuse_other_text(tlc, modules)
-    refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
     tlc = with_warnings_on(modules, model, tlc)
     return ModelResult(
@@ -247,8 +249,8 @@ def _failure_message(model: Model, tlc: TlcResult) -> str:
         return f"{where}: {tlc.verdict.value}: {' '.join(tlc.message.split())}"
     if tlc.verdict is not TlcVerdict.PARSE_ERROR:
         return f"{model.module}: {tlc.verdict.value}: {reason_of_failure(tlc.message)}"
-    if missing := missing_module(tlc.output, model.checks):
-        return f"{model.module}: {missing}"
+    if missing_module(tlc.output, model.checks):
+        return f"{model.module}: {tlc.message}"
     return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc)}{_hidden_module(model.module)}"
 
 

@@ -39,6 +39,7 @@ from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
 from vsync.modelcheck.apalache.itf import NoFirstState, read_itf
 from vsync.modelcheck.tla.behaviours import Behaviour
+from vsync.modelcheck.tla.library import missing_module
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.tlc import find_java
 
@@ -190,6 +191,8 @@ def _run(
             raise EngineError(
                 f"{find_java()} is too old for this Apalache: set VSYNC_JAVA to a later Java, or unset it"
             )
+        if exit_code and (missing := missing_module(stdout + stderr, given.main)):
+            raise EngineError(f"{run.subject}: {missing}")
         verdict = _verdict(run.subject, exit_code, stdout, given.cited(_complaint(stdout, stderr)))
         runs_end = _outcome(stdout) == _RUNS_END
         try:

@@ -8,6 +8,7 @@ from rich.table import Table
 
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, verdict_of
+from vsync.modelcheck.tla.library import original_of
 
 
 def results_table(results: Sequence[ModelResult]) -> Table:
@@ -68,7 +69,7 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "never_reached": None if result.never_reached is None else list(result.never_reached),
             "formulas": list(formulas_of(result.model)),
             "bounds": list(bounds_of(result.model)),
-            "files": list(map(str, result.files)),
+            "files": [str(original_of(path)) for path in result.files],
         }
         for result in results
     ]

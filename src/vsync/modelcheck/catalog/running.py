@@ -29,7 +29,7 @@ from vsync.modelcheck.tlc.newer_features import advice_on
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules, without_reports
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
-from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
+from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc, sany
 
 SHARING_MIN = 4
 """Fewer models than this do not repay the slower start of a shared JVM."""
@@ -199,6 +199,18 @@ def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
     return [*{name: each for root in roots for name, each in model.sources.modules(root, library).items()}.values()]
 
 
+def refuse_ignored_constants(model: Model, library: Sequence[Path]) -> None:
+    """Raises InputError if TLC would check a model, but ignore a constant of its configuration.
+
+    In a module that does not parse, or that uses a missing one, a constant may only seem unknown. TLC says why then.
+    """
+    try:
+        refuse_unknown_constants(model, library)
+    except InputError:
+        if sany(model.module, library=library).ok:
+            raise
+
+
 def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
     """Raises InputError unless TLC has read the files of these modules, and they are still as before the run."""
     parsed = {path.name: path for path in tlc.files}
@@ -358,7 +370,7 @@ class _Runner:
     def _check(self, model: Model, workers: int, *, distributed: bool) -> ModelResult:
         library = model.sources.search_path(self.library)
         modules = modules_of(model, library)
-        refuse_unknown_constants(model, library)
+        refuse_ignored_constants(model, library)
         if model.theorem:
             refuse_other_theorem(model, {module.path.stem: module for module in modules})
         digest = premise_digests([model], library).get(model.name)

@@ -2,7 +2,7 @@
 
 An author who has edited a module must never get a verdict on another file of the same name. So:
 
-- The author's folders come before the bundled specification.
+- The author's folders come before the bundled specification, and the libraries of `library` come last.
 - A copy of the specification is used alone, and a module that it lacks is an error. A directory is a copy if it has one
   of the specification's modules in its usual folder, such as `node/Lease.tla`. Naming a part of a copy is enough.
 - If two files with different text could be meant, the model is not checked.
@@ -20,6 +20,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.tla.library import library_folders, original_of
 from vsync.modelcheck.tla.tla_source import Module, files_named, modules_used, read_module
 from vsync.text_files import read_text
 
@@ -61,26 +62,31 @@ class Sources:
         return cls(folders=tuple(dict.fromkeys((*folders, *more))), copy=copy, nearby=(top.parent, *nearby))
 
     def search_path(self, library: Sequence[Path] = ()) -> tuple[Path, ...]:
-        """Returns the folders to search: the author's, and then those of `library`, whose order is kept."""
+        """Returns the folders to search: the author's, those of `library` in their order, and that of the libraries.
+
+        Raises InputError if a library cannot be read.
+        """
         given = set(library)
         own = [folder for folder in self.folders if folder not in given]
-        if self.copy in (None, bundled := spec_directory()):
-            return (*own, *library)
-        return (*own, *(folder for folder in library if not _is_within(folder.absolute(), bundled)))
+        last = [folder for folder in library_folders() if folder not in given]
+        if self.copy not in (None, bundled := spec_directory()):
+            library = [folder for folder in library if not _is_within(folder.absolute(), bundled)]
+        return (*own, *library, *last)
 
     def modules(self, root: Path, library: Sequence[Path] = ()) -> dict[str, Module]:
         """Returns the module `root` and all that it uses. Raises InputError if one is missing, empty or ambiguous."""
         modules = modules_used(root, self.search_path(library))
         for name, module in modules.items():
             if not re.search(r"----\s*MODULE", module.text):  # TLC's parser would crash on an empty file
-                raise InputError(f"{module.path} has no module: begin it with the line `---- MODULE {name} ----`")
+                file = original_of(module.path)
+                raise InputError(f"{file} has no module: begin it with the line `---- MODULE {name} ----`")
             if other := next(self._other_versions(module, root), None):
                 raise InputError(
                     f"there are two versions of the module {other.stem}, {module.path} and {other}, and only the first "
                     "would be checked: remove or rename one, or put the one that you mean in the place of the other"
                     if other.parent in self.folders
-                    else f"{other} differs from {module.path}, which would be checked instead: put it beside the "
-                    "model, name its directory with --spec-directory, or move it away"
+                    else f"{other} differs from {original_of(module.path)}, which would be checked instead: put it "
+                    "beside the model, name its directory with --spec-directory, or move it away"
                 )
         self._refuse_missing(modules)
         return modules

@@ -22,6 +22,10 @@ N_MAX: Final = 16
 """The largest size. To check a view change against Service, TLC lists all subsets of the members."""
 
 _PLACE: Final = re.compile(r"Assumption line (\d+), col (\d+) to line (\d+), col (\d+) of module (\w+) is false")
+_NEEDS_A_PROPERTY: Final = (
+    "It asks for a property of Java, which switches on an experimental part of a newer TLC. vsync sets none, so run "
+    "that TLC yourself, with this option."
+)
 
 
 def refuse_size(root: Path, configuration: Configuration, library: Sequence[Path]) -> None:
@@ -48,7 +52,6 @@ def with_quoted_assumption(
     names = dict.fromkeys(re.findall(r"\w+", formula))
     given = [f"{name} {configuration.constants[name]}" for name in names if name in configuration.constants]
     values = f" with {', '.join(given)}" if given else ""
-    message = (
-        f"`{formula}`, in line {place[1]} of {module.path.name}, is false{values}. Choose constants that satisfy it."
-    )
+    remedy = _NEEDS_A_PROPERTY if 'TLCGet("-D' in formula else "Choose constants that satisfy it."
+    message = f"`{formula}`, in line {place[1]} of {module.path.name}, is false{values}. {remedy}"
     return attrs.evolve(result, message=message)

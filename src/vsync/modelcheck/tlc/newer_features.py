@@ -10,23 +10,15 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.configurations import Configuration, without_sections
+from vsync.modelcheck.tla.library import NEWER_TLC
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tlc.installation import find_jar
 from vsync.modelcheck.tlc.repairs.class_path import is_repaired
 
-_NEWER_TLC: Final = (
-    "The bundled TLC is version 2.15, of January 2020. For a newer one, download tla2tools.jar from "
-    "https://github.com/tlaplus/tlaplus/releases, and set VSYNC_TLA2TOOLS to its path."
-)
+_NEWER_TLC: Final = f"The bundled TLC is version 2.15, of January 2020. For a newer one, {NEWER_TLC}."
 AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
 """The sections with formulas that TLC evaluates once, about its whole search."""
 _SECTIONS: Final = (*AT_THE_END, "_PERIODIC", "_RL_REWARD")
-_STANDARD: Final = re.compile(r"TLCExt|Json|_\w+")
-_COMMUNITY: Final = re.compile(
-    r"(?:Sequences|FiniteSets|Bags)Ext|Functions|Folds|Relation|(?:Undirected)?Graphs|GraphViz|IOUtils|CSV|SVG|Bitwise"
-    r"|Combinatorics|DyadicRationals|Statistics|VectorClocks|ShiViz"
-)
-_PROOFS: Final = re.compile(r"TLAPS|\w+Theorems|\w+Induction")
 
 
 def for_tlc(configuration: str) -> str:
@@ -43,13 +35,6 @@ def for_tlc(configuration: str) -> str:
 def advice_on(failure: str, modules: Iterable[Module]) -> str:
     """Returns what to do if TLC's output of a failed run may be due to its age, after a space; else nothing."""
     newer = f" {_NEWER_TLC}" if is_bundled() else ""
-    if missing := re.search(r"Cannot find source file for module (\w+)", failure):
-        name = missing[1]
-        if _PROOFS.fullmatch(name):
-            return f" {name} comes with the proof system TLAPS: copy it from the folder `library` there."
-        if _COMMUNITY.fullmatch(name):
-            return f" {name} is one of the CommunityModules: put CommunityModules.jar beside a recent TLC.{newer}"
-        return f" {name} comes with newer versions of TLC.{newer}" if _STANDARD.fullmatch(name) else ""
     if newer and "Lexical error" in failure and not all(module.plain.isascii() for module in modules):
         return f" Unicode symbols need a newer TLC.{newer}"
     if newer and re.search(r"TLC[GS]et|TLC cannot handle|Temporal formulas containing", failure):

@@ -55,7 +55,7 @@ def test_a_module_that_hides_a_bundled_one_is_named_if_parsing_fails(vsync: Comm
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("EXTENDS VSTypes", "EXTENDS VSTipes", "cannot find the module VSTipes, which Small extends"),
+        ("EXTENDS VSTypes", "EXTENDS VSTipes", "cannot find the module VSTipes, which Small uses"),
         ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
         ("EXTENDS VSTypes, Naturals", "EXTENDS MCFlush\nOpen == (", "line 5, column 1 of module Small"),
         ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),

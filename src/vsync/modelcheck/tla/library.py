@@ -1,0 +1,197 @@
+"""Finds the modules of other people's libraries, such as the CommunityModules and the library of TLAPS.
+
+`VSYNC_TLA_LIBRARY` names their folders and jars, and the jars beside `VSYNC_TLA2TOOLS` count too. No checker is pointed
+at those places. Their modules are copied into one temporary folder, which is searched last, and which differs from them
+in two ways:
+
+- It lacks the standard modules. TLAPS has its own `FiniteSets`, `Bags` and `RealTime`, which would displace TLC's.
+- An operator whose text is only a placeholder for Java fails when it is evaluated. The text of `CSVRead` is `TRUE`, for
+  example, so a TLC without that Java would give a verdict on a file that it has never read. One that has the Java
+  does not evaluate the text.
+"""
+
+import os
+import re
+import tempfile
+import zipfile
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+from vsync.errors import InputError
+from vsync.modelcheck.tla.tla_source import Module, outline
+from vsync.text_files import read_text, utf8_text
+
+SETTING: Final = "VSYNC_TLA_LIBRARY"
+NEWER_TLC: Final = (
+    "download tla2tools.jar from https://github.com/tlaplus/tlaplus/releases, and set VSYNC_TLA2TOOLS to its path"
+)
+
+_STANDARD: Final = "Bags FiniteSets Integers Naturals Randomization RealTime Reals Sequences TLC Toolbox"
+"""The modules that every TLC has. A newer one has more, in this folder of its jar:"""
+_STANDARD_FOLDER: Final = "tla2sany/StandardModules/"
+_PLACEHOLDERS: Final = {
+    "CBOR": "ToCBOR FromCBOR CBORSerialize CBORDeserialize",
+    "CSV": "CSVRead CSVRecords CSVWrite CSVWriteRecord",
+    "GraphViz": "DotDiGraph",
+    "IOUtils": "Serialize Deserialize IOSerialize IODeserialize IOEnv IOExec IOEnvExec IOExecTemplate "
+    "IOEnvExecTemplate atoi",
+    "Json": "ToJson ToJsonArray ToJsonObject JsonSerialize JsonDeserialize ndJsonSerialize ndJsonDeserialize",
+    "Statistics": "ChiSquare",
+    "SVG": "SVGElemToString NodeOfRingNetwork NodesOfDirectedMultiGraph",
+}
+"""The operators of the CommunityModules whose text is a placeholder. Nothing in a module tells them from the others."""
+_NEEDS_JAVA: Final = (
+    "{name} of the module {module} is written in Java, and its text is only a placeholder. It needs a newer TLC in "
+    "VSYNC_TLA2TOOLS, with CommunityModules-deps.jar beside that"
+)
+_FAILED_PLACEHOLDER: Final = re.compile(_NEEDS_JAVA.format(name=r"\w+", module=r"\w+"))
+
+_MISSING: Final = re.compile(r"Cannot find source file for module (\w+)(?: imported in module (\w+))?")
+_SOURCES: Final = {
+    r"(?:Sequences|FiniteSets|Bags)Ext|Functions|Folds|Relation|Quorum|(?:Undirected)?Graphs|GraphViz|IOUtils|CSV|CBOR"
+    r"|SVG|HTML|Bitwise|Combinatorics|DifferentialEquations|DyadicRationals|Statistics|VectorClocks|ShiViz"
+    r"|(?:SequencesExt|FiniteSetsExt|Folds|Function|Graph|Quorum)Theorems": (
+        "It is one of the CommunityModules: download CommunityModules-deps.jar from "
+        f"https://github.com/tlaplus/CommunityModules/releases, and name that file in {SETTING}."
+    ),
+    r"TLAPS|(?:Bags|FiniteSet|Sequence)Theorems|(?:Naturals|WellFounded)Induction": (
+        "It comes with the proof system TLAPS: get the folder `library` of https://github.com/tlaplus/tlapm, and name "
+        f"that folder in {SETTING}."
+    ),
+    r"Apalache|Variants|Option": (
+        "It comes with Apalache: get the folder `src/tla` of https://github.com/apalache-mc/apalache, and name that "
+        f"folder in {SETTING}."
+    ),
+    r"TLCExt|Json|_\w+": (
+        f"It comes with newer versions of TLC, and needs their Java, so {SETTING} is no help: {NEWER_TLC}."
+    ),
+}
+"""Where a module can be had, by a pattern of its name."""
+
+_originals: Final[dict[Path, Path]] = {}
+
+
+def library_folders() -> tuple[Path, ...]:
+    """Returns the folder with the modules of the libraries, if there are any. A process reads them once.
+
+    Raises InputError if the setting names something that is neither a folder nor a jar.
+    """
+    return tuple(Path(copy.name).resolve() for copy in _copies(*_settings()))
+
+
+def library_jars() -> list[Path]:
+    """Returns the jars among the libraries, whose Java a newer TLC can run. Errors: as for `library_folders`."""
+    return [place for place in _places(*_settings()) if place.is_file()]
+
+
+def original_of(path: Path) -> Path:
+    """Returns the file of a library that this one is a copy of, such as `Modules.jar/Folds.tla`; or else this one."""
+    return _originals.get(path, path)
+
+
+def missing_module(output: str, root: str, modules: Iterable[Module] = ()) -> str:
+    """Returns which module the parser has not found for the module `root`, and the remedy; or an empty string.
+
+    `modules` are those that were found.
+    """
+    missing = _MISSING.search(output)
+    if missing is None:
+        return ""
+    name, user = missing[1], missing[2] or root
+    return f"cannot find the module {name}, which {user} uses. {_remedy(name, modules)}"
+
+
+def failed_placeholder(error: str) -> str:
+    """Returns the cause if this error of TLC is that it has evaluated a placeholder; or else an empty string."""
+    found = _FAILED_PLACEHOLDER.search(error)
+    return found[0] if found else ""
+
+
+def _remedy(name: str, modules: Iterable[Module]) -> str:
+    for module in modules:
+        if re.search(rf"----\s*MODULE\s+{name}\b", module.text):
+            return f"It is a further module in the file {module.path.name}: move it into a file {name}.tla beside that."
+    for pattern, source in _SOURCES.items():
+        if re.fullmatch(pattern, name):
+            return source
+    return (
+        f"Correct its name, put it in the same directory, or name its directory with --spec-directory or in {SETTING}."
+    )
+
+
+# ------------------------------------------------------------------------------------------------------- the copies
+
+
+def _settings() -> tuple[tuple[Path, ...], Path | None]:
+    """Returns the places that the environment names, and its jar of TLC."""
+    named = filter(None, os.environ.get(SETTING, "").split(os.pathsep))
+    tools = os.environ.get("VSYNC_TLA2TOOLS")
+    return tuple(Path(each).expanduser().absolute() for each in named), Path(tools).absolute() if tools else None
+
+
+@cache
+def _places(named: tuple[Path, ...], tools: Path | None) -> tuple[Path, ...]:
+    """Returns the folders and jars of the libraries, in the order in which they are searched."""
+    for place in named:
+        if not place.is_dir() and not zipfile.is_zipfile(place):
+            problem = "is neither a folder nor a jar" if place.exists() else "does not exist"
+            raise InputError(f"{SETTING} names {place}, which {problem}: correct it. {os.pathsep!r} separates several")
+    # That folder may be one for all downloads, so what is no jar there is no error.
+    beside = filter(zipfile.is_zipfile, sorted(tools.parent.glob("*.jar"))) if tools else ()
+    return tuple(dict.fromkeys(place for place in (*named, *beside) if "tlc2/TLC.class" not in _entries(place)))
+
+
+@cache
+def _copies(named: tuple[Path, ...], tools: Path | None) -> "tuple[tempfile.TemporaryDirectory[str], ...]":
+    """Copies the modules into a folder, which the cache keeps until the process ends."""
+    places = _places(named, tools)
+    if not places:
+        return ()
+    taken = {f"{name}.tla" for name in _STANDARD.split()}
+    taken |= {entry.removeprefix(_STANDARD_FOLDER) for entry in _entries(tools) if entry.startswith(_STANDARD_FOLDER)}
+    try:
+        copy = tempfile.TemporaryDirectory(prefix="vsync-library-", ignore_cleanup_errors=True)
+        for original, text in (each for place in places for each in _modules_in(place)):
+            if original.name not in taken:
+                taken.add(original.name)
+                path = Path(copy.name).resolve() / original.name
+                path.write_text(_with_failing_placeholders(original, text), encoding="utf-8")
+                _originals[path] = original
+    except (OSError, zipfile.BadZipFile) as error:
+        raise InputError(f"cannot copy the modules of the libraries ({error}): check {SETTING} and TMPDIR") from error
+    return (copy,)
+
+
+def _entries(jar: Path | None) -> list[str]:
+    """Returns the names of the files in a jar; none if it is no jar."""
+    if jar is not None:
+        with suppress(OSError, zipfile.BadZipFile), zipfile.ZipFile(jar) as archive:
+            return archive.namelist()
+    return []
+
+
+def _modules_in(place: Path) -> Iterator[tuple[Path, str]]:
+    """Yields the path and the text of each module at the top of a folder or a jar."""
+    if place.is_dir():
+        files = (path for path in sorted(place.iterdir()) if path.suffix == ".tla" and path.is_file())
+        yield from ((path, read_text(path)) for path in files)
+        return
+    with zipfile.ZipFile(place) as archive:
+        for entry in archive.namelist():
+            if re.fullmatch(r"\w+\.tla", entry):
+                yield place / entry, utf8_text(archive.read(entry))
+
+
+def _with_failing_placeholders(path: Path, text: str) -> str:
+    """Returns a module whose placeholders compare a number with the cause, so that TLC's error quotes that.
+
+    An `Assert` would count as a violation of the model. All other text keeps its line.
+    """
+    for name in _PLACEHOLDERS.get(path.stem, "").split():
+        if definition := outline(path, text).definitions.get(name):
+            failing = f' 0 = "{_NEEDS_JAVA.format(name=name, module=path.stem)}"' + "\n" * definition.body.count("\n")
+            text = text[: definition.start] + failing + text[definition.start + len(definition.body) :]
+    return text

@@ -1,0 +1,104 @@
+"""What `vsync models` says of a model of one's own is its true cause, and a step has the name of its action."""
+
+from pathlib import Path
+
+import pytest
+
+from support.command_line import CommandLine
+from support.effort import sample
+from vsync.modelcheck.tla.values import read_state
+
+pytestmark = pytest.mark.java
+
+TALLY = r"""EXTENDS Naturals
+VARIABLE n
+Init == n = 0
+Add(k) == n' = n + k
+Double == n' = 2 * n
+Work == (\E k \in {1} : Add(k)) \/ Double
+Reset == n' = 0
+Next == Work \/ Reset
+Small == n < 2"""
+OVER_AN_INSTANCE = r"""EXTENDS Naturals
+VARIABLE n
+T == INSTANCE Tally
+Init == T!Init
+Small == n < 2
+Bounded(k) == n < 9 /\ n' = n + k
+"""
+REPLACED = {
+    "calls the original": (
+        "EXTENDS Tally\nT == INSTANCE Tally\nBounded(k) == n < 9 /\\ T!Add(k)",
+        "Add <- Bounded",
+    ),
+    "within its module": (OVER_AN_INSTANCE + "Next == T!Next", "Add <- [Tally] Bounded"),
+    "of an instance": (OVER_AN_INSTANCE + r"Next == (\E k \in {1} : T!Add(k)) \/ T!Reset", "T!Add <- Bounded"),
+}
+
+
+def write(folder: Path, name: str, body: str) -> None:
+    (folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{body}\n====\n")
+
+
+def model(folder: Path, body: str, more: str = "") -> Path:
+    write(folder, "Mine", body)
+    (folder / "Mine.cfg").write_text(f"INIT Init\nNEXT Next\n{more}\n")
+    return folder / "Mine.cfg"
+
+
+def said(vsync: CommandLine) -> str:
+    return " ".join(f"{vsync.out} {vsync.err}".split())
+
+
+@pytest.mark.parametrize("case", sample(REPLACED, "calls the original"))
+def test_a_step_through_a_replacement_has_the_name_of_its_action(vsync: CommandLine, tmp_path: Path, case: str) -> None:
+    body, replacement = REPLACED[case]
+    write(tmp_path, "Tally", TALLY)
+    assert vsync("models", model(tmp_path, body, f"INVARIANT Small CONSTANT {replacement}")) == 1
+    assert "2 Add(1): n = 1. (The model replaces this action by Bounded.)" in said(vsync)
+
+
+def test_an_unknown_constant_is_refused_before_the_search(vsync: CommandLine, tmp_path: Path) -> None:
+    """The search would end with another error, in its fourth state."""
+    body = "EXTENDS Naturals\nCONSTANT Top\nVARIABLE n\nInit == n = Top\nNext == 6 \\div n > 0 /\\ n' = n - 1"
+    assert vsync("models", model(tmp_path, body, "CONSTANTS Top = 3 spare = 1")) == 2
+    assert "CONSTANTS sets spare, but Mine has no such constant" in said(vsync)
+
+
+def test_a_constant_of_a_missing_module_is_not_called_unknown(vsync: CommandLine, tmp_path: Path) -> None:
+    assert vsync("models", model(tmp_path, "EXTENDS Bounds", "CONSTANTS Top = 3")) == 2
+    assert "cannot find the module Bounds" in said(vsync)
+
+
+def test_a_question_gets_no_full_stop(vsync: CommandLine, tmp_path: Path) -> None:
+    model(tmp_path, TALLY.replace("VARIABLE", "CONSTANT Limit\nVARIABLE"), "CONSTANTS Limit = 1 Limitt = 2")
+    table = 'checks = "Mine"\nkind = "safety"\ntier = "quick"\nverdict = "holds"\nnote = "small"'
+    (tmp_path / "models.toml").write_text(f"[Mine]\n{table}\n")
+    assert vsync("models", "Mine", "--spec-directory", tmp_path) == 2
+    assert "did you mean Limit?" in said(vsync)
+    assert "?." not in said(vsync)
+
+
+def test_a_further_module_in_a_file_is_not_called_misspelt(vsync: CommandLine, tmp_path: Path) -> None:
+    assert vsync("models", model(tmp_path, f"EXTENDS Tally\n====\n---- MODULE Tally ----\n{TALLY}")) == 2
+    assert "It is a further module in the file Mine.tla: move it into a file Tally.tla" in said(vsync)
+
+
+def test_a_formula_that_nests_too_deeply_is_not_blamed_on_a_recursion(vsync: CommandLine, tmp_path: Path) -> None:
+    deep = "{" * 20_000 + "}" * 20_000
+    assert vsync("models", model(tmp_path, f"VARIABLE x\nInit == x = {deep}\nNext == UNCHANGED x")) == 2
+    assert "a formula nests too deeply" in said(vsync)
+
+
+def test_a_value_that_nests_too_deeply_stays_text() -> None:
+    deep = "<<" * 400 + ">>" * 400
+    assert read_state(f"/\\ x = {deep}\n/\\ y = <<<<1>>>>") == {"x": deep, "y": ((1,),)}
+
+
+def test_a_file_of_the_users_is_not_taken_for_the_configuration(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLC runs in the model's folder, and gets a copy of the configuration under this name."""
+    (tmp_path / "model.cfg").write_text("INIT Init NEXT Reset")
+    config = model(tmp_path, TALLY, "INVARIANT Small")
+    before = sorted(tmp_path.iterdir())
+    assert vsync("models", config) == 1
+    assert sorted(tmp_path.iterdir()) == before

@@ -1,0 +1,132 @@
+"""The modules of libraries are found wherever a module is read, and after all others."""
+
+import os
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from support.command_line import CommandLine
+from vsync.errors import InputError
+from vsync.locate import module_folders
+from vsync.modelcheck.tla.library import SETTING, library_jars, missing_module, original_of
+from vsync.modelcheck.tla.sources import Sources
+
+CLIMB = "VARIABLE n\nInit == n = 0\nNext == n' = n + 1\nLow == Below(n)"
+BOUNDS = "EXTENDS Naturals\nBelow(k) == k < 2"
+CSV = "CSVRecords(file) ==\n  (* Java counts the lines. *)\n  0\n\nSeparator == 7"
+
+
+def text_of(name: str, body: str) -> str:
+    return f"---- MODULE {name} ----\n{body}\n====\n"
+
+
+def folder(path: Path, **bodies: str) -> Path:
+    path.mkdir(exist_ok=True)
+    for name, body in bodies.items():
+        (path / f"{name}.tla").write_text(text_of(name, body))
+    return path
+
+
+def jar(path: Path, *others: str, **bodies: str) -> Path:
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, body in bodies.items():
+            archive.writestr(f"{name}.tla", text_of(name, body))
+        for name in others:
+            archive.writestr(name, "")
+    return path
+
+
+def files_for(tmp_path: Path, extends: str, **beside: str) -> dict[str, Path]:
+    """Return the file from which each module is read that a model with this EXTENDS uses."""
+    root = folder(tmp_path / "my", Mine=f"EXTENDS {extends}", **beside) / "Mine.tla"
+    modules = Sources.beside(root).modules(root, module_folders())
+    return {name: original_of(module.path) for name, module in modules.items()}
+
+
+@pytest.fixture(autouse=True)
+def _without_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(SETTING, raising=False)
+    monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
+
+
+def test_the_first_library_that_has_a_module_gives_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    first = jar(tmp_path / "first.jar", Both="EXTENDS Second")
+    second = folder(tmp_path / "second", Both="", Second="")
+    monkeypatch.setenv(SETTING, f"{first}{os.pathsep}{second}{os.pathsep}")
+    files = files_for(tmp_path, "Both")
+    assert files["Both"] == first / "Both.tla"
+    assert files["Second"] == second / "Second.tla"
+
+
+def test_a_library_displaces_no_other_module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Not the author's, not one of the specification, and not a standard one, which is left to TLC."""
+    monkeypatch.setenv(SETTING, str(folder(tmp_path / "library", Folds="a == 1", VSTypes="", FiniteSets="")))
+    files = files_for(tmp_path, "Folds, VSTypes, FiniteSets", Folds="")
+    assert files["Folds"] == tmp_path / "my" / "Folds.tla"
+    assert files["VSTypes"].parent in module_folders()
+    assert "FiniteSets" not in files
+
+
+def test_the_jars_beside_another_tlc_come_after_its_own_modules(tmp_path: Path, monkeypatch) -> None:
+    """A second TLC there is no library, and a broken download is no error."""
+    tools = jar(tmp_path / "tools.jar", "tlc2/TLC.class", "tla2sany/StandardModules/Json.tla")
+    community = jar(tmp_path / "community.jar", Json="", Folds="")
+    jar(tmp_path / "an-older-tlc.jar", "tlc2/TLC.class", Folds="")
+    (tmp_path / "broken.jar").write_text("<html>")
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", str(tools))
+    files = files_for(tmp_path, "Json, Folds")
+    assert files["Folds"] == community / "Folds.tla"
+    assert "Json" not in files
+    assert library_jars() == [community]
+
+
+@pytest.mark.parametrize(("name", "words"), [("absent", "does not exist"), ("Folds.tla", "neither a folder nor a jar")])
+def test_a_setting_that_names_no_library_is_refused(tmp_path: Path, monkeypatch, name: str, words: str) -> None:
+    monkeypatch.setenv(SETTING, str(folder(tmp_path, Folds="") / name))
+    with pytest.raises(InputError, match=words):
+        files_for(tmp_path, "Naturals")
+
+
+@pytest.mark.parametrize(
+    ("name", "source"),
+    [
+        ("SequencesExt", "github.com/tlaplus/CommunityModules"),
+        ("FunctionTheorems", "github.com/tlaplus/CommunityModules"),
+        ("FiniteSetTheorems", "github.com/tlaplus/tlapm"),
+        ("Variants", "github.com/apalache-mc/apalache"),
+        ("TLCExt", "github.com/tlaplus/tlaplus"),
+        ("Elsewhere", "Correct its name"),
+    ],
+)
+def test_a_missing_module_is_told_with_its_source_and_the_setting(name: str, source: str) -> None:
+    message = missing_module(f"Cannot find source file for module {name} imported in module Mine.", "Root")
+    assert message.startswith(f"cannot find the module {name}, which Mine uses.")
+    assert message.count(source) == 1
+    assert SETTING in message
+
+
+@pytest.mark.java
+def test_a_model_is_checked_told_and_exported_with_a_library(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    library = jar(tmp_path / "library.jar", Bounds=BOUNDS, Naturals="This would not parse.")
+    monkeypatch.setenv(SETTING, str(library))
+    config = folder(tmp_path / "my", Climb=f"EXTENDS Bounds\n{CLIMB}") / "Climb.cfg"
+    config.write_text("INIT Init NEXT Next INVARIANT Low")
+    assert vsync("models", config) == 1
+    assert "< 2` is false" in " ".join(vsync.out.split())
+    assert f"Readfrom{library}:Bounds.tla" in "".join(vsync.out.split())
+    assert vsync("models", config, "--export", tmp_path / "exported") == 0
+    assert (tmp_path / "exported" / "Bounds.tla").read_text() == text_of("Bounds", BOUNDS)
+
+
+@pytest.mark.java
+def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    """Its text would make the model hold."""
+    monkeypatch.setenv(SETTING, str(folder(tmp_path / "library", CSV=CSV)))
+    body = 'EXTENDS CSV\nVARIABLE n\nInit == n = Separator\nNext == UNCHANGED n\nEmpty == CSVRecords("log") = 0'
+    config = folder(tmp_path / "my", Lines=body) / "Lines.cfg"
+    config.write_text("INIT Init NEXT Next")
+    assert vsync("models", config) == 0
+    config.write_text("INIT Init NEXT Next INVARIANT Empty")
+    assert vsync("models", config) == 2
+    assert "cannot be evaluated: CSVRecords of the module CSV is written in Java" in " ".join(vsync.err.split())
