@@ -98,6 +98,35 @@ def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None
 
 
 @pytest.mark.sockets
+def test_a_daemon_without_services_has_systemd_wait_for_a_running_group(tmp_path) -> None:
+    """As `vsync status` does. Otherwise `systemctl restart`, host after host, would stop the last member."""
+    one, two = free_addresses(2)
+
+    async def run(manager: socket.socket) -> None:
+        async def until_reported(expected: str) -> None:
+            while expected not in (text := (await asyncio.get_running_loop().sock_recv(manager, 4096)).decode()):
+                assert "READY" not in text
+
+        settings = {"address": one, "cluster": one, "new": True, "directory": tmp_path / "1"}
+        options = ["--socket", f"{folder}/s", "--address", two, "--join", one, "--directory", str(tmp_path / "2")]
+        command, environment = [sys.executable, "-m", "vsync", "node", *options], os.environ | {"NOTIFY_SOCKET": path}
+        async with asyncio.timeout(60), vsync.Node(**settings) as first, first.join("shop"):
+            with subprocess.Popen(command, env=environment, stderr=subprocess.DEVNULL) as daemon:
+                try:
+                    await until_reported("STATUS=waiting for a member of 'shop'")
+                    async with vsync.Node(socket=f"{folder}/s") as node, node.join("shop"):
+                        await until_reported("READY=1")
+                finally:
+                    daemon.kill()
+                    first.abort()
+
+    with tempfile.TemporaryDirectory() as folder, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(path := f"{folder}/notify")
+        manager.setblocking(False)
+        asyncio.run(run(manager))
+
+
+@pytest.mark.sockets
 @pytest.mark.parametrize("has_daemon", [False, True])
 def test_systemd_hears_of_readiness_once_the_services_run(has_daemon: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """The manager's socket is full at that moment, so the first report is lost."""

@@ -287,13 +287,16 @@ async def test_a_node_with_the_setting_waits_for_no_other_group(live: Live) -> N
         assert not waits_for(live, 3)
 
 
-@pytest.mark.parametrize(("is_logged", "voting"), [(False, True), (True, True), (False, False)])
-def test_only_a_voter_waits_and_only_for_a_group_without_a_log_and_cluster_ready_never_does(is_logged, voting) -> None:
+@pytest.mark.parametrize("is_logged", [False, True])
+@pytest.mark.parametrize(("voting", "members", "waits"), [(True, 2, True), (False, 2, False), (False, 1, True)])
+def test_a_node_waits_for_a_group_that_may_need_it_and_cluster_ready_never_does(is_logged, voting, members, waits):
+    """A non-voter does not if two voters have members."""
+
     async def main(node) -> None:
-        if node.number == 1:
+        if node.number <= members:
             service = tools.Service(node, "s")
             if is_logged:
-                tools.Recovery(service, nodes=[node.address])
+                tools.Recovery(service, nodes=node.cluster[:members])
             async with service, tools.Session(node):
                 await service.serve()
 
@@ -303,7 +306,40 @@ def test_only_a_voter_waits_and_only_for_a_group_without_a_log_and_cluster_ready
             number = await cluster.add(voting=voting)
             await cluster.ready()
         await asyncio.sleep(2)
-        assert cluster.sites[number].status()["ready"] == (is_logged or not voting)
+        assert cluster.sites[number].status()["ready"] != waits
+        cluster.crash(*cluster.numbers)
+
+    simulate(main, faults=faults, directories=True)
+
+
+@pytest.mark.parametrize("is_logged", [False, True])
+@pytest.mark.parametrize("hosts", [(1, 2), (4, 1), (4, 5)], ids=["voters", "both", "non-voters"])
+def test_a_rolling_restart_by_readiness_keeps_a_state_that_no_log_has(is_logged, hosts) -> None:
+    """The application takes two seconds to start. Nodes 4 and 5 have no vote."""
+    states = {}
+
+    async def main(node) -> None:
+        await asyncio.sleep(2)
+        if node.number in hosts:
+            states[node.number] = state = Log()
+            service = tools.Service(node, "s", state=state, in_memory=True)
+            if is_logged:
+                tools.Recovery(service, nodes=[f"127.0.0.1:700{number}" for number in hosts])
+            await service.serve()
+
+    async def faults(cluster) -> None:
+        for _ in range(2):
+            await cluster.add(voting=False)
+        await asyncio.sleep(4)
+        for state in states.values():
+            state.append("Ann")
+        for number in hosts:
+            await cluster.stop(number)
+            cluster.start(number)
+            await asyncio.sleep(0.1)
+            await until(lambda number=number: cluster.sites[number].status()["ready"], seconds=10)
+        await asyncio.sleep(3)
+        assert [states[number] for number in hosts] == [["Ann"], ["Ann"]]
         cluster.crash(*cluster.numbers)
 
     simulate(main, faults=faults, directories=True)
