@@ -12,6 +12,7 @@ import vsync
 from support.node_clusters import until
 from vsync import tools
 from vsync.cli import main
+from vsync.node.daemon import Daemon
 from vsync.node.host.environment import overridden
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.operations.initialization import initialize
@@ -327,3 +328,12 @@ def test_votes_that_may_be_lost_stop_a_node_whose_settings_name_no_other_voter(g
         with contextlib.closing(PersistentState(LifecycleMachine(settings, "name"))) as state, outcome:
             state.open()
         assert not list(cluster.directory(1).glob("*.damaged"))
+
+
+@pytest.mark.parametrize("kind", ["embedded", "daemon"])
+def test_a_cluster_that_is_one_host_name_is_refused_without_a_directory(kind) -> None:
+    """The nodes for which the name stands later would create a second cluster."""
+    settings = {"address": "127.0.0.1:7001", "cluster": "shop.invalid:7001", "insecure": True}
+    with pytest.raises(vsync.InputError, match="set directory, or list the nodes"):
+        vsync.Node(**settings) if kind == "embedded" else Daemon(vsync.Settings(**settings, socket="s"))
+    vsync.Node(**settings, socket="s")  # an application runs no site, and may have read its daemon's file

@@ -6,7 +6,7 @@ whole cluster. If that were enough, it would create a second one, beside that of
 
 So empty nodes create a cluster only when ``vsync member init`` has given each of them a *permission*, which lasts for
 one attempt and is never stored. A node with ``cluster`` and no data directory has one in each attempt: it is empty at
-every start, and the voters of its cluster cannot change.
+every start, and the voters of its cluster cannot change. Those behind one host name can, so that needs a directory.
 
 The setting ``new`` is a lasting permission, which also covers the other founders. If it is left on, the best that the
 node can do is to wait until every node that knows better has had the time to dial it.
@@ -19,6 +19,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from vsync.errors import InputError
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.values.frames import SILENT_SECONDS_MAX, Hello
 from vsync.node.values.settings import Settings
@@ -38,6 +39,18 @@ def listen_ms(settings: Settings, *, may_be_dialled_late: bool) -> int:
         return LISTEN_MS
     silence_seconds = max(SILENT_SECONDS_MAX, 2 * settings.failure_seconds)
     return round(1000 * (silence_seconds + RECONNECT_SECONDS))
+
+
+def check_may_run(settings: Settings) -> None:
+    """Raise ``InputError`` if a node with these settings could create a second cluster at any start.
+
+    ``Settings`` does not check this, since an application may share a file of settings with its daemon.
+    """
+    if settings.names_nodes and not settings.directory:
+        raise InputError(
+            f"the cluster is one host name ({settings.cluster[0]}), and the node has no data directory, so it could "
+            "create a second cluster when that name changes: set directory, or list the nodes in cluster"
+        )
 
 
 def has_been_a_site(hello: Hello) -> bool:

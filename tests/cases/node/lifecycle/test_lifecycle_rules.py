@@ -322,7 +322,7 @@ def test_only_an_empty_node_takes_a_permission():
         ({"new": True, "size": 2}, "vv", False),
         ({"join": (address(2),)}, "vvvv", False),
         ({"cluster": ("nodes.example:7000",), "insecure": True}, "vvv", False),
-        ({"cluster": ("nodes.example:7000",), "insecure": True, "directory": ""}, "vvv", True),
+        ({"cluster": ("nodes.example:7000",), "insecure": True, "new": True}, "vvv", True),
     ],
 )
 def test_a_node_announces_whether_its_settings_could_create_a_second_cluster(settings, roles, expected):
