@@ -149,7 +149,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return Outcome(exit=Exit.worst(exits), fields=fields)
     sentence = f"no verdict on {', '.join(undecided)}, because their state machines could not run: {missing}"
     terminal.say(sentence)
-    return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error=sentence)
+    return Outcome(exit=Exit.worst([*exits, Exit.NOT_CHECKED]), fields=fields, error=sentence)
 
 
 def _selected(arguments: argparse.Namespace) -> tuple[list[Mutant], list[Model]]:

@@ -78,5 +78,5 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     fields = {"trials": counts, "failures": failures, "steps": len(steps)}
     if report.error:
         terminal.say(report.error)
-        return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error=report.error)
+        return Outcome(exit=Exit.VIOLATED if failures else Exit.NOT_CHECKED, fields=fields, error=report.error)
     return Outcome(exit=Exit.VIOLATED if failures else Exit.HOLDS, fields=fields)

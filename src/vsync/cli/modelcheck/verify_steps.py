@@ -103,7 +103,7 @@ class StepsReport:
     @property
     def exit(self) -> Exit:
         """The exit code for this part alone."""
-        if self.is_unusable:
+        if self.is_unusable and not any(run.error for run in self.runs):
             return Exit.NOT_CHECKED
         return Exit.VIOLATED if self.problems else Exit.HOLDS
 

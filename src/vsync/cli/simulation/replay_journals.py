@@ -102,6 +102,7 @@ def _replay_run(
         journals = [each for each in journals if target.concerns(each.node)]
     replicas = ReplayedReplicas(steps.failure) if all(each.is_simulated for each in journals) else None
     as_script = any(each.is_of_script for each in journals)
+    has_fault = False  # in a journal about which there is no doubt
     for contents in journals:
         with contextlib.redirect_stdout(prints_to), imported_main(arguments.main, as_script=as_script) as main:
             kept.append([])
@@ -113,6 +114,8 @@ def _replay_run(
             reports.append(contents.as_json() | run.report(_failure_beside(contents)))
         if run.doubt:
             doubts.append(run.doubt)
+        elif reports[-1]["result"] in ("differs", "failed"):
+            has_fault = True
         if run.has_quit:
             break
     result = max((report["result"] for report in reports), key=RESULTS.index, default="exact")
@@ -144,7 +147,7 @@ def _replay_run(
             f"{typed} --until {until}": "stops in your code at that call or event",
         }
         terminal.show(Text(), suggested(next_steps, terminal.columns))
-    if doubts:
+    if doubts and not has_fault:
         return Outcome(exit=Exit.NOT_CHECKED, fields=fields | {"result": result}, error=doubts[0])
     code = Exit.VIOLATED if result in ("differs", "failed") else Exit.HOLDS
     return Outcome(exit=code, fields=fields | {"result": result})

@@ -109,7 +109,7 @@ EXIT_CODES = {
     0: "every guarantee that was checked holds",
     1: "a guarantee is violated, or TLC rejects the trace",
     2: "a trace is invalid; or it has no violation, but is undecided, exercises no guarantee, misses a --require, "
-    "or TLC cannot check it. Of several traces, the highest code counts",
+    "or TLC cannot check it. A violation in another trace gives 1 all the same",
 }
 PROGRESS_FILES_MIN = 100
 """From this number of files on, progress is shown."""

@@ -1,0 +1,37 @@
+"""A violation decides the exit code, whatever else has no verdict."""
+
+import json
+from itertools import permutations
+
+import pytest
+
+from vsync.cli.outcome import Exit
+
+
+def test_a_violation_outweighs_no_verdict_and_that_outweighs_a_pass():
+    assert {Exit.worst(order) for order in permutations(Exit)} == {Exit.VIOLATED}
+    assert Exit.worst([Exit.HOLDS, Exit.NOT_CHECKED, Exit.HOLDS]) is Exit.NOT_CHECKED
+    assert Exit.worst([]) is Exit.HOLDS
+
+
+def test_a_violated_trace_beside_an_undecided_one_gives_1(vsync, tmp_path):
+    for run, members, deliveries in (("twice", ["a"], 2), ("lacks-a-log", ["a", "b"], 1)):
+        lines = [
+            {"format": "vsync-trace", "version": 1, "run": run},
+            {"event": "install", "process": "a", "view": {"id": 1, "members": members}},
+            {"event": "multicast", "process": "a", "message": "m"},
+            *[{"event": "deliver", "process": "a", "message": "m"}] * deliveries,
+        ]
+        (tmp_path / f"{run}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    assert vsync("check", tmp_path / "lacks-a-log.jsonl") == 2
+    assert vsync("check", tmp_path, "--json") == 1
+    assert vsync.json["verdict"] == "violated"
+
+
+@pytest.mark.java
+def test_a_violated_model_beside_a_broken_one_gives_1(vsync, tmp_path):
+    for name, invariant in (("Wrong", "x = 1"), ("Broken", "x = (")):
+        module = f"---- MODULE {name} ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\nInv == {invariant}\n====\n"
+        (tmp_path / f"{name}.tla").write_text(module)
+        (tmp_path / f"{name}.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Inv\n")
+    assert vsync("models", tmp_path / "Broken.cfg", tmp_path / "Wrong.cfg", "--cores", "1") == 1
