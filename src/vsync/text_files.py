@@ -3,23 +3,23 @@
 A file is in UTF-8, unless a byte-order mark says that it is in UTF-16 or UTF-32, as Windows PowerShell writes it.
 
 Logs, histories and models often have a few bytes of a local code page, such as an `é` in Latin-1 in a comment or in an
-error message. Nobody can tell which letter such a byte stands for, and replacing each by U+FFFD would make two values
-equal that differ only there. So each becomes a private-use character of its own: the byte E9 becomes U+EFE9. Unlike
-the result of `surrogateescape`, that can be written to a trace and given to TLC. Where the letter itself matters, as
-in a path or a password, the caller asks for `strict`, and gets a UnicodeDecodeError.
+error message. Each such byte becomes its letter in Latin-1: E9 becomes `é`. In another code page that is the wrong
+letter, but two values that differ only there stay different, which they would not with U+FFFD, and a word mostly stays
+a word for a regular expression. Where the letter itself matters, as in a path or a password, the caller asks for
+`strict`, and gets a UnicodeDecodeError.
 """
 
 import codecs
 import io
+import re
 from pathlib import Path
 from typing import Final, TextIO
 
 UTF_8: Final = "utf-8-sig"
 """The codec of UTF-8 that skips a byte-order mark."""
 _KEEP_BYTES: Final = "vsync-keep-bytes"
-_FIRST_KEPT: Final = 0xEF00
-KEPT_BYTES: Final = f"{_FIRST_KEPT:c}-{_FIRST_KEPT + 0xFF:c}"
-"""The characters that stand for bytes, as a range in a regular expression. Most of those bytes were letters."""
+KEPT_BYTES: Final = r"\x80-\xff"
+"""The characters that may stand for bytes, as a range in a regular expression. Most of those bytes were letters."""
 
 
 def encoding_of(start: bytes) -> str:
@@ -46,13 +46,13 @@ def utf8_text(data: bytes, *, strict: bool = False) -> str:
 
 
 def has_kept_bytes(text: str) -> bool:
-    """Whether a text has a character that stands for a byte which was not valid."""
-    return not text.isascii() and any(_FIRST_KEPT <= ord(character) <= _FIRST_KEPT + 0xFF for character in text)
+    """Whether a text has a character that may stand for a byte which was not valid."""
+    return bool(re.search(f"[{KEPT_BYTES}]", text))
 
 
 def _keep_bytes(error: UnicodeError) -> tuple[str, int]:
     assert isinstance(error, UnicodeDecodeError)
-    return "".join(chr(_FIRST_KEPT + byte) for byte in error.object[error.start : error.end]), error.end
+    return error.object[error.start : error.end].decode("latin-1"), error.end
 
 
 codecs.register_error(_KEEP_BYTES, _keep_bytes)

@@ -38,8 +38,8 @@ def test_a_list_of_models_may_have_a_byte_order_mark(encoding, tmp_path):
 
 @pytest.mark.parametrize("reader", READERS)
 def test_values_that_differ_in_a_byte_of_a_code_page_stay_different(reader, tmp_path):
-    """Such a byte equals no other byte, no letter and no escape, and its text can be written as UTF-8."""
-    values = [b"caf\xe9", b"caf\xe8", "café".encode(), "caf\ufffd".encode(), b"caf"]
+    """Such a byte equals no other byte and no escape, and its text can be written as UTF-8."""
+    values = [b"caf\xe9", b"caf\xe8", b"caf\x9c", b"caf\x81", "caf\ufffd".encode(), b"caf"]
     if reader != "history":  # EDN has no such escape
         values.append(rb"caf\xe9")
     path, found = tmp_path / "file", set()
@@ -47,6 +47,14 @@ def test_values_that_differ_in_a_byte_of_a_code_page_stay_different(reader, tmp_
         path.write_bytes(ENTRY % value)
         found.add(READERS[reader](path).encode())
     assert len(found) == len(values)
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_such_a_byte_is_its_letter_in_latin_1(reader, tmp_path):
+    """The letters in UTF-8 beside it stay what they are."""
+    path = tmp_path / "file"
+    path.write_bytes(ENTRY % (b"caf\xe9 " + "café".encode()))
+    assert "café café" in READERS[reader](path)
 
 
 def test_a_strict_reader_refuses_such_a_byte(tmp_path):

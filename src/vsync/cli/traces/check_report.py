@@ -38,7 +38,8 @@ LOGGING_HINTS = {
     "RankByAge": "If views do not list their members by age, add --without RankByAge.",
     "RankAgreement": "If the order of members means nothing, add --without RankAgreement --without RankByAge.",
     "AgreementOnSuccessors": (
-        "If a process keeps its name when it restarts, give it a new name at each start. "
+        "If a process keeps its name when it restarts, import its log with a rule for its starts, or give it a new "
+        "name at each. "
         "Or add --profile same-view, which also allows a split brain."
     ),
 }

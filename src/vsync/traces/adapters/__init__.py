@@ -11,9 +11,9 @@ A log passes through three stages, and each resulting event names the file and l
    and `spread` reads the output of Spread's `spuser`. For any other system, `patterns` applies the user's regular
    expressions, which `pattern_file` loads and validates.
 
-The last stage has five helpers: `processes` decides which process printed a line, `members` parses the member list of
-a view, `line_order` refuses logs that are reversed or were given twice, `view_lines` notices repeated views, and
-`group_name` names the group.
+The last stage has helpers: `processes` decides which process printed a line, and `restarts` which start of a name the
+other logs mean, for which `spool` keeps the events. `members` parses the member list of a view, `line_order` refuses
+logs that are reversed or were given twice, `view_lines` notices repeated views, and `group_name` names the group.
 
 A wrong guess here would make a correct system look faulty. Suppose that q delivers a and then b, in the order in which
 they were sent, and its log is exported with `journalctl --reverse`. Converted as it stands, the log says that q

@@ -13,8 +13,8 @@ from __future__ import annotations
 import json
 import re
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, islice, takewhile
 from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
@@ -70,50 +70,65 @@ class LogLine(NamedTuple):
     stream: str | None = ""
     """The container or process, if the envelope names one. A gap in all streams has None."""
     time: str = ""
+    is_torn: bool = False
+    """Whether this gap is half a line at the end of the log, so that nothing before it is missing."""
 
 
-def log_lines(files: Sequence[LogFile], *, plain: bool = False) -> Iterator[LogLine]:
+def log_lines(
+    files: Sequence[LogFile], *, plain: bool = False, matters: Callable[[LogLine], bool] = lambda _: True
+) -> Iterator[LogLine]:
     """Yields the lines in the files of one log. With `plain`, envelopes are not looked for.
 
-    A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read.
+    A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read, and if two
+    files overlap in a line that `matters`.
     """
     reader, last = _Reader(), deque[LogLine](maxlen=OVERLAP_LINES_MAX)
     beginning: list[LogLine] = []
+    torn: list[LogLine] = []
     for file in files:
-        earlier, beginning = beginning, []
-        if file.after_gap:
-            yield LogLine(f"{file.path}:1", None, None)
-        for number, line in enumerate(reader.plain(file.path) if plain else reader.unwrapped(file.path)):
-            if not number:
-                _refuse_overlap(line, last)
-            if number < OVERLAP_LINES_MAX:
-                beginning.append(line)
+        lines = reader.plain(file.path) if plain else reader.unwrapped(file.path)
+        earlier, beginning = beginning, [*islice(lines, OVERLAP_LINES_MAX if files[1:] else 0)]
+        _refuse_overlap(beginning, [*last], matters)
+        if len(earlier) == OVERLAP_LINES_MAX and len(_repeated(beginning, earlier)) == OVERLAP_LINES_MAX:
+            # The previous file is a long copy of the beginning of this one. Any of its later lines may matter.
+            _refuse_overlap(beginning, earlier, lambda _: True)
+        gaps = [LogLine(f"{file.path}:1", None, None)] if file.after_gap else []
+        for line in chain(gaps, beginning, lines):
             last.append(line)
-            yield line
-        _refuse_same_beginning(beginning, earlier)
-    yield from (LogLine(origin, None, stream) for (stream, _), (origin, _) in reader.partial.items())
+            if torn:  # the log goes on, so that was an ordinary gap
+                yield torn.pop()._replace(is_torn=False)
+            if line.is_torn:
+                torn.append(line)
+            else:
+                yield line
+    yield from torn
+    yield from (_torn(origin, stream) for (stream, _), (origin, _) in reader.partial.items())
 
 
-def _refuse_overlap(first: LogLine, last: Iterable[LogLine]) -> None:
-    """Raises InputError if a file begins with a line that the previous one has, as when it was copied while growing.
+def _torn(origin: str, stream: str | None = None) -> LogLine:
+    return LogLine(origin, None, stream, is_torn=True)
 
-    Only a line with a time or a note counts: a program may print any other one twice.
+
+def _refuse_overlap(beginning: Sequence[LogLine], last: Sequence[LogLine], matters: Callable[[LogLine], bool]) -> None:
+    """Raises InputError if a file begins with lines that the previous one has, as when it was copied while growing.
+
+    One of those lines must have a time or a note, since a program may print any other twice, and one must matter.
     """
-    if first.text and (first.time or _DISTINCT.search(first.text)):
-        for line in last:
-            if (line.text, line.stream, line.time) == (first.text, first.stream, first.time):
-                raise InputError(
-                    f"{first.origin} repeats {line.origin}: if the rotated files overlap, remove the repeated lines "
-                    "from one; if the line was printed twice, join the files with cat"
-                )
+    pairs = max((_repeated(beginning, last[start:]) for start in range(len(last))), key=len, default=[])
+    printed = [(line, other) for line, other in pairs if line.text]
+    if not any(line.time or _DISTINCT.search(line.text or "") for line, _ in printed):
+        return
+    for line, other in printed:
+        if matters(line):
+            raise InputError(
+                f"{line.origin} repeats {other.origin}: if the rotated files overlap, remove the repeated lines "
+                "from one; if the line was printed twice, join the files with cat"
+            )
 
 
-def _refuse_same_beginning(beginning: Sequence[LogLine], earlier: Sequence[LogLine]) -> None:
-    """Raises InputError if the previous file, however long, is a copy of the beginning of this one."""
-    pairs = list(zip(beginning, earlier, strict=False))
-    if len(pairs) == len(earlier) and all(line._replace(origin=other.origin) == other for line, other in pairs):
-        for line, other in pairs:
-            _refuse_overlap(line, [other])
+def _repeated(lines: Sequence[LogLine], others: Sequence[LogLine]) -> list[tuple[LogLine, LogLine]]:
+    """Returns the pairs of lines with which both begin, and which differ only in their origins."""
+    return [*takewhile(lambda pair: pair[0][1:] == pair[1][1:], zip(lines, others, strict=False))]
 
 
 def _reports_loss(line: str, prefix: re.Match[str] | None) -> bool:
@@ -163,7 +178,7 @@ class _Reader:
             if raw.endswith((b"\n", b"\r")):
                 yield from _printed(origin, utf8_text(raw), "", "")
             elif _without_colours(utf8_text(raw)).strip():
-                yield LogLine(origin, None, None)
+                yield _torn(origin)
 
     def unwrapped(self, path: str) -> Iterator[LogLine]:
         lines = _Lookahead(raw_lines_of(path))
@@ -172,14 +187,14 @@ class _Reader:
             text = utf8_text(raw).lstrip("\0")
             if records := journald.records(chain([(origin, raw)], lines), text, lines.following):
                 for where, record in records:
-                    yield from self._of_journal(where, record) if record else [LogLine(where, None, None)]
+                    yield from self._of_journal(where, record) if record else [_torn(where)]
             elif (fields := _json_envelope(origin, text)) is not None:
                 yield from self._of_json(origin, fields)
             elif text.endswith(("\n", "\r")):
                 for line in _printed(origin, text, "", ""):
                     yield from self._of_text(origin, line.text or "")
             elif _without_colours(text).strip():
-                yield LogLine(origin, None, None)
+                yield _torn(origin)
 
     def _of_json(self, origin: str, fields: dict[str, Any]) -> Iterator[LogLine]:
         if "log" not in fields:

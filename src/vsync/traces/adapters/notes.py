@@ -19,7 +19,8 @@ from vsync.errors import InputError
 from vsync.traces.adapters.envelopes import LogLine, log_lines
 from vsync.traces.adapters.lines import OWN_LOGS, Fields
 from vsync.traces.adapters.members import is_name, names_in
-from vsync.traces.adapters.processes import Processes, gap_of
+from vsync.traces.adapters.processes import Processes, gap_of, logged_name
+from vsync.traces.adapters.restarts import with_restarts
 from vsync.traces.adapters.rotation import series_of
 from vsync.traces.format import GAP, PRIMITIVES
 
@@ -38,11 +39,17 @@ _NUMBER: Final = re.compile(r"[0-9]{1,30}")
 
 
 def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: bool = False) -> Iterator[Fields]:
-    """Yields the events in these logs. Views may be `numbered`, from 0. With `plain`, lines have no envelopes."""
+    """Returns the events in these logs. Views may be `numbered`, from 0. With `plain`, lines have no envelopes."""
     processes = Processes()
+    return with_restarts(_events_in(logs, processes, numbered, primitive, plain), processes)
+
+
+def _events_in(
+    logs: Sequence[str], processes: Processes, numbered: bool, primitive: str, plain: bool
+) -> Iterator[Fields]:
     for files in series_of(logs):
         processes.next_log()
-        for line in log_lines(files, plain=plain):
+        for line in log_lines(files, plain=plain, matters=lambda line: "vsync:" in (line.text or "")):
             if line.text is None:
                 yield from (gap_of(name, line) for name in processes.note_gap(line))
             elif "vsync:" in line.text and (found := _note_in(line.text)):
@@ -53,7 +60,7 @@ def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: boo
                 me = processes.running.get(line.stream)
                 if me is None and words[:1] != ["me"]:
                     raise _anonymous(line)
-                event = _event(words, me, numbered, primitive) if me and not _SIGN.search(note) else None
+                event = _event(words, logged_name(me), numbered, primitive) if me and not _SIGN.search(note) else None
                 if event is None:
                     raise InputError(
                         f"{line.origin}: {note.strip()[:60]!r} is not a valid me, view, send or deliver line: {REMEDY}"

@@ -22,7 +22,8 @@ from vsync.traces.adapters.line_order import LineOrder
 from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.adapters.members import names_in
 from vsync.traces.adapters.pattern_file import PLACEHOLDER, Patterns, Rule
-from vsync.traces.adapters.processes import Processes, gap_of, with_gaps_placed
+from vsync.traces.adapters.processes import Processes, gap_of, logged_name, with_gaps_placed
+from vsync.traces.adapters.restarts import with_restarts
 from vsync.traces.adapters.rotation import LogFile, series_of, unrotated
 from vsync.traces.adapters.view_lines import ViewLines
 
@@ -64,7 +65,11 @@ class PatternImport:
         """The processes that have installed a view which lists them."""
 
     def events_of(self, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
-        """Yields the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
+        """Returns the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
+        events = self._events_as_logged(logs, plain=plain)
+        return with_restarts(events, self._processes) if self._has_starts else events
+
+    def _events_as_logged(self, logs: Sequence[str], *, plain: bool) -> Iterator[Fields]:
         has_destinations = any("group" in rule.fields or "to" in rule.fields for rule in self.patterns.rules)
         for files in series_of(logs):
             events = with_gaps_placed(self._events_in(files, plain=plain))
@@ -76,13 +81,15 @@ class PatternImport:
         """Yields the events in the files of one log."""
         self._processes.next_log()
         self._in_log.clear()
-        lines, log = log_lines(files, plain=plain), unrotated(files[-1].path)
+        lines, log = log_lines(files, plain=plain, matters=self._matters), unrotated(files[-1].path)
         name = log if self.patterns.process_name else Path(log).stem
         gap: LogLine | None = None
         is_of_supervisor = True  # then it goes on after a crash, and its gaps may hide further ones
         while batch := [*_batch(lines)]:
             for line, found in zip(batch, self._search(batch), strict=True):
                 known = len(self._in_log)
+                if not (found or self.patterns.must_match) and line.text and not line.text.isspace():
+                    self.skipped.add(line.origin)
                 if line.text is None:
                     gap = line
                     self._processes.note_gap(line)
@@ -123,6 +130,10 @@ class PatternImport:
         if self._members and not any(self._names.values()):
             yield "The logs have views, but no messages: a check cannot tell whether any were lost or reordered."
 
+    def _matters(self, line: LogLine) -> bool:
+        (found,) = self._search([line])
+        return found is not None and found[0].event != "ignore"
+
     def _search(self, batch: Sequence[LogLine]) -> list[tuple[Rule, re.Match[str]] | None]:
         """Returns the first rule that matches each line, within the time limit."""
         found: list[tuple[Rule, re.Match[str]] | None] = []
@@ -147,8 +158,6 @@ class PatternImport:
                                 f"{line.origin}: no rule of {self.patterns.path} matches {line.text!r:.100}, although "
                                 'must_match does: correct a rule, or add one with event = "ignore"'
                             )
-                        if not must_match:
-                            self.skipped.add(line.origin)
         except TimedOut:
             raise InputError(
                 f"{line.origin}: {trying} of {self.patterns.path} takes more than {BATCH_SECONDS_MAX:g} s: "
@@ -163,11 +172,14 @@ class PatternImport:
         groups = {name: text for name, text in match.groupdict().items() if text}
         named = _filled(rule.fields.get("process", ""), groups)
         if rule.event == "start" and named:
-            self._processes.start(named, line)
-            self._in_log[named] = True
+            self._in_log |= {earlier: False for earlier in self._in_log if logged_name(earlier) == named}
+            self._in_log[self._processes.start(named, line)] = True
             return None
-        process = named or self._inferred_process(line, rule, log_name)
-        filled = {key: _filled(text, groups | {"process": process}) for key, text in rule.fields.items()}
+        if named:
+            process = self._processes.called(named, line, has_run=rule.event != "gap")
+        else:
+            process = self._inferred_process(line, rule, log_name)
+        filled = {key: _filled(text, groups | {"process": logged_name(process)}) for key, text in rule.fields.items()}
         fields: dict[str, Any] = {key: self._value(key, text, line, rule) for key, text in filled.items() if text}
         event = {"time": line.time} if line.time else {}
         event = event | fields | {"event": rule.event, "process": process, "origin": line.origin}
@@ -175,7 +187,7 @@ class PatternImport:
         if rule.event in ("gap", "crash") and not named and not self._has_starts:
             self._guessed.setdefault(process, line.origin)
         else:
-            self._known.update([process], event.get("members", ()))
+            self._known.update([logged_name(process)], event.get("members", ()))
         if "sender" in event and len(self._senders) < SAMPLED_NAMES:
             self._senders[event["sender"]] = None
         if rule.event == "install":
@@ -239,7 +251,7 @@ class PatternImport:
     def _make_view(self, event: Fields, line: LogLine, rule: Rule, *, is_named: bool) -> None:
         members = event.pop("members", [])
         event["view"] = {"members": members} | ({"id": event["view"]} if "view" in event else {})
-        process = event["process"]
+        process = logged_name(event["process"])
         if process in members:
             self._members.add(process)
         elif members and not is_named:

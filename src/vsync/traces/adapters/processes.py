@@ -4,14 +4,22 @@ A process announces itself when it starts. The later lines of its stream are its
 itself there: after a restart, or because logs were concatenated. If the lines of several processes were interleaved in
 one stream instead, they cannot be told apart. That shows when the last process seems to do the same thing twice, and
 such a log is refused. So is one whose next view after a gap shows that the announcement of a restart may be lost.
+
+A name that is announced again in its log is that of a new process, such as `c (start 2)`. See `restarts`.
 """
 
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 from vsync.errors import InputError
 from vsync.traces.adapters.envelopes import LogLine
 from vsync.traces.adapters.lines import Fields
 from vsync.traces.format import ANYWHERE, GAP
+
+TORN: Final = "torn"
+"""The label of a mark that says that the log of a process stops within a line. A trace has that in its header."""
+OWN_NAME: Final = "give each start its own name"
+_START: Final = " (start "
 
 
 class Processes:
@@ -19,8 +27,15 @@ class Processes:
 
     def __init__(self) -> None:
         self.running: dict[str | None, str] = {}
-        self._started: dict[str, str] = {}
-        """The origin of each start."""
+        self._starts: dict[str, dict[str, str]] = {}
+        """By name: the process and the origin of each start."""
+        self._latest: dict[str, tuple[str, str]] = {}
+        """By name: its latest process in the current log, and the origin of that one's first line."""
+        self._log = 0
+        self._log_of: dict[str, int] = {}
+        """By name: the number of the log that has its starts."""
+        self._mentions: dict[str, dict[int, str]] = {}
+        """By name and number of a log: the origin of the first line there that is about it."""
         self._shared: dict[str | None, tuple[str, str, dict[object, object]]] = {}
         """For a stream in which a process follows another in one file: that file, the other, and the events since."""
         self._unconfirmed: dict[str, str] = {}
@@ -31,19 +46,52 @@ class Processes:
         """Forgets the streams."""
         self.running.clear()
         self._shared.clear()
+        self._latest.clear()
+        self._log += 1
 
-    def start(self, name: str, line: LogLine) -> None:
-        """Notes that a process announces itself. Raises InputError if its name is taken."""
-        if name in self._started:
+    def start(self, name: str, line: LogLine) -> str:
+        """Notes that a process announces itself, and returns it. Raises InputError if another log has its name."""
+        if self._log_of.setdefault(name, self._log) != self._log:
             raise InputError(
-                f"{line.origin}: the name {name} was already used at {self._started[name]}: "
-                "give each start its own name"
+                f"{line.origin}: the name {name} was already used at {self._starts[name][name]}, in another log: "
+                f"{OWN_NAME}, or join the files from old to new, as with cat"
             )
-        before, self._started[name] = self.running.get(line.stream), line.origin
-        self.running[line.stream] = name
+        # The log may begin after the first start, with lines that name their process.
+        starts = self._starts.setdefault(name, dict([self._latest[name]]) if name in self._latest else {})
+        process = f"{name}{_START}{len(starts) + 1})" if starts else name
+        starts[process] = line.origin
+        self._latest[name] = process, line.origin
+        self._mentions.setdefault(name, {}).setdefault(self._log, line.origin)
+        before, self.running[line.stream] = self.running.get(line.stream), process
         self._shared.pop(line.stream, None)
-        if before and _file(self._started[before]) == _file(line.origin):
+        if (
+            before
+            and (other := logged_name(before)) != name
+            and _file(self._starts[other][before]) == _file(line.origin)
+        ):
             self._shared[line.stream] = _file(line.origin), before, {}
+        return process
+
+    def called(self, name: str, line: LogLine, *, has_run: bool) -> str:
+        """Returns the process that a line means by a name. `has_run` is whether the line shows that it has started."""
+        self._mentions.setdefault(name, {}).setdefault(self._log, line.origin)
+        if has_run:
+            self._latest.setdefault(name, (name, line.origin))
+        return self._latest[name][0] if name in self._latest else name
+
+    def restarted(self) -> dict[str, dict[str, str]]:
+        """Returns the process and the origin of each start, for the names that have several.
+
+        Raises InputError if another log speaks of one of these, since nothing shows which start it means.
+        """
+        restarted = {name: starts for name, starts in self._starts.items() if len(starts) > 1}
+        for name in restarted:
+            if len(origins := [*self._mentions[name].values()]) > 1:
+                raise InputError(
+                    f"{origins[0]} and {origins[1]} are in different logs, and both about {name}, which restarts. "
+                    f"It is unknown which start each means: leave out the log that is not its own, or {OWN_NAME}"
+                )
+        return restarted
 
     def refuse_misattributed(self, event: Fields, line: LogLine) -> None:
         """Raises InputError if this event looks like that of another process than the running one."""
@@ -55,7 +103,7 @@ class Processes:
         if process not in self._unconfirmed:
             return
         member = process, event.get("group")
-        if kind == "install" and process in event["view"]["members"]:
+        if kind == "install" and logged_name(process) in event["view"]["members"]:
             del self._unconfirmed[process]
             self._left_after_gap = {each for each in self._left_after_gap if each[0] != process}
         elif kind == "leave":  # with Corosync, that is what a view without the process is taken for
@@ -87,9 +135,14 @@ class Processes:
         return names
 
 
+def logged_name(process: str) -> str:
+    """Returns the name by which the logs call a process."""
+    return process.partition(_START)[0]
+
+
 def gap_of(process: str, line: LogLine) -> Fields:
     """Returns the mark that events of a process are missing at this line."""
-    return {"event": "mark", "label": GAP, "process": process, "origin": line.origin}
+    return {"event": "mark", "label": TORN if line.is_torn else GAP, "process": process, "origin": line.origin}
 
 
 def with_gaps_placed(events: Iterable[Fields]) -> Iterator[Fields]:

@@ -111,9 +111,9 @@ def test_what_spuser_prints(vsync) -> None:
     assert not Path("none.jsonl").exists()
 
 
-def test_a_log_that_is_cut_in_a_time_stamp_ends_with_a_gap(tmp_path):
+def test_a_log_that_is_cut_in_a_time_stamp_is_torn(tmp_path):
     (log := tmp_path / "a.log").write_text("12:00 vsync: me a\n12:01 vsync: view 0 a\n12:")
-    assert [*events_of([str(log)], numbered=True, primitive="cbcast")][-1].get("label") == "gap"
+    assert [*events_of([str(log)], numbered=True, primitive="cbcast")][-1].get("label") == "torn"
 
 
 NOTES = ["vsync: me a", "vsync: view 0 a", "vsync: send 1", "vsync: deliver a 1"]

@@ -279,9 +279,11 @@ def test_a_rotated_file_that_copies_the_beginning_of_the_next_is_refused_however
         imported(HEAD + VIEW, {"a.log.1": copy, "a.log": copy + "10:00:01 view 2: a\n"})
 
 
-def test_a_line_that_is_cut_off_in_the_log_of_a_supervisor_is_a_gap():
-    events = imported(HEAD + rule("crash", r"killed (?P<process>\w+)"), {"s.log": "killed a\nkilled b"})
-    assert events[-1].get("label") == "gap"
+def test_a_line_that_is_cut_off_in_the_log_of_a_supervisor_is_noticed(vsync):
+    Path("p.toml").write_text(HEAD + rule("crash", r"killed (?P<process>\w+)"))
+    Path("s.log").write_text("killed a\nkilled b")
+    assert vsync("import", "p.toml", "s.log", "-o", "t.jsonl") == 2
+    assert "the last line of s.log is cut off" in vsync.out
 
 
 @pytest.mark.parametrize(("log", "warns"), [("a.log", False), ("all.log", True)])

@@ -110,3 +110,58 @@ def test_an_importer_that_gets_the_log_of_the_server_itself_points_to_pattern_fi
     (log := tmp_path / "server.log").write_text("[QUORUM] Members[2]: 1 2\n")
     assert vsync("import", system, log, "-o", tmp_path / "t.jsonl") == 2
     assert "pattern file" in unwrapped(vsync.err)
+
+
+RULES = VIEW + rule("multicast", r"sent (?P<message>\w+)") + rule("deliver", r"got (?P<message>\w+)")
+
+
+def run_import(vsync, logs, *options, patterns=""):
+    Path("p.toml").write_text(HEAD + patterns + RULES)
+    for name, data in logs.items():
+        Path(name).write_bytes(data.encode("latin-1"))
+    return vsync("import", "p.toml", *logs, "-o", "t.jsonl", *options)
+
+
+@pytest.fixture
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.usefixtures("in_a_folder")
+def test_a_letter_of_latin_1_does_not_end_a_word(vsync):
+    assert run_import(vsync, {"a.log": "view 1: a\nsent Müller\nsent Möller\ngot Müller\ngot Möller\n"}) == 0
+    assert vsync("check", "t.jsonl") == 0
+    assert "Möller" in Path("t.jsonl").read_text("utf-8")
+
+
+@pytest.mark.usefixtures("in_a_folder")
+@pytest.mark.parametrize(
+    "patterns", ["must_match = 'view'\n", rule("ignore", "heartbeat")], ids=["must_match", "ignore"]
+)
+def test_rotated_files_overlap_only_in_lines_that_matter(vsync, patterns):
+    beat, first, second = "12:00:01 heartbeat\n", "12:00:01 view 1: a\n", "12:00:03 view 2: a\n"
+    assert run_import(vsync, {"a.log.1": first + beat, "a.log": beat + second}, patterns=patterns) == 0
+    assert run_import(vsync, {"a.log.1": beat, "a.log": beat + first}, patterns=patterns) == 0
+    assert run_import(vsync, {"a.log.1": beat + first, "a.log": beat + first + second}, patterns=patterns) == 2
+    assert "a.log:2 repeats a.log.1:2" in vsync.err
+
+
+@pytest.mark.usefixtures("in_a_folder")
+def test_a_torn_last_line_is_a_cut_off_log_and_no_gap(vsync):
+    """The lost end of a's log may have had the multicast of y."""
+    logs = {"a.log": "view 1: a b\nsent x\ngot x\nsen", "b.log": "view 1: a b\ngot x\ngot y\n"}
+    assert run_import(vsync, logs) == 2
+    assert "the last line of a.log is cut off; --allow cut-off accepts that" in unwrapped(vsync.out)
+    assert run_import(vsync, logs, "--allow", "cut-off") == 0
+    assert vsync("check", "t.jsonl") == 2
+    assert "--allow cut-off" in unwrapped(vsync.out)
+    assert vsync("check", "t.jsonl", "--allow", "cut-off") == 0
+    assert '"gap"' not in Path("t.jsonl").read_text()
+    assert run_import(vsync, logs, "--incomplete") == 0
+    assert vsync("check", "t.jsonl") == 0
+
+
+@pytest.mark.usefixtures("in_a_folder")
+def test_a_torn_line_before_the_next_file_is_a_gap(vsync):
+    assert run_import(vsync, {"a.log.1": "view 1: a\nsen", "a.log": "got x\n"}, "--allow", "cut-off") == 2
+    assert "--allow gaps" in unwrapped(vsync.out)
