@@ -11,7 +11,7 @@ A submission is graded like this:
 1. `class_folders` finds the submissions of a class. `submissions` unpacks each folder, archive or file into a scratch
    copy (`copies`), chooses its program, and works out how to build and run that.
 2. `grading` starts a worker process, which builds the program and tests each stage, and adds up the points. The worker
-   itself is `vsync.cli.conformance.stage_worker`. In a class it runs in a `sandbox`, with a `go_cache` of its own.
+   itself is `vsync.cli.conformance.stage_worker`. It runs in a `sandbox`, with a `go_cache` of its own.
 3. A stage is of one of three kinds. A search makes random conformance runs, and then `fixed_runs`, which do not
    depend on the seed: `scripted_runs` has the cases in the handout, `vsync.conform.aimed` the rare situations,
    `timed_runs` losses just before a timer, and `extreme_runs` long waits and large backlogs. A budget limits the

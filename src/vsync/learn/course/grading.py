@@ -1,8 +1,8 @@
 """Grades one submission: builds it, and has a worker process test each stage within limits of time and memory.
 
 The worker reads a `Task` from each line of its input, and answers with a line that has the `StageResult`. A worker that
-exceeds a limit is killed with all that it has started, and the next stage gets a new one. In a class, each
-worker runs in a `sandbox`.
+exceeds a limit is killed with all that it has started, and the next stage gets a new one. Where the host
+can make one, each worker runs in a `sandbox`.
 """
 
 from __future__ import annotations
@@ -171,8 +171,8 @@ def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: 
     else:
         workers = Processes(exam.sandbox.command(exam.worker, scratch, main.parent), exam.memory_mib)
         _check_commands(exam.sandbox, [word for word in (*build[:1], run[0]) if word in ("go", "node")])
-        if any(main.parent.rglob("*.go")):
-            give_go_cache(exam.sandbox, exam.scratch, scratch)
+        if sources := [*filter(Path.is_file, main.parent.rglob("*.go"))]:
+            give_go_cache(exam.sandbox, sources, exam.scratch, scratch)
 
     def result_of(number: int, command: Sequence[str]) -> StageResult:
         result = _carry_out(workers, exam, number, command, scratch)
@@ -194,7 +194,10 @@ def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: 
 def _check_commands(sandbox: Sandbox, commands: Sequence[str]) -> None:
     """Raise MissingCompiler if a program needs a command that only the sandbox lacks: it is not the student's fault."""
     for command in filter(sandbox.lacks, commands):
-        raise MissingCompiler(f"the program needs {command}, which the sandbox has only if it is installed in /usr")
+        raise MissingCompiler(
+            f"the program needs {command}, which this host has, but the sandbox has only if it is installed in /usr; "
+            "--unconfined grades without the sandbox"
+        )
 
 
 def _skipped(exam: Exam, number: int, results: dict[int, StageResult]) -> StageResult | None:

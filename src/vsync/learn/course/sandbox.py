@@ -8,7 +8,8 @@ A sandbox begins with an empty file system, and gets only this:
   home folder it gets the interpreter and the libraries, and not the files beside them.
 
 The teacher's own folders stay empty even where they are inside one of these, as `/usr/src/course` is. A sandbox has its
-own variables, processes and `/tmp`, and no network. It does not limit time or memory; `grading` does that.
+own variables, processes, user, host name and `/tmp`, and no network but its own `localhost`. It does not limit time or
+memory; `grading` does that.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ import attrs
 
 from vsync.errors import EngineError
 from vsync.locate import PACKAGE
+from vsync.whole_files import write_files
 
 SYSTEM: Final = (
     *("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"),
@@ -37,24 +39,27 @@ SYSTEM: Final = (
 _COMMANDS: Final = "/run/vsync/bin"
 """The folder of a sandbox that has links to `go` and `node`."""
 _USUAL_PATH: Final = ("/usr/local/bin", "/usr/bin", "/bin")
-_REMEDY: Final = (
-    "Grade on a Linux host on which bubblewrap works, or pass --unconfined to run the submissions with your permissions"
-)
+_USER: Final = "student"
+_HOST: Final = "sandbox"
+_OF_APPARMOR: Final = ("RTM_NEWADDR", "setting up uid map")
+"""Where bubblewrap fails if it gets a user namespace without any rights in it."""
 
 
 @attrs.frozen(kw_only=True)
 class Sandbox:
-    """What the sandboxes of a class have in common.
+    """What the sandboxes of one grading have in common.
 
     Attributes:
         bubblewrap: The path of `bwrap`.
         mounts: Its options that build the file system.
         variables: The environment, as `NAME=VALUE`.
+        go_root: The folder of Go, if that is installed.
     """
 
     bubblewrap: str
     mounts: tuple[str, ...]
     variables: tuple[str, ...]
+    go_root: Path | None
 
     def command(self, words: Sequence[str], scratch: Path, folder: Path) -> tuple[str, ...]:
         """Return the command that runs `words` in a new sandbox, in a folder inside its `scratch` folder."""
@@ -62,7 +67,7 @@ class Sandbox:
             # With bubblewrap's --clearenv, the teacher's variables would still be in /proc/1/environ.
             *("env", "-i", *self.variables, f"HOME={scratch}", f"TMPDIR={scratch}"),
             *(self.bubblewrap, "--unshare-all", "--cap-drop", "ALL", "--die-with-parent", "--new-session"),
-            *("--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp", *self.mounts),
+            *("--hostname", _HOST, "--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp", *self.mounts),
             *("--bind", str(scratch), str(scratch), "--chdir", str(folder), "--", *words),
         )
 
@@ -82,16 +87,15 @@ class Sandbox:
         return bool(shutil.which(name) and self.failure_of(*probe or ("bash", "-c", 'command -v -- "$0"', name)))
 
 
-def sandbox_for(worker: Sequence[str], private: Iterable[Path]) -> Sandbox:
-    """Return a sandbox in which the command `worker` runs. Raises EngineError if this host can make none.
+def sandbox_for(worker: Sequence[str], private: Iterable[Path], scratch: Path) -> Sandbox:
+    """Return a sandbox in which the command `worker` runs. Raises EngineError, with the cause, if there is none.
 
-    It hides the `private` files and folders, and the home, current and temporary folders.
+    It hides the `private` files and folders, and the home, current and temporary folders. Its own files are kept in
+    `scratch`, which no submission may be able to write.
     """
     bubblewrap = shutil.which("bwrap")
     if bubblewrap is None:
-        raise EngineError(
-            f"cannot confine the submissions, since bubblewrap is not installed (apt install bubblewrap). {_REMEDY}"
-        )
+        raise EngineError("bubblewrap is not installed (on Linux: apt install bubblewrap)")
     personal = (os.path.expanduser("~"), os.curdir, tempfile.gettempdir())
     hidden = {*map(_real, private), *map(_real, personal)}
     system = [Path(path) for pattern in SYSTEM for path in glob.glob(pattern)]
@@ -105,6 +109,9 @@ def sandbox_for(worker: Sequence[str], private: Iterable[Path]) -> Sandbox:
         commands["node"] = node
         needed += [node, *_libraries_in(node.parent.parent, hidden)]
     mounts = [*_mounts(needed, hidden)]
+    for name, text in _files_of_etc().items():
+        write_files({scratch / name: text.encode()})
+        mounts += ["--ro-bind", str(scratch / name), f"/etc/{name}"]
     for name, program in commands.items():
         mounts += ["--symlink", str(program), f"{_COMMANDS}/{name}"]
 
@@ -116,17 +123,33 @@ def sandbox_for(worker: Sequence[str], private: Iterable[Path]) -> Sandbox:
         "PATH": os.pathsep.join(path),
         "PYTHONPATH": os.pathsep.join(python_path),
         "LANG": "C.UTF-8",
-        "USER": "student",
+        "USER": _USER,
         "GOTOOLCHAIN": "local",
     }
     sandbox = Sandbox(
         bubblewrap=os.path.abspath(bubblewrap),
         mounts=tuple(mounts),
         variables=tuple(f"{name}={value}" for name, value in variables.items()),
+        go_root=root,
     )
     if failure := sandbox.failure_of(*worker):
-        raise EngineError(f"cannot confine the submissions ({failure}). {_REMEDY}")
+        problem = f"bubblewrap does not work here ({failure})"
+        if any(sign in failure for sign in _OF_APPARMOR):
+            problem += (
+                ". The usual cause is AppArmor's limit on user namespaces, as on Ubuntu 24.04, which an administrator "
+                "can lift with a profile for bwrap that has the rule 'userns'"
+            )
+        raise EngineError(problem)
     return sandbox
+
+
+def _files_of_etc() -> dict[str, str]:
+    """Return what programs need to look up their user and their host, as many libraries for logging do at the start."""
+    return {
+        "passwd": f"{_USER}:x:{os.getuid()}:{os.getgid()}::/tmp:/bin/sh\n",
+        "group": f"{_USER}:x:{os.getgid()}:\n",
+        "hosts": f"127.0.0.1 localhost {_HOST}\n::1 localhost\n",
+    }
 
 
 def _python_files(hidden: set[Path]) -> Iterator[Path]:
@@ -154,7 +177,8 @@ def _answer_of(*words: str) -> Path | None:
     """Ask a toolchain where it is, since its command may be only the script of a version manager."""
     if not shutil.which(words[0]):
         return None
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True)
+    # The current folder may be the submission, whose files must not choose a toolchain that runs outside the sandbox.
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, cwd="/")
     place = Path(os.fsdecode(done.stdout.strip()))
     return place if done.returncode == 0 and place.is_absolute() else None
 

@@ -229,5 +229,5 @@ def program_of(main: Path) -> Program:
 
 def _installed(command: str, language: str) -> str:
     if not shutil.which(command):
-        raise MissingCompiler(f"the program needs {language}, but this host has no command {command}")
+        raise MissingCompiler(f"the program needs {language}, but this host has no command {command}: install it")
     return command

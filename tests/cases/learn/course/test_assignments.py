@@ -27,7 +27,7 @@ def statuses(vsync, status):
 @pytest.mark.parametrize("name", ASSIGNMENTS)
 def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
     write_solution(name, tmp_path / "ada")
-    assert vsync("grade", name, "ada", "--json", "--seed", str(effort.seed())) == 0, vsync.out
+    assert vsync("grade", name, "ada", "--json", "--seed", str(effort.seed()), "--unconfined") == 0, vsync.out
     assert (vsync.json["grades"][0]["points"], vsync.json["grades"][0]["of"]) == (100, 100)
 
 
@@ -43,7 +43,19 @@ def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, i
     expected = mistakes()[name, mistake]
     write_solution(name, tmp_path / "ada", expected["replace"])
     first, stages = expected["fails"][0], ASSIGNMENTS[name].stages
-    assert vsync("grade", name, "ada", "--json", "--seed", "0", *(() if in_all_stages else ("--stage", first))) == 1
+    assert (
+        vsync(
+            "grade",
+            name,
+            "ada",
+            "--json",
+            "--seed",
+            "0",
+            *(() if in_all_stages else ("--stage", first)),
+            "--unconfined",
+        )
+        == 1
+    )
     (grade,) = vsync.json["grades"]
     (failed,) = [stage for stage in grade["stages"] if stage["stage"] == first]
     assert expected["says"] in failed["details"]
@@ -70,7 +82,7 @@ def test_a_starter_runs_and_earns_nothing(name, language, needs, says, vsync):
     """It fails for lack of a solution, and not because it breaks the protocol."""
     require_program(needs)
     assert vsync("assignment", name, "--language", language) == 0
-    assert vsync("grade", name, name, "--json") == 1
+    assert vsync("grade", name, name, "--json", "--unconfined") == 1
     (grade,) = vsync.json["grades"]
     assert grade["points"] == 0
     assert re.search(says, grade["stages"][0]["details"])
@@ -94,7 +106,7 @@ def test_the_folder_for_students_is_complete_and_has_no_solution(name, vsync, tm
 
 def graded(vsync, tmp_path, name, mistake, stage):
     write_solution(name, tmp_path / "ada", mistakes()[name, mistake]["replace"])
-    return vsync("grade", name, "ada", "--stage", stage)
+    return vsync("grade", name, "ada", "--stage", stage, "--unconfined")
 
 
 def searched_mistakes():
@@ -135,7 +147,7 @@ def test_servers_share_no_variables(vsync, tmp_path):
     """Data in a class attribute works, as it would in separate processes."""
     shared = [("    def __init__(self):\n        self.values = {}\n", "    values = {}\n\n    def __init__(self):\n")]
     write_solution("store", tmp_path / "ada", shared)
-    assert vsync("grade", "store", "ada", "--stage", "1") == 0
+    assert vsync("grade", "store", "ada", "--stage", "1", "--unconfined") == 0
 
 
 def test_a_students_work_is_not_overwritten(vsync, tmp_path):
@@ -153,4 +165,4 @@ def test_packets_to_a_crashed_node_cost_no_points(vsync, tmp_path):
     wasteful = re.sub(r"(    def on_view\(.*\n)", r'\1        self.send("n4", {"padding": "x" * 2_000})\n', source)
     assert wasteful != source
     (tmp_path / "ada/node.py").write_text(wasteful)
-    assert vsync("grade", "flush", "ada", "--stage", 6) == 0, vsync.out
+    assert vsync("grade", "flush", "ada", "--stage", 6, "--unconfined") == 0, vsync.out

@@ -102,7 +102,7 @@ def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
 def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
     write("run.sh")
     write("build.sh", f"sleep 60 & echo $! > {tmp_path}/pid; wait")
-    assert vsync("grade", "causal", "--time-limit", "5") == 1
+    assert vsync("grade", "causal", "--time-limit", "5", "--unconfined") == 1
     assert "the build takes more than 5 s" in vsync.out
     assert not is_running(int(Path("pid").read_text()))
 
@@ -113,14 +113,14 @@ def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
     write("node.py", BEST_EFFORT)
     write("run.sh", f"exec '{sys.executable}' node.py")
     write("build.sh", f"set -m; sleep 90 & echo $! > {tmp_path}/pid")
-    assert vsync("grade", "causal", "--stage", "1", "--time-limit", "45") == 0
+    assert vsync("grade", "causal", "--stage", "1", "--time-limit", "45", "--unconfined") == 0
     assert not is_running(int(Path("pid").read_text()))
 
 
 def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
     write("run.sh")
     write("build.sh", "echo missing semicolon; echo giving up > /dev/stderr; exit 1")
-    assert vsync("grade", "causal") == 1
+    assert vsync("grade", "causal", "--unconfined") == 1
     assert "missing semicolon" in vsync.out
     assert "giving up" in vsync.out
 
@@ -129,20 +129,20 @@ def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
 def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
     write("run.sh")
     write("build.sh", script)
-    assert vsync("grade", "causal") == 1
+    assert vsync("grade", "causal", "--unconfined") == 1
     assert "the build writes more than 256 MiB" in vsync.out
 
 
 def test_a_store_that_takes_too_much_memory_fails(vsync):
     write("store.py", "import time\ndata = b'x' * (300 << 20)\ntime.sleep(60)")
-    assert vsync("grade", "store", "--memory-limit", "250") == 1
+    assert vsync("grade", "store", "--memory-limit", "250", "--unconfined") == 1
     assert "but the limit is 250 MiB" in vsync.out
 
 
 def test_a_node_may_use_the_memory_that_the_teacher_allows(vsync):
     """That is more than the default limit of `vsync conform`."""
     write("node.py", "import sys, time\nsys.stdin.readline()\ndata = b'x' * (1100 << 20)\ntime.sleep(0.6)\nsys.exit(7)")
-    assert vsync("grade", "causal", "--stage", "1", "--memory-limit", "4096") == 1
+    assert vsync("grade", "causal", "--stage", "1", "--memory-limit", "4096", "--unconfined") == 1
     assert "exited with code 7" in vsync.out
 
 
@@ -169,7 +169,7 @@ def test_names_that_are_not_utf8_are_graded(vsync):
     assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--unconfined", "--cores", "1", "--json") == 0
     assert [grade["name"] for grade in vsync.json["grades"]] == ["café", "café (2)"]
     assert "résumé.txt" in vsync.json["grades"][0]["problem"]
-    assert vsync("grade", "causal", "class/caf\udce9", "-o", "\udce9") == 1
+    assert vsync("grade", "causal", "class/caf\udce9", "-o", "\udce9", "--unconfined") == 1
     assert "did not start" in vsync.out
 
 
@@ -190,7 +190,7 @@ def test_the_command_in_a_report_repeats_the_run(is_inside, name, vsync, tmp_pat
     """It works in the folder of the submission. A report that was made elsewhere says what to copy there."""
     write(f"ada/{name}", STARTER + "# mine\n" * (name != "node.py"))
     monkeypatch.chdir("ada" if is_inside else ".")
-    assert vsync("grade", "causal", "." if is_inside else "ada", "--stage", "1") == 1
+    assert vsync("grade", "causal", "." if is_inside else "ada", "--stage", "1", "--unconfined") == 1
     advice, _, command = Path("grade-report/report.txt").read_text().splitlines()[-1].partition(": vsync ")
     if not is_inside:
         assert "copy stage-1 into the folder of the program" in advice
@@ -243,7 +243,7 @@ def test_an_archive_counts_only_if_no_program_is_beside_it(loose, zipped, graded
 @pytest.mark.parametrize("assignment", ["causal", "store"])
 def test_the_graded_file_is_named_as_the_student_knows_it(assignment, vsync):
     write_zip("ada/week.zip", {"work/mine.py": "raise SystemExit(7)"})
-    assert vsync("grade", assignment, "ada", "--stage", "1", "--json") == 1
+    assert vsync("grade", assignment, "ada", "--stage", "1", "--json", "--unconfined") == 1
     assert vsync.json["grades"][0]["file"] == "work/mine.py in week.zip"
     assert "for work/mine.py in week.zip" in Path("grade-report/report.txt").read_text()
 
@@ -330,7 +330,7 @@ def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch)
 
 def test_a_student_is_not_advised_to_use_an_option_that_grading_lacks(vsync):
     write("node.py", BEST_EFFORT.replace('say("c1", type="done")', ""))
-    assert vsync("grade", "causal", "--stage", "1") == 1
+    assert vsync("grade", "causal", "--stage", "1", "--unconfined") == 1
     assert "did not write done" in vsync.out
     assert "real-time" not in vsync.out
 
@@ -528,7 +528,7 @@ def test_the_folder_of_an_assignment_is_no_class(name, vsync):
 def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
     """`vsync replay` would pass it."""
     write("node.py", BEST_EFFORT.replace('type="data",', 'type="data", padding=" " * 500,'))
-    assert vsync("grade", "causal", "--stage", "6") == 1
+    assert vsync("grade", "causal", "--stage", "6", "--unconfined") == 1
     assert "costs too much" in vsync.out
     assert "of the program: vsync grade causal --stage 6\n" in vsync.out
 
@@ -571,7 +571,7 @@ def test_an_untouched_starter_is_not_built_with_a_solution_in_go(other, tmp_path
 def test_the_command_for_a_program_in_a_subfolder_works_where_it_is_shown(name, vsync):
     write("node.py", STARTER)
     write(name, BEST_EFFORT.replace("for member in members", "for member in members * 2"))
-    assert vsync("grade", "causal", "--stage", "1") == 1
+    assert vsync("grade", "causal", "--stage", "1", "--unconfined") == 1
     (typed,) = re.findall("^To repeat it: (.*)", vsync.out, re.MULTILINE)
     script = f'vsync() {{ "$0" -m vsync "$@"; }}; {typed}'
     assert (

@@ -52,5 +52,5 @@ def test_a_tool_counts_only_if_the_student_creates_it(code, count, tmp_path):
 ])  # fmt: skip
 def test_the_grade_says_where_it_is_used(name, old, new, stage, says, vsync, tmp_path):
     submission = write_solution(name, tmp_path / "ada", [(old, new)])
-    assert vsync("grade", name, submission, "--stage", stage, "-o", tmp_path / "report") == 1
+    assert vsync("grade", name, submission, "--stage", stage, "-o", tmp_path / "report", "--unconfined") == 1
     assert says in vsync.out

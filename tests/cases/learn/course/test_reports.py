@@ -79,5 +79,5 @@ def test_a_run_of_the_user_is_not_taken_for_an_earlier_failure(vsync):
     """Its folder has the name of a stage, but no report beside it."""
     Path("out/stage-2").mkdir(parents=True)
     Path("out/stage-2/run.jsonl").write_text("my own")
-    assert vsync("grade", "causal", "class/ada", "-o", "out") == 2
+    assert vsync("grade", "causal", "class/ada", "-o", "out", "--unconfined") == 2
     assert Path("out/stage-2/run.jsonl").read_text() == "my own"

@@ -1,9 +1,10 @@
-"""A submission of a class gets its own copy and what it needs to run, and nothing else. All secrets here are decoys."""
+"""A submission gets its own copy and what it needs to run, and nothing else. All secrets here are decoys."""
 
 import csv
 import os
 import shutil
 import site
+import stat
 import subprocess
 import sys
 import venv
@@ -142,6 +143,7 @@ def test_go_runs_from_a_home_folder_with_a_cache_for_each_submission(vsync, monk
     (home := Path("home").absolute()).mkdir()
     (home / "sdk").symlink_to(root)
     monkeypatch.setenv("HOME", str(home))
+    monkeypatch.delenv("XDG_CACHE_HOME", raising=False)
     monkeypatch.setenv("GOROOT", str(home / "sdk"))
     note = "$(go env GOCACHE)/note"
     script = f"cat {note}; echo {DECOY} > {note}; echo compiled: $(go build -v node.go 2>&1)."
@@ -153,6 +155,12 @@ def test_go_runs_from_a_home_folder_with_a_cache_for_each_submission(vsync, monk
     assert "compiled: command-line-arguments." in report_of("bob")
     assert DECOY not in report_of("bob")
     assert "MulticastLiveness" in failures()["cy"]
+    compiled = {path: path.stat().st_ino for path in (home / ".cache/vsync").rglob("*-d")}
+    assert not any(DECOY.encode() in path.read_bytes() for path in compiled)
+    assert vsync("grade", "causal", "class/bob", "-o", "grade-report/again") == 1
+    assert "compiled: command-line-arguments." in report_of("again")
+    assert compiled
+    assert {path: path.stat().st_ino for path in (home / ".cache/vsync").rglob("*-d")} == compiled
 
 
 def test_a_command_that_only_the_sandbox_lacks_is_not_the_students_fault(vsync, monkeypatch):
@@ -174,9 +182,15 @@ def test_a_command_that_only_the_sandbox_lacks_is_not_the_students_fault(vsync, 
 
 @pytest.mark.parametrize(
     ("script", "cause"),
-    [(None, "bubblewrap is not installed"), ("echo 'bwrap: No permissions' >&2; exit 1", "(bwrap: No permissions)")],
+    [
+        (None, "bubblewrap is not installed"),
+        ("echo 'bwrap: No permissions' >&2; exit 1", "(bwrap: No permissions)"),
+        ("echo 'bwrap: loopback: Failed RTM_NEWADDR: Operation not permitted' >&2; exit 1", "AppArmor"),
+    ],
 )
-def test_without_a_sandbox_a_class_is_refused_unless_the_teacher_insists(script, cause, vsync, monkeypatch):
+def test_without_a_sandbox_only_the_current_folder_is_graded_unless_the_teacher_insists(
+    script, cause, vsync, monkeypatch
+):
     """Nothing has run by then. A student needs no sandbox."""
     Path("bin").mkdir()
     Path("bin/env").symlink_to(shutil.which("env"))
@@ -185,13 +199,63 @@ def test_without_a_sandbox_a_class_is_refused_unless_the_teacher_insists(script,
     monkeypatch.setenv("PATH", str(Path("bin").absolute()))
     write("class/ada/node.py", f"open({str(Path('ran').absolute())!r}, 'w')")
     before = contents_of()
-    assert vsync(*GRADE) == 2
-    assert cause in unwrapped(vsync.err)
-    assert "--unconfined" in vsync.err
+    for words in (GRADE, ("grade", "causal", "class/ada")):
+        assert vsync(*words) == 2
+        assert cause in unwrapped(vsync.err)
+        assert "--unconfined" in vsync.err
     assert contents_of() == before
     assert vsync(*GRADE, "--unconfined") == 0
     assert Path("ran").exists()
-    assert vsync("grade", "causal", "class/ada") == 1
+
+
+@pytest.mark.parametrize("folder", [(), ("../ada",)])
+def test_without_a_sandbox_a_student_is_told_so_however_the_folder_is_named(folder, vsync, monkeypatch):
+    write("bin/bwrap", "#!/bin/sh\nexit 1").chmod(0o755)
+    monkeypatch.setenv("PATH", str(Path("bin").absolute()), prepend=os.pathsep)
+    hand_in_build("ada", "")
+    monkeypatch.chdir("class/ada")
+    assert vsync("grade", "causal", *folder, "--json") == 1
+    assert "runs unconfined" in unwrapped(vsync.err)
+    assert vsync.json["confined"] is False
+
+
+@pytest.mark.parametrize(("place", "folder"), [(".", "class/ada"), ("class/ada", ".")])
+def test_a_single_submission_is_confined_too(place, folder, vsync, monkeypatch):
+    """It can look up its user and its host, as ordinary programs do."""
+    monkeypatch.setenv("COURSE_TOKEN", DECOY)
+    files = [write(name, DECOY) for name in ("exam", "class/bob/notes.txt")]
+    looks_up = "import os, pwd, socket as s; print(pwd.getpwuid(os.getuid())[0], *map(s.gethostbyname, {}))"
+    looks_up = looks_up.format('["localhost", s.gethostname()]')
+    hand_in_build("ada", f"cat {files[0]} {files[1]}; echo $COURSE_TOKEN; python3 -c '{looks_up}'")
+    monkeypatch.chdir(place)
+    assert vsync("grade", "causal", folder) == 1
+    assert "student 127.0.0.1 127.0.0.1" in report_of(".")
+    assert DECOY not in report_of(".")
+    assert "unconfined" not in vsync.err
+
+
+def test_a_student_whose_compiler_only_the_sandbox_lacks_is_not_told_to_install_it(vsync, monkeypatch):
+    write("home/bin/rare-compiler", "#!/bin/sh").chmod(0o755)
+    monkeypatch.setenv("PATH", str(Path("home/bin").absolute()), prepend=os.pathsep)
+    hand_in_build("ada", "rare-compiler")
+    assert vsync("grade", "causal", "class/ada") == 2
+    assert "--unconfined" in vsync.err
+    assert "install it" not in unwrapped(vsync.err)
+
+
+@pytest.mark.parametrize("words", [GRADE, ("grade", "causal", "class/ada")], ids=["class", "one"])
+@pytest.mark.parametrize(("mode", "is_public"), [(0o700, False), (0o755, True)])
+def test_grades_are_as_private_as_the_submissions(words, mode, is_public, vsync):
+    write("class/ada/notes.txt").chmod(0o644)
+    Path("class/ada").chmod(0o755)
+    Path("class").chmod(mode)
+    before = os.umask(0o022)
+    try:
+        vsync(*words, "--unconfined")
+    finally:
+        os.umask(before)
+    written = [Path("grade-report"), *Path("grade-report").rglob("*"), *Path().glob("*.csv")]
+    assert {bool(path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO)) for path in written} == {is_public}
 
 
 def test_the_limits_hold_in_a_sandbox(vsync):

@@ -42,7 +42,9 @@ def assert_passes(changes, vsync, tmp_path):
     write_solution("store", tmp_path / "ada", changes)
     (tmp_path / "ada/lib").mkdir()
     (tmp_path / "ada/lib/helper.py").write_text(HELPER)
-    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report") == 0, vsync.out
+    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report", "--unconfined") == 0, (
+        vsync.out
+    )
 
 
 @pytest.mark.parametrize("case", CHANGES)
@@ -60,7 +62,9 @@ def test_a_store_may_have_any_name(name, vsync, tmp_path):
     """That need not be one that `import` accepts, and it hides no installed module."""
     write_solution("store", tmp_path / "ada", [("import json", "import json\nfrom msgspec import Struct")])
     (tmp_path / "ada/store.py").rename(tmp_path / "ada" / name)
-    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report") == 0, vsync.out
+    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report", "--unconfined") == 0, (
+        vsync.out
+    )
 
 
 def test_a_helper_gets_the_same_module_by_the_usual_name(vsync, tmp_path):
@@ -68,4 +72,6 @@ def test_a_helper_gets_the_same_module_by_the_usual_name(vsync, tmp_path):
     write_solution("store", tmp_path / "ada", [(SERVER, f"import helper; assert helper.Client is Client; {SERVER}")])
     (tmp_path / "ada/store.py").rename(tmp_path / "ada/mine.py")
     (tmp_path / "ada/helper.py").write_text("from store import Client")
-    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report") == 0, vsync.out
+    assert vsync("grade", "store", tmp_path / "ada", "--stage", 1, "-o", tmp_path / "report", "--unconfined") == 0, (
+        vsync.out
+    )

@@ -50,7 +50,7 @@ PRINTING += "    print('out'); print('err', file=sys.stderr); logging.error('log
 def test_the_output_of_a_run_has_both_streams(vsync):
     """The handler of `logging` was made before the run, and in an earlier stage."""
     Path("store.py").write_text(PRINTING + "async def serve(*_):\n    say(); raise KeyError\n")
-    assert vsync("grade", "store", "--stage", 1, "--stage", 2) == 1
+    assert vsync("grade", "store", "--stage", 1, "--stage", 2, "--unconfined") == 1
     for stage in (1, 2):
         assert Path(f"grade-report/stage-{stage}/output.txt").read_text().startswith("out\nerr\nERROR:root:logged\n")
 
@@ -58,5 +58,5 @@ def test_the_output_of_a_run_has_both_streams(vsync):
 @pytest.mark.parametrize("end", ["raise KeyError", "async def serve(*_):\n    say(); __import__('os')._exit(3)"])
 def test_a_failure_without_a_run_shows_both_streams(end, vsync):
     Path("store.py").write_text(PRINTING + ("say()\n" if end.startswith("raise") else "") + end)
-    assert vsync("grade", "store", "--stage", 1) == 1
+    assert vsync("grade", "store", "--stage", 1, "--unconfined") == 1
     assert "Its last output:\n  out\n  err\n  ERROR:root:logged" in vsync.out
