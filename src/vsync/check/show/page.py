@@ -19,6 +19,8 @@ from vsync.check.show.style import page_rules
 from vsync.traces.format import Divergence, Failure
 
 ASSETS: Final = Path(__file__).with_name("assets")
+OF_A_TRACE: Final = '<meta name="generator" content="vsync show">'
+"""Marks a page that was drawn from a trace, so that it can be drawn again. A model's has more than its trace."""
 
 
 @attrs.frozen(kw_only=True)
@@ -50,7 +52,13 @@ def as_page(
 
 
 def page_in_pieces(
-    sheets: Sequence[Sheet], title: str, verdict: str, explanations: Sequence[Explanation], failure: Failure | None
+    sheets: Sequence[Sheet],
+    title: str,
+    verdict: str,
+    explanations: Sequence[Explanation],
+    failure: Failure | None,
+    *,
+    head: str = "",
 ) -> Iterator[str]:
     """Yields the text of the page while it is drawn, so that a long one need not be in memory."""
     chooser = ""
@@ -61,7 +69,7 @@ def page_in_pieces(
     yield "\n".join(
         (
             '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">',
-            '<meta name="viewport" content="width=device-width, initial-scale=1">',
+            f'<meta name="viewport" content="width=device-width, initial-scale=1">{head}',
             f"<title>{escape(title)}</title><style>{viewer_style()}{_asset('page.css')}</style></head><body>",
             f"<header><h1>{escape(title)}</h1><p>{escape(verdict)}</p>{chooser}",
             '<button id="dark" aria-pressed="false">Dark</button></header>',

@@ -13,6 +13,7 @@ Spec: VSProperties, VSGroups.
 import argparse
 import contextlib
 import json
+import re
 import sys
 import tempfile
 from bisect import bisect
@@ -36,7 +37,7 @@ from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model, StepIndex
 from vsync.check.show.naming import named, names_in
-from vsync.check.show.page import Sheet, page_in_pieces
+from vsync.check.show.page import OF_A_TRACE, Sheet, page_in_pieces
 from vsync.check.show.parts.excerpt import Excerpt, models_of
 from vsync.check.show.parts.groups import ByGroup
 from vsync.check.show.parts.outline import Outline
@@ -66,7 +67,7 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.explain import explanations_of_a_log
 from vsync.errors import InputError
-from vsync.outputs import check_report, check_unnamed, is_page
+from vsync.outputs import beginning_with, check_report, check_unnamed, is_page, trace_of
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.limits import DRAWN_EVENTS_MAX
@@ -89,6 +90,11 @@ EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl --packets", "vsync sho
 ALL_GROUPS = "all groups"
 SHEETS_MAX = 12
 """The maximum number of groups on a page, if no group is chosen."""
+ONLY_EVENTS = (
+    "Its trace has only the service events, and lacks the other steps of the model; "
+    "vsync models --counterexamples writes a page with all."
+)
+_is_of_a_trace = beginning_with(rb"(?s).{0,200}" + re.escape(OF_A_TRACE.encode()))
 
 
 class NoPackets(InputError):
@@ -155,7 +161,7 @@ def run(
 
     The page is as private as the trace, or as the `sources` from which a temporary trace was made.
     """
-    output = _output(arguments)
+    output, fuller = _output(arguments)
     if output_file(str(output)) == STANDARD_STREAM:
         terminal.results_to_messages()
     requested = [] if arguments.guarantee is None else [arguments.guarantee]
@@ -171,14 +177,14 @@ def run(
         violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
         shown_run = _read(path, loaded, part, arguments.addresses, with_packets=arguments.packets)
         by_group = ByGroup(shown_run.outline)
-        groups = _groups(by_group.names, arguments.group, violations, shown_run.names)
+        groups = _groups(_by_interest(by_group, violations, part), arguments.group, violations, shown_run.names)
         marked = [event.line for event in found[0].events] if found else []
         ends = as_it_ends(Record(shown_run.outline.rare.values()), loaded.header, marked, shown_run.stops)
         whole = shown_run.outline = shown_run.outline.with_rare(ends.events)
         if not whole.lines:
             raise InputError(f"{arguments.file}: there are no service events to draw")
         outlines = {group: by_group.of(group).with_rare(ends.events) for group in groups}
-        groups = groups_for(part, outlines)
+        groups = groups_for(part, outlines)[: 1 if is_still else None]
         if is_still and len(whole.lines) > EVENTS_MAX and not arguments.packets:  # its part is chosen by events
             shown_run.told = ()
         is_whole = part.whole and not (found or arguments.group or arguments.addresses)
@@ -186,7 +192,7 @@ def run(
             model = model_of_steps(timeline, divergence=failure.divergence if failure else None)
             pictures = [_Picture(ALL_GROUPS, model, *_chosen(model.index, model.marks, part, is_still=is_still))]
         else:
-            chosen = {group: outlines.get(group, whole) for group in (groups[:1] if is_still else groups)}
+            chosen = {group: outlines.get(group, whole) for group in groups}
             pictures = _pictures(shown_run, chosen, part, next(iter(found), None), is_still=is_still)
     explained = [named(each, shown_run.names) for each in found]
     rule = _broken_rule(loaded.header)
@@ -201,21 +207,31 @@ def run(
         verdict = rule
     if of_model:
         verdict = of_model if check_result.accepted and code is not Exit.NOT_CHECKED else f"{of_model} {verdict}"
+    if loaded.header.source.startswith("TLC, "):
+        verdict += f" {ONLY_EVENTS}"
     if loop is not None:
         verdict += f" The run is infinite: it repeats forever from state {loop} to its last state."
     name, first = Path(arguments.file).name, pictures[0]
+    left_out = len({*by_group.names} - {*groups})
+    has_others = by_group.names[1:] and not (timeline or arguments.group)
+    others = _other_groups(len(by_group.names), left_out, is_still=is_still) if has_others else ""
     text: Iterable[str]
     if is_still:
         title = f"{name}: {first.note}. {verdict}" if first.note else f"{name}: {verdict}"
         text = [as_file(first.model, title, next(iter(explained), None), shown=first.steps)]
     else:
         sheets = [each.as_sheet(opens_at_end=bool(failure or rule or of_model)) for each in pictures]
-        text = page_in_pieces(sheets, name, verdict, explained, failure)
+        heading = f"{verdict} {others.capitalize()}." if others and left_out else verdict
+        text = page_in_pieces(sheets, name, heading, explained, failure, head=OF_A_TRACE)
     _write(output, text, sources or [Path(arguments.file)])
     shown = first.model.index.events_in(first.model.places[step] for step in first.steps)
     total = len(first.model.step_of if timeline else whole.lines)
-    others = _other_groups(first.name, output) if groups[1:] and not timeline else ""
-    terminal.show(Text(f"{output}: {shown} of {total} events drawn{others}."))
+    whose = first.name if first.name == ALL_GROUPS else Names().of_group(first.name)
+    terminal.show(
+        Text(f"{output}: {shown} of {total} events drawn{f', those of {whose}; {others}' if others else ''}.")
+    )
+    if fuller:
+        terminal.show(Text(f"{fuller} is kept, since it shows more than its trace has."))
     terminal.show(Text(verdict, style=STYLES[code]))
     if code is Exit.NOT_CHECKED and check_result.conflicts:
         terminal.show(*render_conflicts(check_result, has_allow=False))
@@ -267,10 +283,13 @@ def _run_of_a_model(meta: dict[str, object]) -> str:
     return "A counterexample of a model. Its file does not name the formula that it violates."
 
 
-def _other_groups(name: str, output: Path | str) -> str:
-    """Return where the other groups are, given the name of the first."""
-    others = "--group draws another" if str(output).endswith(".svg") else "the page has the others, too"
-    return f", those of {name if name == ALL_GROUPS else Names().of_group(name)}; {others}"
+def _other_groups(count: int, left_out: int, *, is_still: bool) -> str:
+    """Return where the other groups are, given how many there are in all, and how many are not drawn."""
+    if is_still:
+        return "--group draws another"
+    if left_out:
+        return f"the page lists {count - left_out} of the {count} groups, and --group draws any other"
+    return "the page has the others, too"
 
 
 def _explanations(record: Record, check_result: CheckResult, requested: str | None) -> list[Explanation]:
@@ -285,7 +304,8 @@ def _explanations(record: Record, check_result: CheckResult, requested: str | No
     return sorted(explanations(record, check_result), key=lambda each: each.guarantee != requested)
 
 
-def _output(arguments: argparse.Namespace) -> Path | str:
+def _output(arguments: argparse.Namespace) -> tuple[Path | str, Path | None]:
+    """Return the file to write, and the better page that has its usual name, if there is one."""
     if arguments.around is not None and (arguments.first is not None or arguments.last is not None):
         raise InputError("--around cannot be combined with --from or --to")
     if arguments.file == STANDARD_STREAM:
@@ -293,11 +313,34 @@ def _output(arguments: argparse.Namespace) -> Path | str:
     output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).stem + ".html"
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"{output}: the name of the output must end in .html or .svg")
+    fuller = None
     if not arguments.output:
+        if _has_more_than_its_trace(Path(output)):
+            fuller, output = Path(output), f"{output.removesuffix('.html')}.trace.html"
         check_unnamed([Path(output)], is_page, "name the page with --output")
     elif output != STANDARD_STREAM:
         check_report(Path(output))
-    return output
+    return output, fuller
+
+
+def _has_more_than_its_trace(page: Path) -> bool:
+    """Whether this is the page of a model's counterexample, with all steps, or of `vsync conform`, with the packets."""
+    if not is_page(page) or _is_of_a_trace(page):
+        return False
+    return any(trace_of(source)(page.with_suffix(".jsonl")) for source in ("TLC, ", "vsync conform"))
+
+
+def _by_interest(by_group: ByGroup, found: Sequence[Explanation], part: Part) -> list[str]:
+    """Return the names of the groups. If a page cannot have all, those with lines of the part or a violation lead."""
+    if len(by_group.names) <= SHEETS_MAX:
+        return by_group.names
+    marked = {event.line for each in found for event in each.events}
+
+    def rank(group: str) -> tuple[bool, bool]:
+        lines = sorted(by_group.lines_of(group))
+        return not (part.whole or part.among(lines)), marked.isdisjoint(lines)
+
+    return sorted(by_group.names, key=rank)
 
 
 def _groups(known: list[str], requested: str | None, found: Sequence[Explanation], names: Names) -> list[str | None]:

@@ -9,9 +9,13 @@ from support.command_line import CommandLine, unwrapped
 from support.short_logs import trace
 from vsync import Trace
 from vsync.check import check_file
+from vsync.check.show.model import Model
+from vsync.check.show.page import Sheet, as_page
 from vsync.locate import traces_directory
 from vsync.modelcheck.apalache.itf import with_formula
-from vsync.traces.format import FAILURE
+from vsync.traces.format import FAILURE, Header
+from vsync.traces.record import record_of
+from vsync.traces.writer import TraceWriter
 
 TRACES = traces_directory()
 
@@ -108,3 +112,47 @@ def test_the_advice_for_a_cut_log_names_the_commands_that_take_it(vsync, tmp_pat
     assert vsync("show", path, "-o", tmp_path / "run.html") == 2
     assert "pass --allow gaps. Only `vsync check` and `vsync explain` take" in " ".join(vsync.out.split())
     assert vsync("check", path, "--allow", "gaps") == vsync("explain", path, "--allow", "gaps") == 0
+
+
+def write_groups(path, count, wrong):
+    """The last group has the fewest events. In those that are `wrong`, a message is delivered twice."""
+    lines = [{"format": "vsync-trace", "version": 1}]
+    for number in range(count):
+        own = {"process": f"p{number}", "group": f"g{number}"}
+        lines.append({"event": "install", "view": {"id": 1, "members": [own["process"]]}, **own})
+        for name in range(2 * (count - number)):
+            lines += [{"event": kind, "message": f"m{number}-{name}", **own} for kind in ("multicast", "deliver")]
+        lines += lines[-1:] * (number in wrong)
+    path.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    return len(lines)
+
+
+def test_a_page_has_the_violated_groups_and_claims_none_that_it_leaves_out(screen, tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    last = write_groups(Path("run.jsonl"), 15, wrong=(14,))
+    assert screen("show", "run.jsonl") == 1
+    assert "the page lists 12 of the 15 groups" in unwrapped(screen.out)
+    page = Path("run.html").read_text()
+    assert "lists 12 of the 15 groups" in page
+    assert "<option>g14</option>" in page
+    write_groups(Path("run.jsonl"), 15, wrong=())
+    screen("show", "run.jsonl", "--from", last - 3)
+    assert "those of group g14; the page lists 1 of the 15 groups" in unwrapped(screen.out)
+
+
+@pytest.mark.parametrize("source", ["TLC, Model, Safe", "vsync conform"])
+def test_a_page_that_shows_more_than_its_trace_is_kept(source, screen, tmp_path, monkeypatch) -> None:
+    """The page of a model has all its steps, and that of `vsync conform` has the packets."""
+    monkeypatch.chdir(tmp_path)
+    with TraceWriter("run.jsonl", Header(source=source)) as writer:
+        writer.write({"event": "install", "process": "a", "view": {"id": 1, "members": ["a"]}})
+    screen("show", "run.jsonl")
+    screen("show", "run.jsonl")
+    assert not Path("run.trace.html").exists(), "its own page is replaced"
+    record = record_of(Path("run.jsonl"))[1]
+    fuller = as_page([Sheet(name="run", model=Model(record, record.events, group=None))], "run", "All steps.")
+    Path("run.html").write_text(fuller, "utf-8")
+    screen("show", "run.jsonl")
+    assert Path("run.html").read_text("utf-8") == fuller
+    assert "run.html is kept" in unwrapped(screen.out)
+    assert ("lacks the other steps" in Path("run.trace.html").read_text("utf-8")) == source.startswith("TLC")

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 from functools import cached_property
 from itertools import chain
 
@@ -42,9 +43,13 @@ class ByGroup:
         whole = self.whole
         if group is None or len(self.names) <= 1:
             return whole
-        lines = [*chain.from_iterable(self._placed.get(group, ()))]
+        lines = [*self.lines_of(group)]
         marks = (line for line, event in whole.rare.items() if isinstance(event, Marked) and event.group == group)
         return whole.only(whole.multicasts_of(lines).union(lines, marks))
+
+    def lines_of(self, group: str) -> Iterator[int]:
+        """Returns the lines of a group's own events, in no order. That is much faster than `of`."""
+        return chain.from_iterable(self._placed.get(group, ()))
 
     @cached_property
     def _placed(self) -> dict[str, list[array[int]]]:
