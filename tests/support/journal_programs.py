@@ -219,7 +219,7 @@ def simulated(program, seed, folder, counts, *, is_long):
         cluster.crash(*cluster.numbers)
 
     settings = {"journal": folder / "n.journal", "disk_seconds_max": 1, "daemons": seed % 3 == 2}
-    simulate(noting(program, seen_by), seed=seed, faults=faults, directories=True, **settings)
+    simulate(noting(program, seen_by), seed=seed, faults=faults, directories=True, **{"seconds": 60} | settings)
     return {path: seen.get(path, []) for path in sorted(folder.glob("*.journal"))}
 
 

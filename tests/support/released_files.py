@@ -124,7 +124,9 @@ def record(folder, program, faults, daemons):
     (folder / "journals").mkdir(parents=True)
     (folder / "logs").mkdir()
     files = {"journal": folder / "journals/n.journal", "record": folder / "recordings", "on_trace": keep_logs}
-    simulate(main, faults=faults, daemons=daemons, directories=True, steps=True, trust_refusals=daemons, **files)
+    simulate(
+        main, faults=faults, daemons=daemons, directories=True, steps=True, trust_refusals=daemons, seconds=60, **files
+    )
     (folder / "results.json").write_text(json.dumps(results))
 
 

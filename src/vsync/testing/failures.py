@@ -55,11 +55,11 @@ def without_warnings() -> Iterator[None]:
         log.setLevel(level)
 
 
-def asserted(name: str, result: object) -> None:
+def asserted(name: str, result: object, *, remedy: str = "write a plain def") -> None:
     """Fail if a condition has returned ``False`` or a false verdict instead of asserting, or has not run at all."""
     if inspect.iscoroutine(result):
         result.close()
-        raise InputError(f"{name} is async, so nothing would run it: write a plain def")
+        raise InputError(f"{name} is async, so nothing would run it: {remedy}")
     for each in result if isinstance(result, list | tuple) else [result]:
         if isinstance(each, Verdict):
             each.require()

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import contextlib
 import random
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Sequence
 from contextvars import ContextVar
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
 import hypothesis
 from attrs import evolve
@@ -34,11 +36,11 @@ class _EnoughRuns(BaseException):
 
 
 class MachineSearch:
-    """One search. The arguments are those of ``NodesMachine.search``.
+    """One search. The arguments are those of ``NodesMachine.search``, and the ``rules`` that must have run.
 
     Attributes:
         has_found: Whether Hypothesis has found a failing run, and all further runs are for shrinking it.
-        calls: How many calls of ``NodesMachine.call`` all runs have made.
+        calls: How many calls of ``NodesMachine.call`` all runs have made, by whether ``at_end`` made them.
         calls_returned: How many of those have returned.
         has_checked: Whether the machine has checks of its own, or ``main`` has returned in a run.
     """
@@ -48,11 +50,13 @@ class MachineSearch:
         machine: type[RuleBasedStateMachine],
         settings: hypothesis.settings,
         time_limit: float | None,
+        rules: Sequence[Any],
         *,
         is_shown: bool,
     ) -> None:
         self.has_found = self.has_checked = False
-        self.calls = self.calls_returned = 0
+        self.calls, self.calls_returned = Counter[bool](), Counter[bool]()
+        self._never_run = {id(rule): rule for rule in rules}
         self._machine = machine
         self._settings = hypothesis.settings(
             settings,
@@ -89,15 +93,24 @@ class MachineSearch:
         if self.calls and not self.calls_returned and not evidence.has_success:
             remedy = "give call more seconds=, or let at_end start the nodes and make a call"
             raise Undecided(f"no call has returned in any run, so no result was checked: {remedy}")
+        if self.calls[True] and not self.calls_returned[True]:
+            remedy = "let it start the node that it calls"
+            raise Undecided(f"no call of at_end has returned in any run, so its checks have never run: {remedy}")
+        if names := sorted({rule.function.__name__ for rule in self._never_run.values()}):
+            remedy = "make more runs, correct a precondition that never holds, or fill the bundle that it needs"
+            raise Undecided(f"no run has called {', '.join(names)}, so what that checks is unknown: {remedy}")
         if not self.has_checked:
             remedy = "add a rule that uses call, an invariant or at_end; or compare states with vsync.testing.search"
             raise Undecided(f"the machine checked nothing: it has only faults, and main has never returned: {remedy}")
 
-    def run_begins(self) -> None:
+    def run_begins(self, state: RuleBasedStateMachine) -> None:
         """End Hypothesis's part if a run has failed, or if the time is over."""
         if not self.has_found and (self._report.run or (self._progress.runs and self._progress.must_stop())):
             raise _EnoughRuns
         self._recorder.begin()
+        for rule in self._never_run.values():  # the recorder does not see a rule that at_end or another rule calls
+            if method := getattr(state, name := rule.function.__name__, None):
+                setattr(state, name, partial(self._call_rule, rule, method))
         self._random_at_start = random.getstate()
 
     def step_begins(self) -> None:
@@ -108,6 +121,8 @@ class MachineSearch:
         """Count a run."""
         if not self.has_found:
             self._progress.count_runs()
+        for step in self._recorder.steps:
+            self._never_run.pop(id(step.rule), None)
 
     def run_failed(self, run: FailedRun) -> None:
         """Note a failing run. The first is saved at once."""
@@ -122,6 +137,10 @@ class MachineSearch:
     def steps(self) -> list[str]:
         """Return the calls that Hypothesis has made in the latest run."""
         return [*map(str, self._recorder.steps)]
+
+    def _call_rule(self, rule: Any, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+        self._never_run.pop(id(rule), None)
+        return method(*arguments, **keywords)
 
     def _with_program(self, run: FailedRun, steps: Sequence[Step]) -> FailedRun:
         return evolve(run, how_to_repeat=programs.program_text(self._machine, steps, uses_random=self._uses_random))

@@ -134,6 +134,7 @@ class NodesMachine(RuleBasedStateMachine):
     node_settings: ClassVar[Mapping[str, Any]] = {}
     faults: ClassVar[Collection[str]] = DEFAULT_FAULTS
     _nodes_max: ClassVar[int] = NODES_MAX
+    _checks_progress: ClassVar[bool] = False  # whether a subclass itself decides which rules and calls have to run
 
     def __init__(self) -> None:
         super().__init__()
@@ -141,7 +142,7 @@ class NodesMachine(RuleBasedStateMachine):
             raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
         self._machine_search = CURRENT.get()
         if self._machine_search:
-            self._machine_search.run_begins()
+            self._machine_search.run_begins(self)
         self.cluster: Cluster
         self._create_cluster(self.nodes, self.daemons)
         self.backups = 0
@@ -155,7 +156,10 @@ class NodesMachine(RuleBasedStateMachine):
         raise InputError(f"{type(self).__name__} has no application: add a method async def main(self, node)")
 
     def at_end(self) -> None:
-        """Override this to assert something at the end of each run, for which it may call rules such as ``heal``."""
+        """Override this to assert something at the end of each run, for which it may call rules such as ``heal``.
+
+        Each ``call`` that it begins must end. The run waits for that for up to 60 seconds, and otherwise fails.
+        """
 
     def before_backup(self) -> Any:
         """Override this to return what a backup that begins now must contain, such as a copy of your model."""
@@ -185,13 +189,16 @@ class NodesMachine(RuleBasedStateMachine):
             progress: Whether to show the progress on standard error, also while pytest captures it.
 
         Raises:
-            Undecided: No run has failed, but a checker of histories has seen no successful operation in any of them;
-                or no function of ``call`` has returned; or the machine adds only a ``main``, which has never returned.
+            Undecided: No run has failed, but one of your rules or invariants has run in none of them; or a checker of
+                histories has seen no successful operation; or no function of ``call`` has returned, or none of those
+                of ``at_end``; or the machine adds only a ``main``, which has never returned.
         """
         __tracebackhide__ = True
         settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
         with OwnFrames():
-            MachineSearch(cls, settings, time_limit, is_shown=progress).run()
+            MachineSearch(
+                cls, settings, time_limit, [] if cls._checks_progress else cls._own_rules(), is_shown=progress
+            ).run()
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Let the ``TestCase`` of a subclass, which is Hypothesis's usual way to run a machine, call ``search``."""
@@ -225,8 +232,9 @@ class NodesMachine(RuleBasedStateMachine):
         __tracebackhide__ = True
         if isinstance(node, int) and node < 1:
             raise InputError(f"there is no node {node}: nodes are numbered from 1")
+        is_of_at_end = self.cluster._begun_at_end is not None
         if self._machine_search:
-            self._machine_search.calls += 1
+            self._machine_search.calls[is_of_at_end] += 1
 
         async def reporting() -> T:
             if (recorder := self.cluster.nodes[node]._recorder) and recorder.is_open and recorder.records_reads:
@@ -240,7 +248,7 @@ class NodesMachine(RuleBasedStateMachine):
                     self.cluster._fail(failure, node, "in a call ")
                 raise asyncio.CancelledError from None
             if self._machine_search and not running.process.is_killed:  # it may swallow the cancellation of a crash
-                self._machine_search.calls_returned += 1
+                self._machine_search.calls_returned[is_of_at_end] += 1
             return result
 
         async def start(cluster: Cluster) -> asyncio.Task[T] | None:
@@ -259,7 +267,9 @@ class NodesMachine(RuleBasedStateMachine):
             return
         with OwnFrames(), self._stepped:
             self.wait(0)
+            self.cluster._begun_at_end = None if self._checks_progress else []
             asserted("at_end", self.at_end())  # type: ignore[func-returns-value]
+            self._step(Cluster._finish_at_end, 0)
             # A ``main`` may also return because it catches a crash.
             has_returned = any(number in self.cluster.nodes for number in self.cluster.results)
         if self._machine_search:
@@ -483,11 +493,15 @@ class NodesMachine(RuleBasedStateMachine):
     # -- Helpers --------------------------------------------------------------------------------
 
     @classmethod
-    def _has_own_checks(cls) -> bool:
+    def _own_rules(cls) -> list[Any]:
+        """Return the rules and invariants that a subclass adds, as Hypothesis describes them."""
         described = cls.setup_state()
         rules: list[Any] = [*described.initializers, *described.rules, *described.invariants]
-        functions = [cls.at_end, cls.teardown, *(each.function for each in rules)]
-        return any(each.__module__ != __name__ for each in functions)
+        return [each for each in rules if each.function.__module__ != __name__]
+
+    @classmethod
+    def _has_own_checks(cls) -> bool:
+        return bool(cls._own_rules()) or any(each.__module__ != __name__ for each in (cls.at_end, cls.teardown))
 
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)

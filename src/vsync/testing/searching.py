@@ -12,7 +12,7 @@ import asyncio
 import inspect
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from pathlib import Path
 from random import Random
 from typing import Annotated, Any, Final
@@ -24,7 +24,7 @@ from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
 from vsync.node.node import Node
 from vsync.node.running import Main, report_briefly
-from vsync.testing.cluster import Cluster
+from vsync.testing.cluster import Cluster, Faults
 from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
 from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
@@ -32,6 +32,7 @@ from vsync.testing.histories.history import SearchRun
 from vsync.testing.histories.verdict import HistoryViolation, evidence_optional, require_no_doubts
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.players.made_calls import is_application
+from vsync.testing.processes.running import AT_END_SECONDS
 from vsync.testing.simulation import Simulated, Simulation, simulate
 from vsync.testing.states import ReplicasDiffer, brief
 
@@ -54,7 +55,7 @@ def search(
     seed: int = 0,
     faults: int = 3,
     seconds: float = 2,
-    at_end: Callable[[Simulated], object] | None = None,
+    at_end: Callable[[Simulated], object] | Faults | None = None,
     time_limit: float | None = None,
     progress: bool = True,
     schedule: Sequence[tuple[str, int, float, float]] | None = None,
@@ -84,6 +85,8 @@ def search(
         faults: The most faults in one run.
         seconds: How long a run continues after its last fault, in virtual time.
         at_end: Called with the outcome of each run, to assert your own conditions. It may also return a ``Verdict``.
+            An ``async def`` gets the ``Cluster`` instead, while its nodes still run, so that it can ask the service.
+            It has 60 virtual seconds, and so have the calls that it leaves running through ``Cluster.run_at``.
         time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
         progress: Whether to show the progress on standard error, also while pytest captures it.
         schedule: Make just one run, with these faults, and do not shrink it. Each is a kind (``"crash"``,
@@ -97,6 +100,7 @@ def search(
         Undecided: No run has failed, but two members may differ; or a checker of histories has seen no successful
             operation; or no states were compared, there is no ``at_end``, and no ``main`` has returned; or the nodes
             are too few for the ``faults``.
+        TimeoutError: An ``async`` ``at_end``, or a call that it has begun, does not end.
         InputError: ``main`` is not ``async``, or a setting is wrong.
     """
     __tracebackhide__ = True
@@ -213,6 +217,22 @@ def _described(outage: Outage) -> str:
     return f"after {outage.after:g} s, node {outage.fault.nodes[0]} {begins}; {outage.duration:g} s later it {ends}"
 
 
+async def _ask(cluster: Cluster, at_end: Callable[[Cluster], Coroutine[Any, Any, object]]) -> None:
+    """Run an ``async`` ``at_end`` to its end, with the calls that it has begun."""
+    cluster._begun_at_end = []
+    asking = asyncio.create_task(at_end(cluster))
+    await asyncio.wait([asking], timeout=AT_END_SECONDS)
+    if not asking.done():
+        place = _waiting_place(asking.get_coro())
+        raise TimeoutError(
+            f"at_end has not returned after {AT_END_SECONDS} s, and waits at {place}: is the service stuck?"
+        )
+    if asking.cancelled():
+        raise InputError("at_end was cancelled, perhaps with a node that crashed: do not await a task of that node")
+    asserted("at_end", asking.result())
+    await cluster._finish_at_end()
+
+
 def _waiting_place(coroutine: Any) -> str:
     """Return the innermost line of the application at which a coroutine waits."""
     place = ""
@@ -231,12 +251,13 @@ class _Application:
         main: Main[Any],
         nodes: int,
         seconds: float,
-        at_end: Callable[[Simulated], object] | None,
+        at_end: Callable[[Any], Any] | None,
         settings: dict[str, Any],
     ) -> None:
         self.nodes = nodes
         self.may_depend_on_earlier_runs = False  # whether the latest failure may
         self._main, self._seconds, self._at_end = main, seconds, at_end
+        self._asks_cluster = inspect.iscoroutinefunction(at_end)
         self._has_compared = self._has_returned = False
         self._difference = ""  # about the first two members that may differ
         self._waiting_places: Counter[str] = Counter()  # of each ``main`` at the end of each run
@@ -257,6 +278,7 @@ class _Application:
             yield (
                 f"search checked nothing: it compared no states, and main was still running{self._where()}. "
                 "Give join a state= and read the group's events at two members, or give search an at_end=, "
+                f"such as an async def that asks the service, "
                 f"or raise seconds= (now {self._seconds:g}) so that main can return"
             )
 
@@ -277,6 +299,7 @@ class _Application:
     def failed_run(self, seed: int, schedule: Sequence[Outage], *, with_journals: bool = True) -> FailedRun | None:
         """Make the run with this seed and these faults, and return it if it fails."""
         mains: dict[int, object] = {}
+        is_at_end = False
         repeat = f"To repeat this run, call search with: {_as_arguments(seed, schedule)}"
 
         async def watched(node: Node) -> Any:
@@ -290,11 +313,16 @@ class _Application:
             return result
 
         async def play(cluster: Cluster) -> None:
+            nonlocal is_at_end
             for outage in schedule:
                 await cluster.ready()
                 await inject(cluster, *outage.beginning(), *outage.end())
             await cluster.ready()
             await asyncio.sleep(self._seconds)
+            if self._at_end and self._asks_cluster:
+                is_at_end = True
+                await _ask(cluster, self._at_end)
+                is_at_end = False
             cluster._timeline.stop()
             self._waiting_places.update(filter(None, map(_waiting_place, mains.values())))
             self._longest_seconds = max(self._longest_seconds, cluster._timeline.seconds)
@@ -306,6 +334,7 @@ class _Application:
 
         scheduled = sum(outage.after + outage.duration for outage in schedule)
         most = self._seconds + scheduled + SECONDS_PER_FAULT * (1 + len(schedule))
+        most += 2 * AT_END_SECONDS if self._asks_cluster else 0
         simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
         result: Simulated | None = None
         with without_warnings(), SearchRun() as run, simulation:
@@ -319,13 +348,13 @@ class _Application:
                     for trace in simulation.traces() if self._on_trace else ():
                         self._on_trace(trace.read_bytes())
                 result = simulation.checked()
-                if self._at_end:
-                    asserted("at_end", self._at_end(result))
+                if self._at_end and not self._asks_cluster:
+                    asserted("at_end", self._at_end(result), remedy="pass the async def itself, which gets the Cluster")
                 return None
             except kinds() as error:
                 if isinstance(error, Exception):
                     report_briefly(error)
-                is_from_check = result is not None or isinstance(error, HistoryViolation)
+                is_from_check = is_at_end or result is not None or isinstance(error, HistoryViolation)
                 self.may_depend_on_earlier_runs = is_from_check and run.continues_a_history
                 failed = simulation.failed_run(error, repeat)
                 if failed is None:

@@ -97,7 +97,9 @@ def cost_of(operation: Operation, times: int = 50) -> Cost:
         for number in cluster.numbers:
             cluster.slow_disk(number, 0)
 
-    simulate(main, faults=without_disk_latency, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS))
+    simulate(
+        main, faults=without_disk_latency, seconds=60, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS)
+    )
     return Cost(
         delays=round(seconds / times / DELAY_SECONDS, 1),
         multicasts=tracer.calls_of("Site.multicast") / times,

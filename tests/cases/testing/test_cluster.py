@@ -70,7 +70,7 @@ def members_after(fault, seconds: float = 8, **options) -> list[int]:
         assert views[max(views)] == list(cluster.numbers)
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, **options)
+    simulate(main, faults=faults, **{"seconds": 60} | options)
     return seen
 
 
@@ -114,7 +114,7 @@ def test_a_crash_cancels_tasks_outside_of_task_groups():
         await asyncio.sleep(0.01)
         assert [task.cancelled() for task in tasks].count(True) == 1
 
-    simulate(main, faults=faults)
+    simulate(main, faults=faults, seconds=60)
 
 
 def test_files_are_lost_or_put_back():
@@ -142,7 +142,7 @@ def test_files_are_lost_or_put_back():
         await restart(cluster.restore(1, backup, "starts"))
         await restart(cluster.lose_files(1))
 
-    simulate(main, nodes=1, faults=faults, directories=True, new=True)
+    simulate(main, nodes=1, faults=faults, seconds=60, directories=True, new=True)
     assert starts == [1, 2, 3, 2, 1]
 
 
@@ -154,7 +154,7 @@ def test_the_wall_clock_of_one_host_is_skewed():
         first, second, third = (site.supervisor.network.microseconds() for site in cluster.sites.values())
         assert first < second == third
 
-    simulate(lambda node: node.ready(), faults=faults)
+    simulate(lambda node: node.ready(), faults=faults, seconds=60)
 
 
 @pytest.mark.parametrize("in_a_task_group", [False, True])
@@ -230,7 +230,7 @@ def test_a_run_logs_its_unretrieved_exceptions_itself_and_leaves_none_for_a_late
         kept.append(asyncio.create_task(fail(pytest.fail.Exception("planted"), 0.1)))
 
     with pytest.raises(pytest.fail.Exception, match="planted"):
-        simulate(main, nodes=1, faults=lambda cluster: asyncio.sleep(1), on_trace=len)
+        simulate(main, nodes=1, faults=lambda cluster: asyncio.sleep(1), seconds=60, on_trace=len)
     assert [record.exc_info[1].args for record in caplog.records] == [("in a task",), ("in a future",)]
     caplog.clear()
     kept.clear()

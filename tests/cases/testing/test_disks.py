@@ -22,7 +22,7 @@ def on_one_node(faults):
         await faults(cluster, cluster.directory(1) / "test.log.sqlite")
         cluster.crash(1)
 
-    simulate(main, nodes=1, faults=run, directories=True)
+    simulate(main, nodes=1, faults=run, seconds=60, directories=True)
 
 
 async def append(file, updates, size=1):

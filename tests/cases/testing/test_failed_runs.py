@@ -46,7 +46,7 @@ async def fail_after_a_partition(cluster) -> None:
 @pytest.mark.parametrize("daemons", [False, True])
 def test_the_timeline_has_faults_views_and_calls_in_the_words_of_the_application(daemons: bool) -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
-        simulate(shop, faults=fail_after_a_partition, daemons=daemons)
+        simulate(shop, faults=fail_after_a_partition, seconds=60, daemons=daemons)
     lines = timeline_of(caught.value)
     first_call = lines.index('n1 calls stock.put("sold", "a secret")   (reply (stock at revision 1))')
     assert lines[0] == "n1, n2 and n3 start"
@@ -82,7 +82,7 @@ def test_only_a_call_that_is_known_to_wait_is_said_to_have_no_reply() -> None:
         raise ValueError("a mistake")
 
     with pytest.raises(ValueError, match="a mistake") as caught:
-        simulate(serve_or_call, nodes=2, faults=pause_the_member)
+        simulate(serve_or_call, nodes=2, faults=pause_the_member, seconds=60)
     assert timeline_of(caught.value)[2:-1] == [
         "n1 calls total.add(5)",
         "n2 calls total.add(1)   (reply 6)",
@@ -108,7 +108,7 @@ def test_the_timeline_names_a_group_of_which_the_sender_is_no_member() -> None:
 
 def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
-        simulate(shop, faults=fail_after_a_partition)
+        simulate(shop, faults=fail_after_a_partition, seconds=60)
     (text,) = saved.glob("*.txt")
     assert "n1 calls stock.put(...)" in text.read_text()
     assert not [path for path in saved.iterdir() if "secret" in path.read_text()]
@@ -119,7 +119,7 @@ def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
 
 def test_the_advice_for_stepping_through_a_run_works() -> None:
     with pytest.raises(ValueError, match=r'add record="run" and then: vsync replay run'):
-        simulate(shop, faults=fail_after_a_partition, record="run")
+        simulate(shop, faults=fail_after_a_partition, seconds=60, record="run")
     assert command(["replay", "run"]) == 0
 
 
@@ -128,14 +128,14 @@ def test_nothing_is_saved_of_a_pass_or_a_wrong_setting_or_if_the_caller_takes_th
     with pytest.raises(InputError):
         search(shop, no_such_setting=1)
     with pytest.raises(ValueError, match="The timeline"):
-        simulate(shop, faults=fail_after_a_partition, on_trace=len)
+        simulate(shop, faults=fail_after_a_partition, seconds=60, on_trace=len)
     assert list(Path().iterdir()) == []
 
 
 def test_a_folder_that_cannot_be_written_does_not_hide_the_failure(saved: Path) -> None:
     saved.touch()
     with pytest.raises(ValueError, match=r"(?s)a mistake.*The timeline.*cannot be saved in saved"):
-        simulate(shop, faults=fail_after_a_partition)
+        simulate(shop, faults=fail_after_a_partition, seconds=60)
 
 
 def test_the_calls_of_a_busy_application_do_not_crowd_out_an_early_fault() -> None:
@@ -210,7 +210,7 @@ def test_the_trace_is_that_of_the_bootstrap_in_which_the_run_fails(saved: Path) 
         raise ValueError("a mistake")
 
     with pytest.raises(ValueError, match="bootstrapped again"):
-        simulate(member, nodes=1, faults=start_again)
+        simulate(member, nodes=1, faults=start_again, seconds=60)
     (earlier,) = saved.glob("*.before-1.jsonl")
     assert '"multicast"' in (saved / "member.jsonl").read_text()
     assert '"multicast"' not in earlier.read_text()
@@ -315,7 +315,7 @@ def test_a_fault_that_is_never_awaited_fails_the_run() -> None:
         cluster.lose_files(1)
 
     with pytest.raises(InputError, match=r"cluster.lose_files\(\) at test_failed_runs.py:\d+ had no effect"):
-        simulate(shop, nodes=1, faults=faults, directories=True)
+        simulate(shop, nodes=1, faults=faults, seconds=60, directories=True)
 
 
 @pytest.mark.parametrize(
@@ -347,12 +347,12 @@ def test_a_shrunk_program_may_name_a_node_that_it_no_longer_adds() -> None:
         state.crash([0], then=0)
 
 
-def test_an_async_check_at_the_end_is_refused() -> None:
+def test_a_check_at_the_end_that_only_returns_a_coroutine_is_refused() -> None:
     async def at_end(run) -> None:
         raise AssertionError
 
     with pytest.raises(InputError, match="at_end is async"):
-        search(shop, nodes=1, seconds=0, at_end=at_end)
+        search(shop, nodes=1, seconds=0, at_end=lambda run: at_end(run))
 
 
 def test_the_time_limit_ends_the_shrinking() -> None:

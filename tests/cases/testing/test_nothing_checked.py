@@ -5,12 +5,24 @@ import contextlib
 
 import pytest
 from hypothesis import settings
-from hypothesis.stateful import invariant, rule
+from hypothesis.stateful import Bundle, invariant, precondition, rule
 
-from vsync.testing import COUNTER, History, Undecided, check_linearizable, check_mutual_exclusion, search, simulate
+from vsync import tools
+from vsync.testing import (
+    COUNTER,
+    History,
+    Undecided,
+    check_durable,
+    check_linearizable,
+    check_mutual_exclusion,
+    check_order,
+    search,
+    simulate,
+)
 from vsync.testing.nodes_machine import NodesMachine
 
 FEW_RUNS = settings(max_examples=2, stateful_step_count=1, derandomize=True)
+SOME_RUNS = settings(max_examples=10, stateful_step_count=4, derandomize=True)
 
 
 @pytest.fixture(autouse=True)
@@ -34,16 +46,24 @@ async def hangs_until_it_is_killed(*_) -> None:
 # -- simulate -----------------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("faults", [None, returns])
 @pytest.mark.parametrize("main", [hangs, hangs_until_it_is_killed])
-def test_a_simulation_without_a_time_or_faults_fails_if_no_main_returns(main) -> None:
+def test_a_simulation_without_a_time_fails_if_no_main_returns(main, faults) -> None:
     """The test can only be waiting for ``main``."""
     with pytest.raises(TimeoutError, match=r"main has not returned at any node after 60 s.* pass seconds="):
-        simulate(main, nodes=1)
+        simulate(main, nodes=1, faults=faults)
 
 
-@pytest.mark.parametrize("arguments", [{"seconds": 60}, {"faults": returns}])
-def test_a_simulation_with_a_time_or_faults_may_run_a_server(arguments) -> None:
-    assert simulate(hangs, nodes=1, **arguments).results == {}
+def test_a_simulation_with_a_time_may_run_a_server() -> None:
+    assert simulate(hangs, nodes=1, seconds=60).results == {}
+
+
+def test_a_simulation_whose_faults_stop_every_node_waits_for_no_main() -> None:
+    async def stop(cluster) -> None:
+        await asyncio.sleep(1)
+        await cluster.stop(1)
+
+    assert simulate(hangs, nodes=1, faults=stop).results == {}
 
 
 def test_one_main_that_returns_is_enough() -> None:
@@ -123,7 +143,7 @@ def test_a_machine_in_whose_histories_nothing_succeeds_is_undecided() -> None:
 def test_a_machine_whose_calls_never_return_is_undecided(function) -> None:
     """The assertions after those calls have never run."""
     with pytest.raises(Undecided, match="no call has returned in any run"):
-        machine_with(lambda self: self.call(1, function)).search(FEW_RUNS)
+        search_a_machine(hangs, faults=(), look=invariant()(lambda self: self.call(1, function, seconds=0) and None))
 
 
 def test_a_machine_passes_with_a_call_that_returns_or_with_a_client_that_records_a_success() -> None:
@@ -132,11 +152,11 @@ def test_a_machine_passes_with_a_call_that_returns_or_with_a_client_that_records
         await hangs()
 
     machine_with(lambda self: self.call(1, returns)).search(FEW_RUNS)
-    machine_with(lambda self: self.call(1, client)).search(FEW_RUNS)
+    search_a_machine(hangs, faults=(), look=invariant()(lambda self: self.call(1, client, seconds=0) and None))
 
 
-def search_a_machine(main, **methods) -> None:
-    type("Machine", (NodesMachine,), {"nodes": 1, "faults": ("crash",), "main": main, **methods}).search(FEW_RUNS)
+def search_a_machine(main, runs=FEW_RUNS, **methods) -> None:
+    type("Machine", (NodesMachine,), {"nodes": 1, "faults": ("crash",), "main": main, **methods}).search(runs)
 
 
 @pytest.mark.parametrize("main", [hangs, hangs_until_it_is_killed])
@@ -146,7 +166,122 @@ def test_a_machine_with_only_a_main_that_never_returns_is_undecided(main) -> Non
 
 
 def test_a_machine_passes_with_a_rule_or_an_invariant_or_at_end_or_a_main_that_returns() -> None:
-    search_a_machine(hangs, look=rule()(lambda self: None))
+    search_a_machine(hangs, runs=SOME_RUNS, look=rule()(lambda self: None))
     search_a_machine(hangs, look=invariant()(lambda self: None))
     search_a_machine(hangs, at_end=lambda self: None)
     search_a_machine(returns, faults=())
+
+
+def copy_of_audit():
+    def audit(self, job=None) -> None:
+        raise AssertionError("overdrawn")
+
+    return audit
+
+
+@pytest.mark.parametrize(
+    "never",
+    [
+        lambda f: precondition(lambda self: False)(rule()(f)),
+        rule(job=Bundle("jobs")),
+        lambda f: precondition(lambda self: False)(invariant()(f)),
+    ],
+)
+def test_a_machine_is_undecided_if_one_of_its_rules_has_never_run(never) -> None:
+    """That its other checks have run, and that ``main`` has returned, says nothing about this one."""
+    with pytest.raises(Undecided, match="no run has called audit, so"):
+        search_a_machine(returns, audit=never(copy_of_audit()), look=invariant()(lambda self: None))
+
+
+def test_a_rule_that_only_at_end_calls_has_run() -> None:
+    @precondition(lambda self: False)
+    @rule()
+    def look(self) -> None:
+        pass
+
+    search_a_machine(hangs, look=look, at_end=lambda self: self.look())
+
+
+async def fails_late() -> None:
+    await asyncio.sleep(6)
+    raise AssertionError("overdrawn")
+
+
+@pytest.mark.parametrize(
+    ("check", "error", "text"), [(fails_late, AssertionError, "overdrawn"), (hangs, TimeoutError, "at_end has begun")]
+)
+def test_a_call_that_at_end_has_begun_must_end(check, error, text) -> None:
+    """That goes for a scripted run, and for ``search``."""
+
+    async def begins(cluster) -> None:
+        cluster.run_at(1, check())
+
+    with pytest.raises(error, match=text), machine_with(lambda self: self.call(1, check))() as state:
+        state.call(1, returns)
+    with pytest.raises(error, match=text):
+        search(hangs, nodes=1, faults=0, runs=1, at_end=begins)
+
+
+def test_a_call_of_at_end_may_take_longer_than_its_wait() -> None:
+    machine_with(lambda self: self.call(1, lambda: asyncio.sleep(6))).search(FEW_RUNS)
+
+
+def test_a_machine_whose_at_end_only_calls_a_dead_node_is_undecided() -> None:
+    def at_end(self) -> None:
+        self.crash([1], then=0)
+        self.call(1, fails_late)
+
+    with pytest.raises(Undecided, match="no call of at_end has returned"):
+        search_a_machine(hangs, faults=(), at_end=at_end, look=invariant()(lambda self: self.call(1, returns) and None))
+
+
+def test_an_async_at_end_asks_the_service_after_the_faults() -> None:
+    async def till(node) -> None:
+        tools.Counter(service := tools.Service(node, "till"), "total")
+        await service.serve()
+
+    async def at_end(cluster) -> None:
+        totals.append(await tools.Counter(tools.Client(cluster.nodes[1], "till"), "total").add(5))
+        assert len(totals) == 1, "the second run is wrong"
+
+    totals = []
+    search(till, schedule=[("crash", 1, 0.5, 1)], at_end=at_end)
+    with pytest.raises(AssertionError, match="the second run is wrong"):
+        search(till, schedule=[], at_end=at_end)
+    assert totals == [5, 5]
+
+
+def test_an_async_at_end_must_end_and_may_return_a_verdict() -> None:
+    async def is_false(cluster) -> bool:
+        return False
+
+    with pytest.raises(TimeoutError, match=r"at_end has not returned after 60 s.* test_nothing_checked.py:\d+"):
+        search(hangs, nodes=1, faults=0, runs=1, at_end=hangs)
+    with pytest.raises(AssertionError, match="returned False"):
+        search(hangs, nodes=1, faults=0, runs=1, at_end=is_false)
+
+
+# -- Histories ----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("check", "first", "second"),
+    [(check_mutual_exclusion, "acquire", "release"), (check_order, "send", "deliver"), (check_durable, "add", "read")],
+)
+def test_a_history_holds_only_with_both_of_its_sides(check, first, second) -> None:
+    def status(*actions: str) -> str:
+        history = History()
+        for action in actions:
+            history.invoke("a", action, "x").ok(["x"] * (actions[0] == first) if action == "read" else None)
+        return check(history).status
+
+    assert status(first, second) == "holds"
+    assert status(first, "misnamed") == "undecided"
+    assert status("misnamed", second) != "holds"
+
+
+def test_a_release_under_another_key_shows_no_hold() -> None:
+    history = History()
+    history.invoke("a", "acquire", key="door").ok(1)
+    history.invoke("a", "release").ok()
+    assert "of its own process and key" in check_mutual_exclusion(history).reason

@@ -36,7 +36,9 @@ def events_of(seed: int, **settings) -> tuple[list, list]:
         cluster.crash(*cluster.numbers)
 
     with without_warnings():
-        run = simulate(main, seed=seed, faults=faults, directories=seed % 3 == 0, daemons=seed % 5 == 1, **settings)
+        run = simulate(
+            main, seed=seed, faults=faults, directories=seed % 3 == 0, daemons=seed % 5 == 1, seconds=60, **settings
+        )
     lines = [json.loads(line) for trace in run.traces for line in trace.splitlines() if line.strip()]
     only_with_steps = FLUSH_RETURNS, LACKS_DESTINATIONS, GETS_REPLY, "clock", "digest"
     lines = [line for line in lines if line.get("label") not in only_with_steps]

@@ -28,7 +28,7 @@ def seconds_to_stop(main, prepare=lambda cluster: None, **options) -> float:
         assert 1 not in cluster.sites
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, on_trace=len, **options)
+    simulate(main, faults=faults, on_trace=len, **{"seconds": 60} | options)
     return took[0]
 
 
@@ -64,7 +64,7 @@ def test_a_stopped_worker_gives_back_its_job_and_its_keys_at_once(daemons: bool,
         await cluster.run_at(3, look())
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=deploy, daemons=daemons)
+    simulate(main, faults=deploy, seconds=60, daemons=daemons)
 
 
 def test_an_exception_of_the_shutdown_fails_the_run() -> None:
@@ -147,4 +147,4 @@ def test_a_node_that_restarts_during_its_shutdown_is_spared() -> None:
         await asyncio.gather(stopping, cluster.stop(1))
         assert len(finished) == 1
 
-    simulate(main, nodes=1, faults=faults, daemons=True, directories=True)
+    simulate(main, nodes=1, faults=faults, seconds=60, daemons=True, directories=True)

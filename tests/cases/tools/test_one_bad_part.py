@@ -145,7 +145,7 @@ def test_a_joiner_that_has_hung_does_not_pause_if_the_updates_need_it() -> None:
         outages.append(now() - began)
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, daemons=True, directories=True, unread_seconds_max=5)
+    simulate(main, faults=faults, seconds=60, daemons=True, directories=True, unread_seconds_max=5)
     assert 4 < outages[0] < 12
 
 

@@ -122,7 +122,7 @@ def recorded(script, seed: int = 0, reads: str = "cbcast", daemons: bool = True)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Caller, "_member_gone", recording)
-        simulate(run.main, nodes=CLIENT, seed=seed, faults=faults, daemons=daemons)
+        simulate(run.main, nodes=CLIENT, seed=seed, faults=faults, seconds=60, daemons=daemons)
     return run.trace
 
 

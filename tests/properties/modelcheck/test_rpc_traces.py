@@ -113,7 +113,7 @@ def run(plans: list[Plan], crashing: list[int], seed: int = 0) -> list[Trace]:
 
     with pytest.MonkeyPatch.context() as patch:
         record_inputs(patch, traces)
-        simulate(main, nodes=CLIENT, seed=seed, faults=faults)
+        simulate(main, nodes=CLIENT, seed=seed, faults=faults, seconds=60)
     return [*traces.values()]
 
 

@@ -101,14 +101,14 @@ def run_watched_map(seed):
                     with history.invoke(name, "put", value := history.unique(), key="k"):
                         await values.put("k", value)
 
-    simulate(main, seed=seed, faults=total_failures, directories=True)
+    simulate(main, seed=seed, faults=total_failures, seconds=60, directories=True)
     return list(history)
 
 
 def run_counter(seed):
     """The campaign's workload on a logged counter."""
     workload = WORKLOADS["counter"](Random(seed), History())
-    simulate(workload.main, seed=seed, faults=total_failures, directories=True)
+    simulate(workload.main, seed=seed, faults=total_failures, seconds=60, directories=True)
     return workload.operations("add", "read")
 
 

@@ -130,7 +130,7 @@ PAIRS = {
     ),
     "two holders with one name": (
         check_mutual_exclusion,
-        in_turn(A_HOLDS, ("a", "acquire", None, 2), ("a", "release", None, UNKNOWN), A_RELEASES),
+        in_turn(A_HOLDS, ("a", "acquire", None, 2), A_USES, ("a", "release", None, UNKNOWN), A_RELEASES),
         in_turn(A_HOLDS, ("a", "acquire", None, 2), A_RELEASES, A_RELEASES),
         [0, 1, 2, 3],
     ),
@@ -154,13 +154,13 @@ PAIRS = {
     ),
     "token goes back": (
         check_mutual_exclusion,
-        in_turn(A_HOLDS, B_HOLDS),
+        in_turn(A_HOLDS, B_HOLDS, B_USES),
         in_turn(B_HOLDS, A_HOLDS),
         [0, 1],
     ),
     "token repeats": (
         check_mutual_exclusion,
-        history_of((0, 2, *A_HOLDS), (1, 3, *B_HOLDS)),
+        history_of((0, 2, *A_HOLDS), (1, 3, *B_HOLDS), (4, 5, *B_USES)),
         history_of((0, 2, *A_HOLDS), (1, 3, "b", "acquire", None, 1)),
         [0, 1],
     ),
@@ -279,7 +279,7 @@ def test_a_history_with_none_of_the_actions_of_a_checker_is_undecided(check):
     history = in_turn(("a", "lock", None, None), ("b", "lock", None, None), ("a", "unlock", None, None))
     verdict = check(iter(history))
     assert verdict.status == "undecided"
-    assert "the actions 'lock', 'unlock', which this checker ignores: record '" in verdict.reason
+    assert "the actions 'lock', 'unlock', which are not enough for this checker: record '" in verdict.reason
 
 
 @pytest.mark.parametrize("check", [register, check_mutual_exclusion, check_serializable, check_durable, check_order])
@@ -468,7 +468,7 @@ def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
 
     most = max(sum(holds(process, instant) for process in "abc") for instant in range(len(steps) + 1))
     history = in_turn(*((*step, None, None) for step in steps))
-    expected = "holds" if any(action == "acquire" for _, action in steps) else "undecided"
+    expected = "holds" if most else "undecided"
     assert check_mutual_exclusion(history, permits=permits).status == (expected if most <= permits else "violated")
 
 

@@ -75,7 +75,7 @@ def run(name, seed):
         await asyncio.sleep(2)
         cluster.crash(*cluster.numbers)
 
-    simulate(workload.main, seed=seed, faults=faults, directories=True)
+    simulate(workload.main, seed=seed, faults=faults, seconds=60, directories=True)
     return workload.operations(*workload.PROGRESS)
 
 

@@ -241,21 +241,28 @@ class Assertions:
         return self._may_be_caught(as_group, group._parent_task, group)
 
     def _may_be_caught(self, error: BaseException, task: Any, group: object = None) -> bool:
-        raised_in, first = error.__traceback__, task
-        while task is not None:
-            frames = frames_of(task)
-            for frame, line in reversed(_places_outside(group, _down_to_application(frames))):
-                lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
-                if may_catch(error, [(frame, each) for each in lines]):
-                    if not is_own(frame):  # the tool decides whether anybody learns of it
-                        self._bound_for_tools[task] = error
-                    if task is not first:
-                        self._awaited.append(error)
-                        record_of(task).is_expected_to_catch = True
-                    return True
-            is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
-            task = record_of(task).creator() if is_awaited else None
-        return False
+        if (handler := handler_of(error, task, group)) is None:
+            return False
+        catching, frame = handler
+        if not is_own(frame):  # the tool decides whether anybody learns of it
+            self._bound_for_tools[catching] = error
+        if catching is not task:
+            self._awaited.append(error)
+            record_of(catching).is_expected_to_catch = True
+        return True
+
+
+def handler_of(error: BaseException, task: Any, group: object = None) -> tuple[asyncio.Task[Any], FrameType] | None:
+    """Return the task and the frame that may catch an error of this task: itself, or one that awaits it."""
+    raised_in = error.__traceback__
+    while task is not None:
+        for frame, line in reversed(_places_outside(group, _down_to_application(frames_of(task)))):
+            lines = {line, raised_in.tb_lineno} if raised_in and raised_in.tb_frame is frame else {line}
+            if may_catch(error, [(frame, each) for each in lines]):
+                return task, frame
+        is_awaited = len(task._callbacks or ()) > bool(record_of(task).process)  # the first is the simulator's
+        task = record_of(task).creator() if is_awaited else None
+    return None
 
 
 def _includes(outer: BaseException, error: BaseException) -> bool:

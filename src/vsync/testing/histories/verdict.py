@@ -74,28 +74,37 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
 def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
     """Return undecided in place of "holds" unless an operation has succeeded, with one of these actions if any.
 
-    While one is in flight in a simulation, it is too early to say that.
+    They are the actions without which nothing can be violated, such as the delivery of a message.
     """
     operations = list(operations)
-    tried = [each for each in operations if not actions or each.action in actions]
-    lack = _lack_of_evidence(operations, tried, actions)
+    return unless_lacking(verdict, operations, lack_of_success(operations, *actions))
+
+
+def unless_lacking(verdict: Verdict, operations: Iterable[Operation], lack: str) -> Verdict:
+    """Return undecided in place of "holds" if there is a ``lack``, which says why the history shows nothing.
+
+    While an operation is in flight in a simulation, it is too early to say that.
+    """
     if evidence := _EVIDENCE.get():
         evidence.note(verdict.property, lack)
-    elif verdict and lack and not any(map(is_in_flight, tried)):
+    elif verdict and lack and not any(map(is_in_flight, operations)):
         return Verdict(property=verdict.property, status="undecided", reason=lack)
     return verdict
 
 
-def _lack_of_evidence(operations: list[Operation], tried: list[Operation], actions: tuple[str, ...]) -> str:
-    """Return why a history shows nothing, and what to do; or nothing if one of the ``tried`` has succeeded."""
+def lack_of_success(operations: list[Operation], *actions: str) -> str:
+    """Return why a history shows nothing, and what to do; or nothing if one of these actions, or any, has succeeded."""
+    tried = [each for each in operations if not actions or each.action in actions]
     if any(each.outcome == "ok" for each in tried):
         return ""
+    wanted = " or ".join(map(repr, actions))
     if tried:
-        return "the history has no operation that succeeded: record each result with ok(), or give the calls more time"
+        which = wanted if any(each.outcome == "ok" for each in operations) else "operation"
+        return f"the history has no {which} that succeeded: record each result with ok(), or give the calls more time"
     if not operations:
         return "the history is empty: record each call with invoke(), or give the calls more time"
     found = ", ".join(map(repr, sorted({each.action for each in operations})[:ACTIONS_SHOWN_MAX]))
-    return f"the history has the actions {found}, which this checker ignores: record {' or '.join(map(repr, actions))}"
+    return f"the history has the actions {found}, which are not enough for this checker: record {wanted}"
 
 
 class Evidence:

@@ -75,6 +75,7 @@ class DurabilitySearch(NodesMachine):
     faults: ClassVar[Collection[str]] = FAULTS
     has_clients: ClassVar[bool] = True
     _nodes_max = 5
+    _checks_progress = True
 
     def __init__(self) -> None:
         super().__init__()

@@ -93,7 +93,7 @@ def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeyp
 
     monkeypatch.setattr("vsync.testing.failed_runs.TRACES", tmp_path)
     with pytest.raises(AssertionError, match="the run fails here"):
-        simulate(member, faults=faults, daemons=daemons)
+        simulate(member, faults=faults, seconds=60, daemons=daemons)
     trace = tmp_path / "member.jsonl"
     playback, captions = page_of(vsync, trace)
     assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["n3"]

@@ -177,7 +177,7 @@ def test_the_page_of_a_failing_simulation_has_the_steps_of_its_timeline(vsync, s
         cluster.crash(3)
 
     with pytest.raises(AssertionError, match="a deposit is lost") as caught:
-        simulate(deposit, directories=True, faults=crash)
+        simulate(deposit, directories=True, faults=crash, seconds=60)
     assert vsync("show", saved / "deposit.jsonl", "-o", saved / "run.html") == 1
     (playback,) = playbacks_in(saved / "run.html")
     (report,) = saved.glob("*.txt")

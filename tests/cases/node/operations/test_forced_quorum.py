@@ -220,7 +220,7 @@ def test_without_a_logged_service_the_list_stays_and_the_eviction_is_reported_on
         await asyncio.sleep(0.7)
         assert (roles(cluster.nodes[1]), cluster.nodes[1].status()["era"]) == (["voter"] * 3, 0)
 
-    traces = simulate(lambda node: asyncio.sleep(0), faults=faults, directories=True).traces
+    traces = simulate(lambda node: asyncio.sleep(0), faults=faults, seconds=60, directories=True).traces
     warnings = logged(caplog, "forcing quorum")
     assert [("2.1" in each, "3.1" in each) for each in warnings] == [(True, True)]
     assert b"".join(traces).count(b'"label": "writes off"') == 1
@@ -237,7 +237,7 @@ def test_no_survivor_is_evicted_with_the_sites_of_a_view_that_was_being_agreed(c
         await asyncio.sleep(1.5)
         assert await cluster.force_quorum(1)
 
-    simulate(lambda node: asyncio.sleep(0), nodes=4, faults=faults)
+    simulate(lambda node: asyncio.sleep(0), nodes=4, faults=faults, seconds=60)
     warnings = " ".join(logged(caplog, "forcing quorum"))
     assert [f'"{number}.1"' in warnings for number in (1, 2, 3, 4)] == [False, False, True, True]
 

@@ -34,5 +34,5 @@ def test_no_view_has_a_site_that_was_granted_but_never_started(monkeypatch: pyte
         await cluster.ready()
         views.append(cluster.sites[1].status()["sites"])
 
-    simulate(lambda node: node.ready(), faults=faults, directories=True)
+    simulate(lambda node: node.ready(), faults=faults, seconds=60, directories=True)
     assert [len(sites) for sites in views] == [2] * 30 + [3]

@@ -94,5 +94,5 @@ def test_a_restarted_node_is_admitted_on_its_first_request(seed: int) -> None:
         took.append(joined[3] - began)
         cluster.crash(1, 2, 3)
 
-    simulate(main, seed=seed, faults=faults)
+    simulate(main, seed=seed, faults=faults, seconds=60)
     assert took[0] < 0.4

@@ -218,7 +218,7 @@ def test_the_others_wait_for_a_lease_only_if_it_may_still_be_held(how, trusted, 
         await asyncio.sleep(0.7)
         assert len(cluster.nodes[1].status()["sites"]) == 2
 
-    simulate(lambda node: node.ready(), faults=faults, trust_refusals=trusted)
+    simulate(lambda node: node.ready(), faults=faults, seconds=60, trust_refusals=trusted)
 
 
 @cluster_test(worlds=("virtual",), remember=True, trust_refusals=False)
@@ -274,4 +274,4 @@ def test_a_monitor_that_begins_at_a_frozen_daemon_reports_the_loss_once() -> Non
         await asyncio.sleep(5)
         cluster.resume(1, only="daemon")
 
-    assert simulate(main, nodes=1, daemons=True, faults=freeze).results[1] == [False, True]
+    assert simulate(main, nodes=1, daemons=True, faults=freeze, seconds=60).results[1] == [False, True]

@@ -248,7 +248,7 @@ def test_a_rolling_restart_that_waits_for_readiness_keeps_a_map_in_memory(daemon
         found.append(await cluster.run_at(1, maps[1].get("apples")))
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, daemons=daemons)
+    simulate(main, faults=faults, seconds=60, daemons=daemons)
     assert found == [3]
 
 
@@ -309,7 +309,7 @@ def test_a_node_waits_for_a_group_that_may_need_it_and_cluster_ready_never_does(
         assert cluster.sites[number].status()["ready"] != waits
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)
 
 
 @pytest.mark.parametrize("is_logged", [False, True])
@@ -342,4 +342,4 @@ def test_a_rolling_restart_by_readiness_keeps_a_state_that_no_log_has(is_logged,
         assert [states[number] for number in hosts] == [["Ann"], ["Ann"]]
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)

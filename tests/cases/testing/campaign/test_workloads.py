@@ -29,7 +29,9 @@ def run(name, seed=0, daemons=False):
         await asyncio.sleep(6 if name == "queue" else 0)  # one of its jobs can take 2.5 s
         cluster.crash(*cluster.numbers)
 
-    simulate(workload.main, seed=seed, faults=faults, directories=True, daemons=daemons, **workload.settings)
+    simulate(
+        workload.main, seed=seed, faults=faults, directories=True, daemons=daemons, seconds=60, **workload.settings
+    )
     return workload
 
 
@@ -63,7 +65,7 @@ def test_members_stop_restarting_while_their_clients_cannot_finish(monkeypatch):
         await workload.recovery(20)
         cluster.crash(*cluster.numbers)
 
-    simulate(workload.main, faults=faults, directories=True, **workload.settings)
+    simulate(workload.main, faults=faults, directories=True, seconds=60, **workload.settings)
     assert workload.stalled() == []
 
 
@@ -84,7 +86,7 @@ def test_a_node_keeps_its_role_if_it_restarts_in_a_larger_cluster():
         await workload.recovery(10)
         cluster.crash(*cluster.numbers)
 
-    simulate(workload.main, faults=faults, directories=True)
+    simulate(workload.main, faults=faults, seconds=60, directories=True)
     assert workload.stalled() == []
 
 

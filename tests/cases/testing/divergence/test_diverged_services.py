@@ -61,9 +61,9 @@ async def restart_a_member(cluster):
 @pytest.mark.parametrize("daemons", [False, True])
 def test_simulate_reports_different_results(daemons):
     """The error names the item, the change, each result, and the likely cause."""
-    simulate(application(lambda number: Tickets()), faults=restart_a_member, daemons=daemons)
+    simulate(application(lambda number: Tickets()), faults=restart_a_member, seconds=60, daemons=daemons)
     with pytest.raises(ReplicasDiffer) as caught:
-        simulate(application(lambda number: Forgetful()), faults=restart_a_member, daemons=daemons)
+        simulate(application(lambda number: Forgetful()), faults=restart_a_member, seconds=60, daemons=daemons)
     first, *results, advice = str(caught.value).splitlines()
     assert first == "the replicas of the item 'tickets' gave different results for update('Ann'):"
     assert len({line.partition(" returned ")[2] for line in results}) > 1
@@ -81,7 +81,7 @@ def test_search_finds_a_field_that_the_checkpoint_omits():
 
 def test_results_may_differ_with_cbcast():
     """Members apply concurrent updates in different orders, so only their final states have to agree."""
-    simulate(application(lambda number: Forgetful(), updates="cbcast"), faults=restart_a_member)
+    simulate(application(lambda number: Forgetful(), updates="cbcast"), faults=restart_a_member, seconds=60)
 
 
 def test_equal_sets_are_not_different_results():

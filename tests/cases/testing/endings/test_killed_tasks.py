@@ -167,7 +167,7 @@ def test_a_cleanup_may_wait_in_a_loop_and_make_calls_that_fail() -> None:
         cluster.crash(1)
         await asyncio.sleep(1)
 
-    simulate(main, nodes=1, faults=faults)
+    simulate(main, nodes=1, faults=faults, seconds=60)
     assert steps == [*range(51)]
 
 
@@ -494,7 +494,7 @@ def test_an_assertion_of_a_cancelled_child_does_not_count_while_main_waits_for_a
         cluster.crash(1)
         await asyncio.sleep(1)
 
-    simulate(main, nodes=1, faults=faults, on_trace=len)
+    simulate(main, nodes=1, faults=faults, seconds=60, on_trace=len)
 
 
 def test_an_assertion_that_the_kill_causes_does_not_count_in_the_line_of_the_kill() -> None:

@@ -170,9 +170,9 @@ def test_a_stop_does_not_hide_an_exception_that_is_on_its_way_out() -> None:
         await cluster.stop(1)
 
     with pytest.raises(AssertionError, match="planted"):
-        simulate(lambda node: in_a_group(node, AssertionError("planted")), faults=faults)
+        simulate(lambda node: in_a_group(node, AssertionError("planted")), faults=faults, seconds=60)
     with pytest.raises(Undecided, match=r"stopping node 1 has interrupted KeyError\('planted'\)"):
-        simulate(lambda node: in_a_group(node, KeyError("planted")), faults=faults)
+        simulate(lambda node: in_a_group(node, KeyError("planted")), faults=faults, seconds=60)
 
 
 async def catches_it(work) -> None:
@@ -196,8 +196,31 @@ async def takes_it_as_a_value(work) -> None:
     await asyncio.gather(work, return_exceptions=True)
 
 
-@pytest.mark.parametrize("run", [catches_it, catches_its_group, keeps_its_task_in_a_set, takes_it_as_a_value])
-def test_a_stop_leaves_no_doubt_about_an_exception_that_would_not_have_ended_main(run) -> None:
+async def has_it_in_a_group(work) -> None:
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(work)
+
+
+async def catches_it_from_its_group(work) -> None:
+    try:
+        await has_it_in_a_group(work)
+    except* KeyError:
+        pass
+
+
+@pytest.mark.parametrize("run", [catches_it, catches_its_group, catches_it_from_its_group])
+def test_a_stop_leaves_no_doubt_about_an_exception_that_would_have_been_caught(run) -> None:
+    stop_while_it_raises(run)
+
+
+@pytest.mark.parametrize("run", [has_it_in_a_group, asyncio.gather, keeps_its_task_in_a_set, takes_it_as_a_value])
+def test_a_stop_does_not_hide_the_exception_of_another_task(run) -> None:
+    """Without a handler, nothing shows that ``main`` would never have raised it."""
+    with pytest.raises(Undecided, match=r"stopping node 1 has interrupted KeyError"):
+        stop_while_it_raises(run)
+
+
+def stop_while_it_raises(run) -> None:
     class Connection(contextlib.AbstractAsyncContextManager):
         async def __aexit__(self, *error) -> None:
             await asyncio.sleep(1)
@@ -210,7 +233,7 @@ def test_a_stop_leaves_no_doubt_about_an_exception_that_would_not_have_ended_mai
         await asyncio.sleep(0.5)
         await cluster.stop(1)
 
-    simulate(lambda node: run(work()), nodes=1, faults=faults)
+    simulate(lambda node: run(work()), nodes=1, faults=faults, seconds=60)
 
 
 def test_arguments_with_which_nothing_is_tested_are_refused() -> None:
@@ -247,7 +270,7 @@ def test_a_stray_cancellation_fails_the_run() -> None:
         with pytest.raises(RuntimeError, match="main raised CancelledError"):
             simulate(main, nodes=1)
     with pytest.raises(RuntimeError, match="faults raised CancelledError"):
-        simulate(lambda node: node.ready(), nodes=1, faults=stray)
+        simulate(lambda node: node.ready(), nodes=1, faults=stray, seconds=60)
     with pytest.raises(RuntimeError, match="function raised CancelledError"), OneNode() as state:
         state.call(1, stray)
 
@@ -316,7 +339,7 @@ def test_the_timers_of_an_application_die_with_it(is_overdue: bool, settings) ->
         cluster.crash(3)
         await asyncio.sleep(1)
 
-    simulate(main, faults=faults, **settings)
+    simulate(main, faults=faults, **{"seconds": 60} | settings)
     late.close()
     assert sorted(fired) == [1, 2]
     assert queue.empty()
@@ -481,7 +504,7 @@ def test_only_the_program_can_retrieve_an_assertion(work, is_retrieved: bool, pl
     """It has to raise the error again. It does not count if somebody only looks at it."""
     main, faults = (lambda node: work(), None) if place == "main" else (idle, lambda cluster: work())
     with contextlib.nullcontext() if is_retrieved else pytest.raises(AssertionError, match="overdrawn"):
-        simulate(main, nodes=1, faults=faults, on_trace=len)
+        simulate(main, nodes=1, faults=faults, seconds=60, on_trace=len)
 
 
 def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
@@ -495,7 +518,7 @@ def test_a_test_may_retrieve_the_error_of_its_own_task_after_a_crash() -> None:
         with pytest.raises(AssertionError, match="overdrawn"):
             await task
 
-    simulate(idle, nodes=1, faults=faults)
+    simulate(idle, nodes=1, faults=faults, seconds=60)
 
 
 def test_an_update_that_an_assertion_rejects_does_not_fail_the_run() -> None:

@@ -34,7 +34,7 @@ def firsts_after_adding(firsts, *, is_logged: bool = False) -> list[list]:
         await asyncio.sleep(2)
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, directories=is_logged)
+    simulate(main, faults=faults, seconds=60, directories=is_logged)
     return [[each.value for each in own] for own in settings.values()]
 
 
@@ -90,7 +90,7 @@ def test_what_get_has_returned_is_in_the_log_of_each_member() -> None:
         await until(lambda: len(read) == 3, seconds=60)
         cluster.crash(2, 3)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)
     assert read == ["of 1 at start 2"] * 3
 
 
@@ -128,6 +128,6 @@ def test_a_first_value_that_cannot_be_sent_is_enabled_only_if_all_have_the_same(
         await asyncio.sleep(3)
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults)
+    simulate(main, faults=faults, seconds=60)
     assert len(served) == (3 if are_equal else 0)
     assert ("stays disabled" in caplog.text) != are_equal

@@ -184,4 +184,4 @@ def test_a_running_client_waits_once_recovery_has_been_added(at: int) -> None:
         await posting
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)

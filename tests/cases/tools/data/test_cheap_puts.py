@@ -51,7 +51,9 @@ def run(scenario, *, nodes=3, logged=True, prepare=lambda service: None, **optio
         await scenario(cluster, members)
         cluster.crash(*cluster.numbers)
 
-    simulate(main, nodes=nodes, faults=faults, directories=True, delay_seconds=(DELAY, DELAY), **options)
+    simulate(
+        main, nodes=nodes, faults=faults, directories=True, delay_seconds=(DELAY, DELAY), **{"seconds": 60} | options
+    )
 
 
 @pytest.fixture

@@ -62,7 +62,10 @@ def test_a_logged_update_waits_for_no_timer(kind: str) -> None:
         for number in cluster.numbers:
             cluster.slow_disk(number, 0)
 
-    assert max(simulate(main, faults=faults, directories=True, delay_seconds=(1e-6, 1e-6)).results.values()) < 0.005
+    assert (
+        max(simulate(main, faults=faults, seconds=60, directories=True, delay_seconds=(1e-6, 1e-6)).results.values())
+        < 0.005
+    )
 
 
 @cluster_test(worlds=VIRTUAL, remember=True)

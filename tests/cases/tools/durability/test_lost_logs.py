@@ -79,7 +79,7 @@ def run(script):
         cluster.crash(*cluster.numbers)
 
     tills = Tills()
-    simulate(tills.main, nodes=5, faults=faults, directories=True)
+    simulate(tills.main, nodes=5, faults=faults, seconds=60, directories=True)
 
 
 @pytest.mark.parametrize("damage", ["lost log", "lost directory", "outdated log", "outdated directory"])
@@ -236,7 +236,7 @@ def test_the_group_waits_when_the_only_holder_that_missed_a_join_has_continued_a
     if is_broken:
         monkeypatch.setattr(restarts, "sure_holders", holders_of_the_farthest_log)
     tills = Tills(is_named=False)
-    simulate(tills.main, nodes=2, faults=faults, directories=True)
+    simulate(tills.main, nodes=2, faults=faults, seconds=60, directories=True)
 
 
 def test_a_member_that_has_missed_restarts_joins():

@@ -75,7 +75,7 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
         assert [number in order[-1] for number in failed if members[number].recovery.has_restarted] == [True] * is_total
         assert all(each.tool.data == list(range(len(order))) for each in members.values())
 
-    simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True, prefer_availability=True)
+    simulate(lambda node: node.ready(), nodes=4, faults=faults, seconds=60, directories=True, prefer_availability=True)
 
 
 @cluster_test(remember=True, worlds=("virtual",), prefer_availability=True)

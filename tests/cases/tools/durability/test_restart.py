@@ -54,7 +54,7 @@ def run(script, members=3):
         await script(cluster, tills, come_back)
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)
 
 
 def test_the_absent_member_joins_later_and_keeps_a_copy_of_what_only_it_has_logged():

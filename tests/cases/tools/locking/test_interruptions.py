@@ -122,7 +122,7 @@ def test_a_hang_right_after_another_does_not_count_against_a_lifetime() -> None:
             await asyncio.sleep(5)
             cluster.resume(2)
 
-    assert simulate(main, nodes=2, daemons=True, faults=hang).results[1] == 1
+    assert simulate(main, nodes=2, daemons=True, faults=hang, seconds=60).results[1] == 1
 
 
 @cluster_test(worlds=VIRTUAL)

@@ -244,7 +244,7 @@ def test_the_writes_of_a_tool_keep_their_order_through_any_faults(seed: int) -> 
         await asyncio.wait(puts)
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, directories=True, seed=seed)
+    simulate(main, faults=faults, seconds=60, directories=True, seed=seed)
     assert [each.result() for each in puts] == list(range(1, 121))
 
 

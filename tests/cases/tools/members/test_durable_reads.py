@@ -62,7 +62,7 @@ def run(scenario):
             await scenario(cluster, members, handles(tools.Client(node, "service")), ran)
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)
 
 
 async def error_of(call):

@@ -35,7 +35,7 @@ def read_after(fault):
             found.append(await asyncio.wait_for(maps[3].get("key"), 1))
         cluster.crash(1, 2, 3)
 
-    simulate(main, faults=faults, directories=True)
+    simulate(main, faults=faults, seconds=60, directories=True)
     return found[-1]
 
 

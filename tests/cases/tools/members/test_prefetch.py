@@ -234,7 +234,7 @@ def test_a_snapshot_crosses_the_network_once(joiners, monkeypatch):
             await asyncio.sleep(0.01)
         cluster.crash(*cluster.numbers)
 
-    simulate(main, nodes=3 + joiners, faults=faults, delay_seconds=(0.0002, 0.001))
+    simulate(main, nodes=3 + joiners, faults=faults, seconds=60, delay_seconds=(0.0002, 0.001))
     assert joiners * size < sum(sent) < 1.2 * joiners * size
 
 
@@ -303,7 +303,7 @@ def copy_during(fault, **options):
         await asyncio.sleep(10)
         cluster.crash(*cluster.numbers)
 
-    simulate(main, faults=faults, **options)
+    simulate(main, faults=faults, **{"seconds": 60} | options)
     return sizes
 
 

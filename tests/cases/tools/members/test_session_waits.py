@@ -48,5 +48,5 @@ def test_the_first_call_waits_while_the_service_restarts(kind, tmp_path):
         cluster.start(1)
 
     options = {"daemons": True, "directories": True, "journal": tmp_path / "n.journal", "seconds": 6}
-    assert simulate(main, nodes=2, faults=restart, **options).results[2] == expected
+    assert simulate(main, nodes=2, faults=restart, **{"seconds": 60} | options).results[2] == expected
     assert replay(main, tmp_path / "n.2.journal") == expected
