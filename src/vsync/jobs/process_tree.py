@@ -24,6 +24,7 @@ EXIT_SECONDS_MAX: Final = 10.0
 OWN_GROUP: Final[int] = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 """Keeps Ctrl-C from a process on Windows; on other systems, its session does."""
 _POLL_SECONDS: Final = 0.001
+_LISTS_CHILDREN: Final = os.path.exists("/proc/thread-self/children")
 
 
 class Reaper:
@@ -174,8 +175,24 @@ def _with_descendants(pid: int) -> "list[psutil.Process]":
     """Return a process and all below it, or nothing if it is gone."""
     import psutil
 
-    try:
-        process = psutil.Process(pid)
-        return [process, *process.children(recursive=True)]
-    except psutil.Error:
-        return []
+    found = []
+    with contextlib.suppress(psutil.Error):
+        found.append(psutil.Process(pid))
+        if not _LISTS_CHILDREN:  # psutil reads a file for each process of the host
+            found += found[0].children(recursive=True)
+            return found
+    for process in found:
+        for child in _children_listed_for(process.pid):
+            with contextlib.suppress(psutil.Error):
+                found.append(psutil.Process(child))
+    return found
+
+
+def _children_listed_for(pid: int) -> list[int]:
+    """Return the children that Linux lists for the threads of a process. Any of them may end meanwhile."""
+    children: list[int] = []
+    with contextlib.suppress(OSError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(OSError):
+                children += map(int, Path(f"/proc/{pid}/task/{thread}/children").read_bytes().split())
+    return children
