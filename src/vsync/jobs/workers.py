@@ -1,8 +1,8 @@
 """Independent tasks in worker processes, all of which end with their parent.
 
 A terminal sends Ctrl-C to all processes, but workers ignore it: their parent decides. When the parent stops, waiting
-tasks are cancelled, and running ones get a few seconds to finish. If the parent is killed, its workers end by
-themselves.
+tasks are cancelled, and running ones get a few seconds to finish; a long one asks `is_cancelled`. If the parent is
+killed, its workers end by themselves.
 
 Processes are spawned, not forked, because the caller may have threads. With one core, no process is started and
 `multiprocessing` is not imported, so that this also works in a browser.
@@ -23,6 +23,7 @@ from vsync.errors import EngineError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future, ProcessPoolExecutor
+    from ctypes import c_bool
     from multiprocessing.process import BaseProcess
 
 Argument = TypeVar("Argument")
@@ -35,6 +36,13 @@ BACKLOG = 4
 WINDOWS_WORKERS_MAX: Final = 61
 """The largest number of worker processes that Python supports on Windows."""
 _KILLED: Final = "a worker process was killed from outside, perhaps for lack of memory: try fewer cores"
+_NO_GUARD: Final = (
+    "a worker process has ended while it imported {script}, as each does first: "
+    'put what that script does under `if __name__ == "__main__":`'
+)
+
+_is_cancelled: c_bool | None = None
+"""In a worker: a byte that it shares with its parent. An event has a lock, which a killed worker could keep."""
 
 
 class WorkersLost(EngineError):
@@ -62,10 +70,12 @@ def results_of(
 
     if sys.platform == "win32":
         cores = min(cores, WINDOWS_WORKERS_MAX)
-    from multiprocessing import active_children
+    from ctypes import c_bool
+    from multiprocessing import RawValue, active_children
 
     workers: list[BaseProcess] = []
-    with _naming_the_killed_worker(workers), _pool(cores) as pool:
+    has_begun = RawValue(c_bool)
+    with _naming_the_cause(workers, has_begun), _pool(cores, has_begun) as pool:
         with _ctrl_c_blocked():  # workers inherit the blocked signals
             running = _submit(pool, work, islice(waiting, BACKLOG * cores))
         workers += active_children()
@@ -76,6 +86,11 @@ def results_of(
             # Finished results come first, because a pool that has lost a worker accepts no more tasks.
             yield from map(_result, sorted(done, key=_was_killed))
             running |= _submit(pool, work, islice(waiting, len(done)))
+
+
+def is_cancelled() -> bool:
+    """Returns whether this process is a worker whose parent wants no further result."""
+    return _is_cancelled is not None and _is_cancelled.value
 
 
 def until(stop: threading.Event | None, arguments: Iterable[Argument]) -> Iterator[Argument]:
@@ -112,28 +127,33 @@ def _result(done: Future[Result]) -> Result:
 
 
 @contextlib.contextmanager
-def _naming_the_killed_worker(workers: list[BaseProcess]) -> Iterator[None]:
-    """Adds to the error which worker was killed; the pool ends the others with SIGTERM."""
+def _naming_the_cause(workers: list[BaseProcess], has_begun: c_bool) -> Iterator[None]:
+    """Says in the error which worker was killed, or that none could begin. The pool ends the others with SIGTERM."""
     try:
         yield
     except WorkersLost as error:
         killed = [each for each in workers if (each.exitcode or 0) < 0 and each.exitcode != -signal.SIGTERM]
         if len(killed) == 1:
             error.args = (f"{error} (process {killed[0].pid}, signal {-(killed[0].exitcode or 0)})",)
+        elif not killed and not has_begun.value and (script := getattr(sys.modules["__main__"], "__file__", None)):
+            error.args = (_NO_GUARD.format(script=script),)
         raise
 
 
 @contextlib.contextmanager
-def _pool(cores: int) -> Iterator[ProcessPoolExecutor]:
+def _pool(cores: int, has_begun: c_bool) -> Iterator[ProcessPoolExecutor]:
     """Gives a pool of worker processes, and ends all of them after the block."""
     import multiprocessing
     from concurrent.futures import ProcessPoolExecutor
+    from ctypes import c_bool
 
+    cancelled = multiprocessing.RawValue(c_bool)
     before = set(multiprocessing.active_children())
-    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _initialize_worker)
+    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _initialize_worker, (has_begun, cancelled))
     try:
         yield pool
     finally:
+        cancelled.value = True
         pool.shutdown(wait=False, cancel_futures=True)
         for worker in set(multiprocessing.active_children()) - before:
             worker.join(GRACE_SECONDS)
@@ -158,8 +178,11 @@ def _ctrl_c_blocked() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
-def _initialize_worker() -> None:
+def _initialize_worker(has_begun: c_bool, cancelled: c_bool) -> None:
     """Prepare a new worker: ignore Ctrl-C, and end with the parent."""
+    global _is_cancelled
+    _is_cancelled = cancelled
+    has_begun.value = True
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 

@@ -16,8 +16,8 @@ from support.programs import require_program
 from vsync.conform import Scenario, Settings, assert_conforms, check_program, run_scenario
 from vsync.conform.batches import Batch
 from vsync.conform.moves import Crash, Drop, Multicast
-from vsync.conform.search import _search_elsewhere
 from vsync.conform.starters import STARTERS
+from vsync.conform.worker_search import WorkerSearch
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 
@@ -196,7 +196,8 @@ def assert_a_cancelled_batch_ends(client, program):
     command = program(("    node = None\n", "    node = None\n    open('started', 'w')\n"))
     first = run_scenario(command, Settings(level="fifo", nodes=2), Scenario(2, ()))
     Path("started").unlink()
-    batch = client.submit(_search_elsewhere, command, os.getcwd(), first, False, (0, 10**6))
+    work = WorkerSearch(words=command, folder=os.getcwd(), first=first, is_repeatable=True)
+    batch = client.submit(work, (0, (0, 10**6)))
     while not Path("started").exists():
         assert not batch.done()
         time.sleep(0.02)

@@ -14,7 +14,7 @@ from vsync.conform.evidence import save
 from vsync.conform.moves import Multicast
 from vsync.conform.processes import Processes
 from vsync.conform.repeatability import ProgramIdentity
-from vsync.conform.search import _search_elsewhere
+from vsync.conform.worker_search import WorkerSearch
 from vsync.errors import InputError
 
 FIFO, ONE_MESSAGE = Settings(level="fifo", nodes=2), Scenario(2, (Multicast("n1"),))
@@ -90,7 +90,8 @@ def test_a_worker_refuses_another_program(program, monkeypatch):
     monkeypatch.setattr("vsync.conform.repeatability.WORKER_TRIES", 1)
 
     def search_there():
-        return _search_elsewhere(command, "there", first, False, (0, 1), identity=identity)
+        work = WorkerSearch(words=command, folder="there", first=first, is_repeatable=True, identity=identity)
+        return work((0, (0, 1)))[1]
 
     assert search_there().runs == 1
     monkeypatch.setenv("MODE", "other")

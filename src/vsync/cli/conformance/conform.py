@@ -120,7 +120,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--spec-directory", type=Path, metavar="DIR", help=validate)
     add("-o", "--output", metavar="DIR", help=f"the folder for a failing run (default: {OUTPUT}), or for the starter")
     add("--junit", metavar="FILE", help="also write the result as JUnit XML")
-    add("--cores", type=positive, metavar="N", help="search this many seeds at once (default: 1)")
+    cores = "search this many seeds at once (default: all cores; 1 in real time, or if the program's runs vary)"
+    add("--cores", type=positive, metavar="N", help=cores)
     add("--dask", default="", metavar="ADDRESS", help="have the workers of this Dask scheduler search the seeds")
 
 
@@ -199,7 +200,7 @@ def _search(
         validation=validation,
     )
     test.progress.began = began
-    report = test.run(arguments.seed, arguments.cores or 1, arguments.dask)
+    report = test.run(arguments.seed, arguments.cores, arguments.dask)
     if report.passed and test.progress.is_interrupted:
         test.progress.finish()
     return report, test.progress.tried

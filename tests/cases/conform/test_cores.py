@@ -1,0 +1,82 @@
+"""A search on several cores reports what one core would."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import psutil
+import pytest
+
+from vsync.conform import Settings, check_program, search
+from vsync.jobs.process_tree import resident_bytes
+
+QUICK = Settings(level="causal", nodes=3, faults=["delay"], patience_ms=100, without="Causal")
+ONLY_ONE_COPY = (
+    "    node = None\n",
+    "    node = None\n    assert os.getppid() == int(os.environ['HARNESS']), 'another copy has my file'\n",
+)
+"""The node fails in each worker, as it might if two copies wrote one file."""
+RANDOM_PACKETS = ('{"message": message})', '{"message": message, "id": random.random()})')
+
+
+@pytest.mark.long
+def test_the_failure_is_that_of_one_core(program):
+    """The starter lacks causal order, and each seed shows that."""
+    alone, shared = (check_program(program(), Settings(level="causal"), runs=210, cores=cores) for cores in (1, 2))
+    assert shared.failed.scenario == alone.failed.scenario
+    assert shared.runs == alone.runs
+    assert shared.steps == alone.steps
+
+
+def test_what_fails_only_in_a_worker_is_no_failure(program, monkeypatch):
+    monkeypatch.setenv("HARNESS", str(os.getpid()))
+    monkeypatch.setattr(search, "BATCH_RUNS", 5)
+    report = check_program(program(ONLY_ONE_COPY), QUICK, runs=20, cores=2)
+    assert report.passed
+    assert report.runs == 20
+
+
+def test_all_batches_of_the_workers_count(program, monkeypatch):
+    monkeypatch.setattr(search, "BATCH_RUNS", 5)
+    alone, shared = (check_program(program(), QUICK, runs=30, cores=cores) for cores in (1, 2))
+    assert shared.runs == 30
+    assert shared.steps == alone.steps
+    assert shared.exercised == alone.exercised
+
+
+@pytest.mark.parametrize(("varies", "expected"), [(False, [64]), (True, [])])
+def test_the_command_takes_all_cores_if_the_program_repeats_its_runs(vsync, program, monkeypatch, varies, expected):
+    asked = []
+
+    def without_workers(self, nodes, first, jobs, cores, scheduler):
+        asked.append(cores)
+
+    monkeypatch.setattr(search, "usable_cores", lambda: 64)
+    monkeypatch.setattr(search, "BATCH_RUNS", 2)
+    monkeypatch.setattr(search.ProgramTest, "_search_in_workers", without_workers)
+    vsync("conform", "--level", "fifo", "--runs", "10", "--", *program(*[RANDOM_PACKETS] * varies))
+    assert asked == expected
+
+
+def test_a_script_without_a_guard_is_told_so(program):
+    Path("script.py").write_text(
+        "from vsync.conform import Settings, check_program\n"
+        f"check_program({program()!r}, Settings(level='fifo'), runs=210, cores=2)\n"
+    )
+    done = subprocess.run([sys.executable, "script.py"], capture_output=True, text=True)
+    assert "script.py, as each does first: put what that script does under `if" in done.stderr.splitlines()[-1]
+
+
+@pytest.mark.skipif(not os.path.exists("/proc/thread-self/children"), reason="this kernel lists no children")
+def test_the_memory_of_a_tree_is_measured_without_a_list_of_all_processes(monkeypatch):
+    """The large process is the child of a thread of a child."""
+    large = "data = b'x' * (100 << 20); print(flush=True); input()"
+    run = f"lambda: subprocess.run([sys.executable, '-c', {large!r}])"
+    middle = f"import subprocess, sys, threading; threading.Thread(target={run}).start()"
+    with subprocess.Popen([sys.executable, "-c", middle], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+        child.stdout.readline()
+        monkeypatch.delattr(psutil._psplatform, "pids")
+        used = resident_bytes(child.pid)
+        child.communicate(b"\n")
+    assert used > 100 << 20
