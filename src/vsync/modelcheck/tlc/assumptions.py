@@ -22,10 +22,8 @@ N_MAX: Final = 16
 """The largest size. To check a view change against Service, TLC lists all subsets of the members."""
 
 _PLACE: Final = re.compile(r"Assumption line (\d+), col (\d+) to line (\d+), col (\d+) of module (\w+) is false")
-_NEEDS_A_PROPERTY: Final = (
-    "It asks for a property of Java, which switches on an experimental part of a newer TLC. vsync sets none, so run "
-    "that TLC yourself, with this option."
-)
+_PROPERTY: Final = re.compile(r'TLCGet\("?(-D[\w.]+)')
+"""How a module asks for a property of Java. A newer TLC finds such an assumption false, and the bundled one fails."""
 
 
 def refuse_size(root: Path, configuration: Configuration, library: Sequence[Path]) -> None:
@@ -43,6 +41,8 @@ def with_quoted_assumption(
     result: TlcResult, root: Path, configuration: Configuration, library: Sequence[Path]
 ) -> TlcResult:
     """Returns a result whose message has the text of its false assumption, if any, and the constants in that."""
+    if result.verdict is TlcVerdict.EVALUATION_ERROR and (remedy := _on_property(result.message)):
+        return attrs.evolve(result, message=remedy)
     place = _PLACE.search(result.message) if result.verdict is TlcVerdict.ASSUMPTION else None
     module = modules_used(root, library).get(place[5]) if place else None
     if place is None or module is None:
@@ -52,6 +52,14 @@ def with_quoted_assumption(
     names = dict.fromkeys(re.findall(r"\w+", formula))
     given = [f"{name} {configuration.constants[name]}" for name in names if name in configuration.constants]
     values = f" with {', '.join(given)}" if given else ""
-    remedy = _NEEDS_A_PROPERTY if 'TLCGet("-D' in formula else "Choose constants that satisfy it."
+    remedy = _on_property(formula) or "Choose constants that satisfy it."
     message = f"`{formula}`, in line {place[1]} of {module.path.name}, is false{values}. {remedy}"
     return attrs.evolve(result, message=message)
+
+
+def _on_property(text: str) -> str:
+    """Returns what to do if a formula or an error is about a property of Java; or else an empty string."""
+    asked = _PROPERTY.search(text)
+    if asked is None:
+        return ""
+    return f"The model needs the option {asked[1]} of Java, and vsync sets no such option: run a newer TLC yourself."

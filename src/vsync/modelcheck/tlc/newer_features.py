@@ -37,7 +37,7 @@ def advice_on(failure: str, modules: Iterable[Module]) -> str:
     newer = f" {_NEWER_TLC}" if is_bundled() else ""
     if newer and "Lexical error" in failure and not all(module.plain.isascii() for module in modules):
         return f" Unicode symbols need a newer TLC.{newer}"
-    if newer and re.search(r"TLC[GS]et|TLC cannot handle|Temporal formulas containing", failure):
+    if newer and re.search(r"TLC[GS]et(?!\(-D)|TLC cannot handle|Temporal formulas containing", failure):
         return f" A newer TLC may accept this.{newer}"
     return ""
 

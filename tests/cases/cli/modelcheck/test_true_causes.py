@@ -84,6 +84,12 @@ def test_a_further_module_in_a_file_is_not_called_misspelt(vsync: CommandLine, t
     assert "It is a further module in the file Mine.tla: move it into a file Tally.tla" in said(vsync)
 
 
+def test_a_property_of_java_is_not_blamed_on_the_constants(vsync: CommandLine, tmp_path: Path) -> None:
+    body = TALLY.replace("Naturals", 'Naturals, TLC\nASSUME TLCGet("-Dtlc2.tool.impl.Tool.cdot") = "true"')
+    assert vsync("models", model(tmp_path, body)) == 2
+    assert said(vsync).endswith("Tool.cdot of Java, and vsync sets no such option: run a newer TLC yourself.")
+
+
 def test_a_formula_that_nests_too_deeply_is_not_blamed_on_a_recursion(vsync: CommandLine, tmp_path: Path) -> None:
     deep = "{" * 20_000 + "}" * 20_000
     assert vsync("models", model(tmp_path, f"VARIABLE x\nInit == x = {deep}\nNext == UNCHANGED x")) == 2
