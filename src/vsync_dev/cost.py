@@ -16,10 +16,10 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from vsync.locate import model_module
 from vsync.protocols.failure_detector import Pace
 from vsync.sim.environment import moves
 from vsync.types import Address
-from vsync_dev.driven import DrivenSites
 from vsync_dev.metered import MeteredRun
 
 KINDS = ("cbcast", "abcast", "uniform", "gbcast")
@@ -173,11 +173,11 @@ def _growth(number: int) -> Growth:
 
 def heartbeats(number: int) -> float:
     """How many datagrams each of so many idle sites sends per second, on average."""
-    sites = DrivenSites(number, pace=Pace())
+    sites = model_module("models.runs.driven").DrivenSites(number, pace=Pace())
     sites.run(450)
     before = sites.datagrams
     sites.run(1000)
-    return (sites.datagrams - before) / number
+    return float(sites.datagrams - before) / number
 
 
 def _overlapping_groups(run: MeteredRun, sites: Sequence[Address]) -> None:

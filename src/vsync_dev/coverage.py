@@ -13,21 +13,17 @@ Spec: the Trace modules.
 from __future__ import annotations
 
 import json
-import tomllib
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, TypeAlias
 
 import attrs
-import msgspec
 from attrs import frozen
 
 from vsync.actions import ACTIONS
-from vsync.errors import InputError
-from vsync.locate import spec_file, traces_directory
+from vsync.locate import model_module, traces_directory
 from vsync.messages import DirectReply
 from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replaying.replay import replay
@@ -37,16 +33,11 @@ from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
 from vsync.site import Site
 from vsync.symbol_table import SymbolTable
-from vsync.testing.campaign.configuration import LARGE, NodeConfiguration
+from vsync.testing.campaign.configuration import LARGE
 from vsync.testing.campaign.run import run_nodes
 from vsync.traces.format import open_trace
 from vsync.wire.parts import PART_BYTES
-from vsync_dev.driven import DrivenSites
 from vsync_dev.exercised import Exercised, Expression
-from vsync_dev.fixed_runs.catalogue import fixed_runs
-from vsync_dev.mutants.whole_view import WholeViewRun
-from vsync_dev.recorded.catalogue import recipes
-from vsync_dev.recorded.recipes import RUNS, write
 from vsync_dev.statements import Statement, StatementCoverage
 
 EXPLANATIONS: Final = "spec/checks/traces/coverage.toml"
@@ -56,53 +47,12 @@ ROUNDS_MAX: Final = 60
 
 Part = str | Expression | Statement
 """An action, an expression of the specification, or a statement of the code."""
+Explanation: TypeAlias = Any
+Explained: TypeAlias = Any
+"""The classes of `models.runs.explanations`."""
 
-
-@frozen(kw_only=True)
-class Explanation:
-    """The reason why some actions, expressions or statements are not covered.
-
-    ``kind`` is the name of the list in the file. Names may be patterns. ``where`` is a definition of the specification,
-    or a function with or without its class. ``text`` stands for all that begins with it; without a text, the whole
-    place is meant.
-    """
-
-    kind: str
-    reason: str
-    action: str = ""
-    module: str = "*"
-    where: str = "*"
-    text: str = ""
-
-    def matches(self, part: Part) -> bool:
-        """Whether the explanation is about this part."""
-        if isinstance(part, str):
-            return self.kind == "untaken" and fnmatchcase(part, self.action)
-        kind, where = ("unevaluated", part.definition) if isinstance(part, Expression) else ("unreached", part.where)
-        return (
-            self.kind == kind
-            and part.text.startswith(self.text)
-            and (fnmatchcase(where, self.where) or fnmatchcase(where, f"*.{self.where}"))
-            and fnmatchcase(part.module, self.module)
-        )
-
-    def __str__(self) -> str:
-        place = self.action or " ".join(name for name in (self.module, self.where) if name != "*") or "*"
-        return f"[[{self.kind}]] {place}{': ' if self.text else ''}{self.text}"
-
-
-@frozen(kw_only=True)
-class Explained:
-    """The contents of ``spec/checks/traces/coverage.toml``.
-
-    Coverage is measured for these ``modules`` of the specification. TLC checks these recorded ``traces`` besides those
-    of the scenarios. The runs on whole nodes cycle through the configurations in ``nodes``.
-    """
-
-    modules: tuple[str, ...]
-    traces: tuple[str, ...]
-    nodes: tuple[NodeConfiguration, ...]
-    explanations: tuple[Explanation, ...] = ()
+_recipes = model_module("models.runs.recorded.recipes")
+_driven = model_module("models.runs.driven")
 
 
 @frozen(kw_only=True)
@@ -122,21 +72,6 @@ class Gaps:
             yield f"{explanation}: what this explains is covered or gone: remove it from {EXPLANATIONS}"
 
 
-def load_explained(path: Path | None = None) -> Explained:
-    """Read the file of explanations. Raises ``InputError`` if it is not valid."""
-    path = path or spec_file("coverage.toml")
-    try:
-        given = tomllib.loads(path.read_text(encoding="utf-8"))
-        given["explanations"] = [
-            Explanation(kind=kind, **each)
-            for kind in ("untaken", "unevaluated", "unreached")
-            for each in given.get(kind, ())
-        ]
-        return msgspec.convert(given, Explained, from_attributes=True)
-    except (OSError, tomllib.TOMLDecodeError, msgspec.ValidationError, TypeError) as error:
-        raise InputError(f"{path} is not valid ({error}): see the comment at its top") from error
-
-
 def released_traces() -> list[Path]:
     """The runs that an earlier release recorded with ``vsync simulate --nodes``."""
     return sorted((traces_directory() / "released").glob("*.jsonl.gz"))
@@ -145,7 +80,7 @@ def released_traces() -> list[Path]:
 def write_traces_for_tlc(explained: Explained, directory: Path) -> list[Path]:
     """Write the traces on which TLC's coverage is measured into a directory, and return their paths."""
     for name in explained.traces:
-        write(directory, recipes()[name])
+        _recipes.write(directory, model_module("models.runs.recorded.catalogue").recipes()[name])
     return [*record_bundled_scenarios(directory), *(directory / name for name in explained.traces)]
 
 
@@ -173,10 +108,11 @@ class RunCoverage:
 
     def run_scripted(self) -> None:
         """Run the scenarios and the recipes, replay the traces of earlier releases, and send what they lack."""
+        fixed_runs = model_module("models.runs.fixed_runs.catalogue").fixed_runs  # this also registers the recipes
         with self.code.measuring():
             for path in bundled_scenarios().values():
                 self.exercised.take(run_scenario(read_scenario(path)).lines)
-            for recipe in RUNS.values():
+            for recipe in _recipes.RUNS.values():
                 self.exercised.take(recipe.make())
             for path in released_traces():
                 with open_trace(path) as reader:
@@ -197,7 +133,7 @@ class RunCoverage:
                 small = attrs.evolve(base_configuration_for(seed), all_steps=True)
                 # Runs with failure detectors are long, and other runs take the same actions.
                 Simulation(small, seed, recording=not small.detector, on_line=lines.append).run()
-                WholeViewRun(seed, lambda line: None).run()
+                model_module("models.runs.whole_view").WholeViewRun(seed, lambda line: None).run()
             Simulation(large, seeds[0], recording=False).run()
             run_nodes(on_nodes, seeds[0])
         self.exercised.take(lines)
@@ -226,13 +162,13 @@ class RunCoverage:
         """Whether scripted runs miss something that an explanation names; all of it, if it names whole functions."""
         missed = sum(map(explanation.matches, self._missed_by_scripts))
         if missed and explanation.kind == "unreached" and explanation.where != "*" and not explanation.text:
-            return missed == sum(map(explanation.matches, self.code.statements()))
+            return bool(missed == sum(map(explanation.matches, self.code.statements())))
         return bool(missed)
 
 
 def _multicast_in_parts() -> None:
     """Multicast a message that is too large for one packet. No scenario has one, and few seeded runs do."""
-    sites = DrivenSites(2)
+    sites = _driven.DrivenSites(2)
     sender, receiver = (who.process(1) for who in sites.linked)
     for process in (sender, receiver):
         sites.ask(process, partial(Site.start, process=process))
@@ -247,7 +183,7 @@ def _multicast_in_parts() -> None:
 
 def _hold_replies() -> None:
     """Send a site a direct reply that has to wait for a view, and one that has to wait for a state. Few runs do."""
-    sites = DrivenSites(2)
+    sites = _driven.DrivenSites(2)
     donor, joiner = (who.process(1) for who in sites.linked)
     for process in (donor, joiner):
         sites.ask(process, partial(Site.start, process=process))

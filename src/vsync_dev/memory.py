@@ -10,12 +10,15 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from attrs import asdict, frozen
 
+from vsync.locate import model_module
 from vsync.types import Address, Group
-from vsync_dev.driven import DrivenSites
+
+DrivenSites: TypeAlias = Any
+"""The class of `models.runs.driven`."""
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 ADA, EVE = ONE.process(1), TWO.process(1)
@@ -79,7 +82,7 @@ class SiteSize:
 
 def measured(kind: str, after: tuple[int, ...]) -> Iterator[SiteSize]:
     """Make rounds of this kind, and yield the size after each of these ascending numbers of rounds."""
-    sites = DrivenSites(3)
+    sites = model_module("models.runs.driven").DrivenSites(3)
     for process in (ADA, EVE):
         _start(sites, process)
         _join(sites, process, "all")

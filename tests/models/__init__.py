@@ -1,1 +1,1 @@
-"""The tests in which Hypothesis drives a state machine. The README lists them."""
+"""The tests in which Hypothesis drives a state machine, with their machines and oracles. The README lists them."""

@@ -1,4 +1,4 @@
-"""A pytest plugin that stops at once if the tests would not use the `src` and the `spec` beside them.
+"""A pytest plugin that stops at once if the tests would not use the `src`, the `spec` and the models beside them.
 
 `pip install .` installs a copy, so the tests would pass whatever you do to `src` or `spec`. A copy with the same files
 is fine: `.ci/run` tests one, since that is what users get. VSYNC_TEST_INSTALLED=1 turns the check off.
@@ -56,6 +56,9 @@ def problems() -> Iterator[str]:
         yield from differences(installed, CHECKOUT / "src" / name, IN_A_PACKAGE)
         if name == "vsync":
             yield from differences(specification_of(installed), CHECKOUT / "spec", IN_THE_SPECIFICATION)
+            for shipped in sorted(installed.glob("_data/tests/models/[!_]*")):  # what commands in subprocesses run
+                own = CHECKOUT / "tests" / "models" / shipped.name
+                yield from differences(shipped, own, {".py"})
 
 
 if not os.environ.get(OVERRIDE) and (problem := next(problems(), None)):

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.workers import BACKLOG, WorkersLost, until
-from vsync.locate import PACKAGE, how_to_install, source_files
+from vsync.locate import how_to_install, source_files
 
 if TYPE_CHECKING:
     from distributed import Client
@@ -84,8 +84,7 @@ def fingerprint() -> str:
     It is the same on Windows, where lines may end with CRLF, and paths have backslashes and sort in another order.
     """
     digest = hashlib.sha256()
-    files = {file.relative_to(PACKAGE.parent).as_posix(): file for file in source_files()}
-    for name, file in sorted(files.items()):
+    for name, file in source_files().items():
         digest.update(name.encode() + b"\0" + file.read_bytes().replace(b"\r\n", b"\n") + b"\0")
     return digest.hexdigest()
 

@@ -47,8 +47,8 @@ def update_generated_traces() -> Path:
 
 def _digest_of_sources() -> str:
     digest = hashlib.sha256()
-    for path in source_files():
-        if path.relative_to(PACKAGE.parent).parts[1] not in UNRELATED:
+    for name, path in source_files().items():
+        if name.split("/")[1] not in UNRELATED:
             digest.update(path.read_bytes())
     return digest.hexdigest()
 

@@ -26,9 +26,10 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError
+from vsync.locate import model_module
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.sim.campaign import configuration_for, written_run
-from vsync_dev.coverage import RunCoverage, all_actions, gaps_of_traces, load_explained, write_traces_for_tlc
+from vsync_dev.coverage import RunCoverage, all_actions, gaps_of_traces, write_traces_for_tlc
 
 DESCRIPTION = (
     "Run the scenarios and make seeded runs. List the actions that no run takes, the statements of the protocols that "
@@ -57,7 +58,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
-    explained = load_explained()
+    explained = model_module("models.runs.explanations").load_explained()
     covered = RunCoverage(explained)
     exercised = covered.exercised
     with terminal.progress("runs", arguments.runs) as meter:

@@ -1,6 +1,6 @@
 """`vsync dev recorded`: regenerates the recorded traces, and compares them with the files or replaces these.
 
-The recipes in `vsync_dev.recorded` make the traces in `traces/good` and `traces/forbidden` that have protocol events.
+The recipes in `models.runs.recorded` make the traces in `traces/good` and `traces/forbidden` that have protocol events.
 After a change of a protocol, `--write` brings all of them up to date. TLC does not take part; `vsync check --spec`
 checks the files.
 
@@ -12,6 +12,7 @@ import argparse
 import difflib
 from collections import Counter
 from collections.abc import Sequence
+from typing import Any
 
 from rich.table import Table
 from rich.text import Text
@@ -21,9 +22,7 @@ from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import traces_directory
-from vsync_dev.recorded.catalogue import recipes
-from vsync_dev.recorded.recipes import Recipe, state_of, write
+from vsync.locate import model_module, traces_directory
 
 DESCRIPTION = (
     "Regenerate the recorded traces of this package, and compare them with the files. All traces are made, or those "
@@ -54,10 +53,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(table)
         listed = [{"trace": file, "says": recipe.header.source} for file, recipe in chosen.items()]
         return Outcome(exit=Exit.HOLDS, fields={"traces": listed})
+    recipes = model_module("models.runs.recorded.recipes")
     states: dict[str, str] = {}
     with terminal.progress("traces", len(chosen)) as meter:
         for file, recipe in chosen.items():
-            states[file] = (write if arguments.write else state_of)(traces_directory(), recipe)
+            states[file] = (recipes.write if arguments.write else recipes.state_of)(traces_directory(), recipe)
             meter.advance(1, f"{file}: {states[file]}")
     found = Counter(states.values())
     table = Table("Trace", "State")
@@ -69,9 +69,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.VIOLATED if found["differs"] + found["missing"] else Exit.HOLDS, fields=fields)
 
 
-def _selected(names: Sequence[str]) -> dict[str, Recipe]:
+def _selected(names: Sequence[str]) -> dict[str, Any]:
     """Returns the named recipes by file, or all of them without names. Raises InputError for an unknown name."""
-    every = recipes()
+    every = model_module("models.runs.recorded.catalogue").recipes()
     parts = {file: {file, *file.removesuffix(".jsonl").split("/"), file.split("/", 1)[1][:-6]} for file in every}
     known = set().union(*parts.values())
     for name in names:

@@ -9,7 +9,7 @@ A chosen mutant is a function that replaces one method of a protocol while the m
 
 Begin with `search`, which tries one check after another on a mutant: the trace checker, TLC, assertions, settling, the
 Hypothesis state machines and the fuzzer. A failing run counts only if it passes without the mutant; otherwise one real
-bug would seem to kill every mutant. `whole_view` supplies the runs for the textbook CBCAST, which no site runs.
+bug would seem to kill every mutant. `models.runs.whole_view` has the runs for the textbook CBCAST, which no site runs.
 
 `matrix` stores the outcome in `records/matrix.json`, and the tests kill each mutant again from it. `unseen` gives
 the reason for each mutant that survives the search, and the test that finds it instead. `only_killers` lists the

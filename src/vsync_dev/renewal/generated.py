@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import docs_directory, traces_directory
+from vsync.locate import docs_directory, model_module, traces_directory
 from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
@@ -16,8 +16,6 @@ from vsync_dev.manual.__main__ import outdated_pages
 from vsync_dev.manual.figure import figures
 from vsync_dev.manual.filling import forget_parts
 from vsync_dev.manual.public import public_names
-from vsync_dev.recorded.catalogue import recipes
-from vsync_dev.recorded.recipes import state_of, write
 from vsync_dev.renewal.schedule import Work, rewriting
 
 SAMPLES_SECONDS: Final = 2
@@ -47,11 +45,13 @@ def signatures() -> Iterator[str]:
 
 def sample_traces() -> Iterator[Work]:
     """Find the sample traces that are not what their recipes make."""
-    outdated = [recipe for recipe in recipes().values() if state_of(traces_directory(), recipe) != "same"]
+    every = model_module("models.runs.recorded.catalogue").recipes().values()
+    recipes = model_module("models.runs.recorded.recipes")
+    outdated = [recipe for recipe in every if recipes.state_of(traces_directory(), recipe) != "same"]
 
     def run() -> None:
         for recipe in outdated:
-            write(traces_directory(), recipe)
+            recipes.write(traces_directory(), recipe)
 
     if outdated:
         yield Work(parts=tuple(Path(recipe.file).stem for recipe in outdated), seconds=SAMPLES_SECONDS, run=run)

@@ -8,9 +8,10 @@ from collections import Counter
 import attrs
 import pytest
 
+from models.runs.explanations import Explanation, load_explained
 from vsync.locate import spec_file
 from vsync.modelcheck.tlc.tlc_output import Evaluated
-from vsync_dev.coverage import Explanation, RunCoverage, gaps_of_traces, load_explained
+from vsync_dev.coverage import RunCoverage, gaps_of_traces
 from vsync_dev.exercised import Exercised, Expression
 from vsync_dev.statements import Statement
 

@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from models.runs.recorded.catalogue import recipes
+from models.runs.recorded.draft import Draft
+from models.runs.recorded.recipes import RUNS, state_of, write, written
 from support.paths import DATA
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.modelcheck.validation.agreement import check_by_spec
-from vsync_dev.recorded.catalogue import recipes
-from vsync_dev.recorded.draft import Draft
-from vsync_dev.recorded.recipes import RUNS, state_of, write, written
 from vsync_dev.renewal import RENEW
 
 OLD = sorted((DATA / "0.1.0-1" / "recorded").glob("*.jsonl"))

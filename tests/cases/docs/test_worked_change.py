@@ -15,8 +15,8 @@ PAGE = (ROOT / "docs" / "contributing" / "index.md").read_text(encoding="utf-8")
 DIFFS = re.findall(r"^```diff\n--- (\S+)\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
 MODEL = "vsync models MCAbcastAnySize"
 SMALL_MODEL = "vsync models MCAbcastServiceExcluded"
-TRACES = "pytest -n0 tests/models/test_system.py::test_the_system_follows_the_specification"
-MACHINE = "pytest -n0 tests/models/protocols/test_abcast.py"
+TRACES = "pytest -n0 tests/models/system/test_system.py::test_the_system_follows_the_specification"
+MACHINE = "pytest -n0 tests/models/protocols/abcast/test_abcast.py"
 RECORDINGS = "tests/cases/package/test_released_behavior.py::test_its_recordings_and_its_simulated_run_replay"
 SHOWN = PAGE.partition("```text\n")[2].partition("```")[0]
 FAILURE = [line.strip(" .0123456789") for line in SHOWN.splitlines() if line != "..."]

@@ -95,8 +95,7 @@ def test_the_trace_of_a_remote_failure_is_kept_locally(scheduler: str, tmp_path:
 
 def test_the_fingerprint_ignores_line_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkout on Windows has the same code as one on Linux."""
-    monkeypatch.setattr(cluster, "PACKAGE", tmp_path)
-    monkeypatch.setattr(cluster, "source_files", lambda: [tmp_path / "a.py"])
+    monkeypatch.setattr(cluster, "source_files", lambda: {"a.py": tmp_path / "a.py"})
 
     def of(source: bytes) -> str:
         (tmp_path / "a.py").write_bytes(source)

@@ -66,7 +66,11 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     wheel = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["hatch"]["build"]["targets"]
     packages = {package: Path(package).name for package in wheel["wheel"]["packages"]}
     for source, target in (packages | wheel["wheel"]["force-include"]).items():
-        shutil.copytree(ROOT / source, place / target, ignore=shutil.ignore_patterns("__pycache__", ".*"))
+        if (ROOT / source).is_file():
+            (place / target).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / source, place / target)
+        else:
+            shutil.copytree(ROOT / source, place / target, ignore=shutil.ignore_patterns("__pycache__", ".*"))
     return place
 
 

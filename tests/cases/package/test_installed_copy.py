@@ -33,6 +33,9 @@ def checkout(tmp_path: Path) -> Path:
     (root / "spec").mkdir()
     (root / "spec" / "Flush.tla").write_text("\\* as installed\n")
     shutil.copytree(root / "spec", tmp_path / "site-packages/vsync/_data/spec")
+    (root / "tests/models/system").mkdir(parents=True)
+    (root / "tests/models/system/loop.py").write_text("# as installed\n")
+    shutil.copytree(root / "tests/models", tmp_path / "site-packages/vsync/_data/tests/models")
     (tmp_path / "site-packages/vsync/_data/traces").mkdir(parents=True)
     (tmp_path / "site-packages/vsync/_data/traces/hatch_build.py").touch()
     return root
@@ -57,6 +60,7 @@ def test_a_copy_with_the_same_python_is_tested(checkout: Path) -> None:
     [
         *("src/vsync/flush.py", "src/vsync_dev/new.py", "../site-packages/vsync/removed.py", "src/vsync/page.js"),
         *("spec/Flush.tla", "spec/models.toml", "../site-packages/vsync/_data/spec/MCRemoved.cfg"),
+        "tests/models/system/loop.py",
     ],
     ids=os.path.basename,
 )

@@ -112,17 +112,17 @@ def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, r
 
 def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tmp_path):
     (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_chosen": 50}))
-    (tmp_path / "tests/models/protocols").mkdir(parents=True)
-    (tmp_path / "tests/models/protocols/test_flush.py").write_text("def test_flush(): pass")
+    (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
+    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text("def test_flush(): pass")
     assert re.findall(r"PASSED \S+::(\S+)", run(TIERS, ""))[:2] == ["test_flush", "test_chosen"]
 
 
 @pytest.mark.parametrize("selection", ["", "-k machine"])
 def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_path):
     """An idle worker steals only from the end of another's tests, and leaves it two."""
-    (tmp_path / "tests/models/protocols").mkdir(parents=True)
+    (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
     cases = "import pytest\n@pytest.mark.parametrize('number', range({}))\ndef test_{}(number): pass\n"
-    (tmp_path / "tests/models/protocols/test_flush.py").write_text(cases.format(6, "machine"))
+    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text(cases.format(6, "machine"))
     output = run(cases.format(20, "other"), f"-v -n 3 --dist worksteal {selection}")
     for worker in range(3):
         assert re.findall(rf"\[gw{worker}\].* PASSED \S+::test_(\w+)", output)[:2] == ["machine", "machine"]
@@ -131,8 +131,8 @@ def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_p
 @pytest.mark.parametrize(("arguments", "expected"), [("", {*MAIN, "flush"}), ("--guarantees-only", {"flush"})])
 def test_the_same_tests_run_from_the_folder_tests(arguments, expected, run, tmp_path):
     """The working directory is no path that the user has chosen."""
-    (tmp_path / "tests/models/protocols").mkdir(parents=True)
-    (tmp_path / "tests/models/protocols/test_flush.py").write_text("def test_flush(): pass")
+    (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
+    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text("def test_flush(): pass")
     assert set(re.findall(r"PASSED .*::test_(\S+)", run(TIERS, arguments, folder="tests"))) == expected
 
 

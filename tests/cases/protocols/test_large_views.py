@@ -14,6 +14,7 @@ from collections import Counter
 
 import pytest
 
+from models.runs.recorded.multicasts import Multicasts
 from support import effort
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
@@ -23,7 +24,6 @@ from vsync.testing.campaign.configuration import node_configuration_for
 from vsync.testing.campaign.run import run_nodes
 from vsync.types import Address
 from vsync_dev.cost import growth, primitives
-from vsync_dev.recorded.multicasts import Multicasts
 
 ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
 

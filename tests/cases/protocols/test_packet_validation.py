@@ -13,6 +13,7 @@ from typing import Any, get_args
 
 import pytest
 
+from models.runs.driven import DrivenSites
 from vsync.errors import RemoteProtocolError
 from vsync.messages import (
     Accepted,
@@ -75,7 +76,6 @@ from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.site import Site
 from vsync.symbol_table import as_message
 from vsync.types import Address, Kind, MessageId, SiteView, View
-from vsync_dev.driven import DrivenSites
 
 OLDEST, VICTIM, YOUNGEST = (Address.of_site(number) for number in (1, 2, 3))
 STRANGER = Address.of_site(9)

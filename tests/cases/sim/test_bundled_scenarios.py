@@ -12,6 +12,7 @@ import pytest
 from msgspec.structs import replace
 
 import vsync.protocols.groups.directory
+from models.runs.explanations import load_explained
 from support import effort
 from vsync.locate import traces_directory
 from vsync.messages import Close, Flush
@@ -29,7 +30,7 @@ from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded
-from vsync_dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
+from vsync_dev.coverage import gaps_of_traces, write_traces_for_tlc
 from vsync_dev.exercised import Exercised
 from vsync_dev.renewal import RENEW
 

@@ -26,6 +26,8 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     package = tmp_path / "src" / "vsync"
     package.mkdir(parents=True)
     (tmp_path / "traces").mkdir()
+    (tmp_path / "tests/models/runs").mkdir(parents=True)
+    (tmp_path / "pyproject.toml").touch()
     (package / "__init__.py").write_text("")
     (package / "__main__.py").write_text(GENERATOR.format(name="first.jsonl"))
     monkeypatch.setattr(generated_traces, "PACKAGE", package)
@@ -78,9 +80,8 @@ def test_only_code_that_can_change_the_traces_counts(checkout: Path, changed: st
 
 
 def test_a_change_of_a_recipe_counts_as_a_change_of_the_code(checkout: Path) -> None:
-    """The recipes are in `vsync_dev`, outside the package `vsync`."""
+    """The recipes are in `tests/models`, outside the package `vsync`."""
     update_generated_traces()
-    (checkout / "src" / "vsync_dev").mkdir()
-    (checkout / "src" / "vsync_dev" / "recipe.py").write_text("SITES = 4")
+    (checkout / "tests/models/runs/recipe.py").write_text("SITES = 4")
     update_generated_traces()
     assert (checkout / "runs").read_text() == "xx"

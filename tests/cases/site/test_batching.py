@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from models.runs.driven import LATENCY_MS, DrivenSites
 from support.drivers import settle
 from vsync.effects import Deliver
 from vsync.errors import LocalProtocolError
@@ -23,7 +24,6 @@ from vsync.site.batching import BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, LARGE_BYTES
 from vsync.symbol_table import as_message
 from vsync.types import Address
 from vsync_dev.bench import carried
-from vsync_dev.driven import LATENCY_MS, DrivenSites
 
 ADA, EVE, MAX = (Address.of_site(number).process(1) for number in (1, 2, 3))
 BOB = ADA.at.process(2)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from models.runs.driven import LATENCY_MS, DrivenSites
 from vsync.actions import ActionTaken
 from vsync.effects import Notify, SendToSite, SiteJoined
 from vsync.errors import LocalProtocolError, RemoteProtocolError
@@ -15,7 +16,6 @@ from vsync.site.batching import BATCH_MESSAGES_MAX, BATCH_TIMER
 from vsync.site.flush_calls import ASK_DELIVERY, CONFIRM_DELIVERY
 from vsync.types import Address, Kind, ListedNode, NodeList, SiteView, View
 from vsync_dev.bench.carried import Sites
-from vsync_dev.driven import LATENCY_MS, DrivenSites
 
 A, B, C, D = (Address.of_site(number) for number in (1, 2, 3, 4))
 P, Q = A.process(1), B.process(1)

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import pytest
 
+from models.runs.driven import DrivenSites
 from vsync.effects import Cease, SendToSite
 from vsync.messages import Commitment
 from vsync.protocols.failure_detector import BEAT, Pace
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.types import Address, SiteView
-from vsync_dev.driven import DrivenSites
 
 OTHERS = [Address.of_site(machine, incarnation) for machine in (1, 2, 3) for incarnation in (1, 2, 3)]
 FOURTH, RETURNED = Address.of_site(4), Address.of_site(4, 2)

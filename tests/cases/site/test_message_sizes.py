@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import vsync.wire.parts
+from models.runs.driven import DrivenSites
 from vsync.effects import Deliver
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import Data, Message, Omitted, Part, ProcessMessage
@@ -21,7 +22,6 @@ from vsync.types import Address, MessageId
 from vsync.wire.codec import BYTES_MAX, decode, encode
 from vsync.wire.parts import PART_BYTES, Parts, in_parts
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX
-from vsync_dev.driven import DrivenSites
 from vsync_dev.memory import ROUNDS, grows, measured
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from models.runs.driven import LATENCY_MS, DrivenSites
 from support.linked_sites import NEW, OLD, OTHER, datagrams, linked
 from vsync.actions import ActionTaken
 from vsync.effects import RecordSiteView, SendToSite
@@ -14,7 +15,6 @@ from vsync.site import Site
 from vsync.site.linked_site import LinkedSite
 from vsync.site.packet_sizes import PacketSizes
 from vsync.types import Address, MessageId, SiteView, View
-from vsync_dev.driven import LATENCY_MS, DrivenSites
 
 A, B, C = (Address.of_site(number) for number in (1, 2, 3))
 QUESTION = DeliveryAsked(process=OTHER.process(1), number=1)

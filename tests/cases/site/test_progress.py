@@ -9,10 +9,10 @@ import itertools
 
 import pytest
 
+from models.runs.driven import DrivenSites
 from support.detecting_sites import Nodes
 from vsync.protocols.failure_detector import Pace
 from vsync.types import Address
-from vsync_dev.driven import DrivenSites
 
 LONG_MS = 12_000
 

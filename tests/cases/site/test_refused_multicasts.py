@@ -5,11 +5,11 @@ Spec: Groups!Multicast.
 
 import pytest
 
+from models.runs.driven import DrivenSites
 from vsync.effects import LackDestinations
 from vsync.errors import LocalProtocolError
 from vsync.symbol_table import SymbolTable, stamped
 from vsync.types import Address, Kind
-from vsync_dev.driven import DrivenSites
 
 ADA, EVE = Address.parse("1.1.1"), Address.parse("2.1.1")
 GROUP = Address(1, 1, 1, Kind.GROUP)

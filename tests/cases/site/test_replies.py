@@ -2,11 +2,11 @@
 
 import pytest
 
+from models.runs.driven import DrivenSites
 from vsync.effects import DeliverReply, Notify, SendToSite
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import DirectReply
 from vsync.types import Address
-from vsync_dev.driven import DrivenSites
 
 SITES = [Address.of_site(number) for number in (1, 2, 3)]
 A, B, C = (site.process(1) for site in SITES)

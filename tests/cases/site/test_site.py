@@ -1,4 +1,4 @@
-"""Whole sites in a simulated world, under random schedules. Their model is in ``tests/models/test_system.py``."""
+"""Whole sites in a simulated world, under random schedules. Their model is in ``tests/models/system``."""
 
 from __future__ import annotations
 

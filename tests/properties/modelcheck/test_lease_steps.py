@@ -5,6 +5,7 @@ import json
 import attrs
 import pytest
 
+from models.runs.fixed_runs.on_nodes import calm, crashes_and_a_restart, logged_service, one_crash, traces_of
 from support.rejections import assert_accepted
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
@@ -14,7 +15,6 @@ from vsync.protocols import lease
 from vsync.protocols.lease import LeaseMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.watermarks import WatermarksMachine
-from vsync_dev.fixed_runs.on_nodes import calm, crashes_and_a_restart, logged_service, one_crash, traces_of
 
 
 @pytest.fixture(autouse=True)

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from models.runs.recorded.groups import killed
 from support.effort import seeds
 from support.rejections import assert_accepted
 from vsync.actions import ACTIONS
@@ -21,7 +22,6 @@ from vsync.modelcheck.validation.recorded.groups import GroupNames
 from vsync.sim.configuration import Configuration
 from vsync.sim.simulation import Simulation
 from vsync.traces.format import PROTOCOLS
-from vsync_dev.recorded.groups import killed
 
 Lines = list[dict[str, Any]]
 

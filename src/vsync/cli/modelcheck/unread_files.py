@@ -28,10 +28,11 @@ def ignored_checkout(directory: Path | None) -> str:
 
 def ignored_source() -> str:
     """Return a sentence if the working directory is in a checkout whose Python is not the code that is running."""
-    source = edited_source(Path.cwd())
-    if source is None:
+    edited = edited_source(Path.cwd())
+    if edited is None:
         return ""
-    install = command("pip", "install", "-e", os.path.relpath(source.parent))
+    checkout, source = edited
+    install = command("pip", "install", "-e", os.path.relpath(checkout))
     return f"{source} differs from the installed vsync, and is not being run. To check it, first run {install}"
 
 

@@ -1,8 +1,8 @@
 """The part of `vsync verify` in which TLC compares the steps of fixed runs with the specification.
 
-The runs take each action of the protocols (`vsync_dev.fixed_runs`). They are made first, under a time limit, since the
-code may hang. TLC then replays all of them in one JVM. What the report calls not compared follows from the runs that
-TLC has accepted.
+The runs take each action of the protocols (`tests/models/runs/fixed_runs`). They are made first, under a time limit,
+since the code may hang. TLC then replays all of them in one JVM. What the report calls not compared follows from the
+runs that TLC has accepted.
 """
 
 import json
@@ -22,6 +22,7 @@ from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.jobs.time_limit import TimedOut, time_limit
+from vsync.locate import model_module
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import ProtocolResult, check_protocol_with_tlc
@@ -29,9 +30,8 @@ from vsync.modelcheck.validation.recorded.writing import Line
 from vsync.outputs import is_any_trace, write_unnamed
 from vsync.sim.replaying.replay import describe_error
 
-FIXED_RUNS: Final = "vsync_dev.fixed_runs.catalogue"
-COVERAGE: Final = "vsync_dev.coverage"
-"""Both are loaded by name, so that importing `vsync` never imports the developers' tools."""
+FIXED_RUNS: Final = "models.runs.fixed_runs.catalogue"
+EXPLANATIONS: Final = "models.runs.explanations"
 RUN_SECONDS_MAX = 10.0
 """The longest run takes under a second. One that has used this much processor time is in an endless loop."""
 
@@ -189,7 +189,7 @@ def compare(made: StepsReport, terminal: Terminal, *, keep: Path, spec_directory
 
 
 def _fixed_runs() -> Mapping[str, Callable[[], Sequence[bytes]]]:
-    return dict(import_module(FIXED_RUNS).fixed_runs())
+    return dict(model_module(FIXED_RUNS).fixed_runs())
 
 
 def _made(name: str, make: Callable[[], Sequence[bytes]]) -> FixedRun:
@@ -262,7 +262,7 @@ def _with_rejections(report: StepsReport, keep: Path, spec_directory: Path | Non
 
 def _excuses() -> dict[str, str]:
     """Return the reason that `coverage.toml` gives for each action that no run takes."""
-    explanations = import_module(COVERAGE).load_explained().explanations
+    explanations = model_module(EXPLANATIONS).load_explained().explanations
     return {name: each.reason for each in explanations for name in protocol_actions() if each.matches(name)}
 
 

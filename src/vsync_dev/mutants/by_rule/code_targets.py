@@ -27,7 +27,7 @@ class Target:
 
 
 SITE: Final = "Site"
-SYSTEM_TEST: Final = "models/test_system.py"
+SYSTEM_TEST: Final = "models/system/test_system.py"
 SITE_TESTS: Final = ("models/site", "properties/site", "cases/site")
 
 TARGETS: Final = {
@@ -36,7 +36,7 @@ TARGETS: Final = {
         tests=(
             SYSTEM_TEST,
             *SITE_TESTS,
-            "models/protocols/test_heartbeats.py",
+            "models/protocols/heartbeats/test_heartbeats.py",
             "cases/protocols/test_heartbeats.py",
             "cases/protocols/test_packet_validation.py",
         ),
@@ -45,7 +45,7 @@ TARGETS: Final = {
     "Lease": Target(
         files=("node/site/leases.py",),
         tests=(
-            "models/protocols/test_lease.py",
+            "models/protocols/lease/test_lease.py",
             "cases/protocols/test_lease.py",
             "cases/node/site/test_lease_rules.py",
         ),
@@ -53,7 +53,7 @@ TARGETS: Final = {
     ),
     "Watermarks": Target(
         files=("node/site/watermarks.py",),
-        tests=("models/protocols/test_watermarks.py", "cases/node/site/test_watermark_rules.py"),
+        tests=("models/protocols/watermarks/test_watermarks.py", "cases/node/site/test_watermark_rules.py"),
         loops=False,
     ),
     "Lifecycle": Target(

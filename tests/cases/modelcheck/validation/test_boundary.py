@@ -11,6 +11,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from models.runs.recorded.groups import FIRST, GROUP, ONE, SECOND, TWO
+from models.runs.recorded.scripted import ScriptedRun
 from support.paths import DATA
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.piece_modules import Recorded
@@ -24,8 +26,6 @@ from vsync.testing import simulate
 from vsync.traces.calls import FLUSH, MULTICAST
 from vsync.traces.format import open_trace
 from vsync.types import Address, Kind
-from vsync_dev.recorded.groups import FIRST, GROUP, ONE, SECOND, TWO
-from vsync_dev.recorded.scripted import ScriptedRun
 
 Lines = list[dict[str, Any]]
 

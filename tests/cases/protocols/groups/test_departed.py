@@ -12,6 +12,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from models.runs.recorded.groups import FIRST, GROUP, ONE, SECOND, THIRD, THREE, TWO
+from models.runs.recorded.scripted import ScriptedRun
 from vsync.messages import DirectoryShown, DirectoryWithDeparted, FailProcess, Message
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.node.site.old_recordings import restore_bugs_of_groups
@@ -22,8 +24,6 @@ from vsync.site import Site
 from vsync.testing import simulate
 from vsync.types import NUMBER_MAX, Address, MessageId, View
 from vsync_dev.mutants.catalogue import CODE
-from vsync_dev.recorded.groups import FIRST, GROUP, ONE, SECOND, THIRD, THREE, TWO
-from vsync_dev.recorded.scripted import ScriptedRun
 
 PROCESSES = st.builds(Address.process, st.sampled_from((ONE, TWO)), st.integers(1, 20) | st.just(NUMBER_MAX))
 
