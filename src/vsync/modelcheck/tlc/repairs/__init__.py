@@ -5,16 +5,23 @@ correct, and a correct one violated. So vsync edits some classes of the installe
 scratch directory of the run, and puts them first on the class path. The jar itself does not change, and any other jar
 runs as it is. Begin with `class_path`, which does this.
 
-The repairs are in seven modules. Each says what went wrong, and with which formula. The whole models are in
+The repairs are in these modules. Each says what went wrong, and with which formula. The whole models are in
 `tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
+The ordinary models beside them must get the same verdict and states from both.
 
-- `values` repairs functions, sets and the division.
+- `values` repairs functions and sets.
 - `strings` repairs the characters beyond ASCII, and the backslashes in a configuration.
-- `evaluation` repairs how names, arguments and ENABLED are evaluated. It has the cache.
+- `operators` repairs those of the standard modules, such as the division, `ToString` and `TLCGet("level")`.
+- `evaluation` repairs how names, arguments and operators are evaluated. It has the cache.
+- `enabled` repairs ENABLED within an instance.
+- `workers` repairs the races between workers.
 - `constants` repairs the definitions that TLC evaluates before its search.
-- `overrides` repairs how a configuration replaces a definition, and refuses two replacements that would go wrong.
+- `randomness` repairs the random values within a step, and the errors of random runs.
+- `overrides` repairs how a configuration replaces a definition, and refuses a replacement that would go wrong.
 - `temporal` repairs the check of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.
+
+Each method of TLC is overridden in one place. `combined` has those on which several repairs act.
 
 The Java that vsync installs has no compiler. So a repair is written in a small part of Python's syntax, about TLC's
 own classes. `compiler` describes that language and applies it. It finds names through `classes`, has `bytecode`

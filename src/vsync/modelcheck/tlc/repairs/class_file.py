@@ -12,6 +12,7 @@ import attrs
 PUBLIC, PRIVATE, PROTECTED, STATIC, TRANSIENT, INTERFACE, SYNTHETIC = 0x1, 0x2, 0x4, 0x8, 0x80, 0x200, 0x1000
 TEXT, INTEGER, CLASS, STRING, FIELD, METHOD, INTERFACE_METHOD, NAME_AND_TYPE = 1, 3, 7, 8, 9, 10, 11, 12
 
+_MEMBERS: Final = (FIELD, METHOD, INTERFACE_METHOD)
 _SIZES: Final = {3: 4, 4: 4, 5: 8, 6: 8, 7: 2, 8: 2, 9: 4, 10: 4, 11: 4, 12: 4, 15: 3, 16: 2, 18: 4}
 """The bytes of a constant after its tag. A text has its own length."""
 _HEADER: Final = bytes.fromhex("cafebabe 0000 0034")  # of Java 8, as in TLC's classes
@@ -30,6 +31,7 @@ class Member:
     descriptor: str
     flags: int = PUBLIC
     attributes: bytes = shorts(0)
+    is_added: bool = False  # by a repair
 
 
 class ClassFile:
@@ -91,7 +93,7 @@ class ClassFile:
 
     def references_to(self, name: str) -> list[int]:
         """Returns the numbers of the constants that refer to a class, or to a member such as `util/Assert.fail`."""
-        numbers = (number for number, entry in enumerate(self._pool) if entry and entry[0] in (CLASS, FIELD, METHOD))
+        numbers = (number for number, entry in enumerate(self._pool) if entry and entry[0] in (CLASS, *_MEMBERS))
         return [number for number in numbers if self._name_of(number) == name]
 
     def attribute(self, name: str, content: bytes) -> bytes:
@@ -115,7 +117,7 @@ class ClassFile:
         if entry[0] == TEXT:
             return entry[3:].decode()
         first = self._name_of(int.from_bytes(entry[1:3]))
-        return f"{first}.{self._name_of(int.from_bytes(entry[3:5]))}" if entry[0] in (FIELD, METHOD) else first
+        return f"{first}.{self._name_of(int.from_bytes(entry[3:5]))}" if entry[0] in _MEMBERS else first
 
     def _read_pool(self) -> list[bytes]:
         pool = [b""]  # the numbers begin with 1

@@ -10,7 +10,20 @@ from typing import Final
 
 from vsync.errors import EngineError
 from vsync.modelcheck.tlc.engine_process import disk_needed
-from vsync.modelcheck.tlc.repairs import constants, evaluation, network, overrides, strings, temporal, values
+from vsync.modelcheck.tlc.repairs import (
+    combined,
+    constants,
+    enabled,
+    evaluation,
+    network,
+    operators,
+    overrides,
+    randomness,
+    strings,
+    temporal,
+    values,
+    workers,
+)
 from vsync.modelcheck.tlc.repairs.classes import Classes
 from vsync.modelcheck.tlc.repairs.compiler import apply_repair
 
@@ -19,10 +32,15 @@ BUNDLED_JAR: Final = "58c6df9a1045beb341ee947bc640fe8d89988ad1d0b700e392aa8dd975
 REPAIRS: Final = (
     *values.REPAIRS,
     *strings.REPAIRS,
+    *operators.REPAIRS,
     *evaluation.REPAIRS,
+    *enabled.REPAIRS,
+    *workers.REPAIRS,
     *constants.REPAIRS,
+    *randomness.REPAIRS,
     *temporal.REPAIRS,
     *overrides.REPAIRS,
+    combined.METHODS,
 )
 """The repairs of wrong results, which every mode of TLC gets."""
 REPAIRED_JAR: Final = hashlib.sha256("".join((BUNDLED_JAR, *REPAIRS)).encode()).hexdigest()

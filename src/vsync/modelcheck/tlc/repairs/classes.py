@@ -23,7 +23,7 @@ _PACKAGES: Final = (
 """Where a short name is looked up, in this order."""
 _PLAIN_TYPES: Final = {"int": "I", "bool": "Z", "None": "V", "str": "Ljava/lang/String;"}
 _OF_JAVA: Final = {
-    OBJECT: ("<init> ()V", "equals (Ljava/lang/Object;)Z"),
+    OBJECT: ("<init> ()V", "equals (Ljava/lang/Object;)Z", "toString ()Ljava/lang/String;"),
     "java/lang/Character": ("static charCount (I)I",),
     "java/lang/String": (
         "length ()I",
@@ -37,12 +37,18 @@ _OF_JAVA: Final = {
         "toString ()Ljava/lang/String;",
     ),
     "java/lang/Thread": ("static currentThread ()Ljava/lang/Thread;",),
+    "java/lang/Throwable": (),
     "java/net/InetAddress": ("static getLoopbackAddress ()Ljava/net/InetAddress;",),
     "java/net/ServerSocket": ("<init> (IILjava/net/InetAddress;)V",),
     "java/net/Socket": ("<init> (Ljava/net/InetAddress;I)V",),
     "java/rmi/server/RMISocketFactory": ("<init> ()V", "static setSocketFactory (Ljava/rmi/server/RMISocketFactory;)V"),
     "java/rmi/server/RemoteServer": (),
-    "java/util/HashSet": ("contains (Ljava/lang/Object;)Z",),
+    "java/util/HashSet": ("<init> ()V", "add (Ljava/lang/Object;)Z", "contains (Ljava/lang/Object;)Z"),
+    "java/util/concurrent/ConcurrentHashMap": (
+        "<init> ()V",
+        "get (Ljava/lang/Object;)Ljava/lang/Object;",
+        "putIfAbsent (Ljava/lang/Object;Ljava/lang/Object;)Ljava/lang/Object;",
+    ),
 }
 """The methods of Java's own classes that the repairs call."""
 

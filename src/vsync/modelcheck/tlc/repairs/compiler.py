@@ -13,20 +13,24 @@
 
 `class Name(Parent)` adds a class, or gives one of TLC another parent. If a method is overloaded, annotate the
 parameters that tell which one `@override` means. A method can use only the members that stand above it, and itself.
+Each method of TLC can be overridden only once. Those that several repairs need are in `combined`. A new method is
+private if its name begins with `_`.
 
-A body has assignments, calls, `return`, `while`, and `if` without `else`. A variable has the type of its first value,
-or of its annotation. `isinstance`, `cast` and `len` mean what they do in Python, and `list[Value]` is an array. `is`
-compares objects, and `==`, `!=`, `<` and `>` compare numbers.
+A body has assignments, calls, `return`, `while`, `if` without `else`, and `try` with a bare `except`. A variable has
+the type of its first value, or of its annotation. `isinstance`, `cast` and `len` mean what they do in Python, and
+`list[Value]` is an array. `is` compares objects, and `==`, `!=`, `<` and `>` compare numbers.
 
 Some faults are in the middle of a long method. For those, `@replaces("evalApplImpl", "imul", times=2)` puts a call of
 the new method in the place of some instructions, which must occur that often in that method of the class. The new
 method gets their operands as its arguments. With `variables=(1, 13)`, it also gets the objects in these local
-variables. `javap -c -p` lists the instructions of a class.
+variables. With `before=("astore 11",)`, only those places count where these instructions follow. `javap -c -p` lists
+the instructions of a class.
 """
 
 import ast
 import re
 from collections.abc import Sequence
+from typing import Final
 
 import attrs
 
@@ -43,6 +47,9 @@ from vsync.modelcheck.tlc.repairs.class_file import (
     shorts,
 )
 from vsync.modelcheck.tlc.repairs.classes import Classes, parameters_of
+
+_ORIGINAL: Final = "$original"
+"""Ends the name under which an overridden method stays in its class."""
 
 
 def apply_repair(repair: str, classes: Classes) -> None:
@@ -98,7 +105,10 @@ def _override(definition: ast.FunctionDef, edited: ClassFile, classes: Classes) 
 
     (method,) = filter(is_meant, edited.methods)
     flags = method.flags & ~(PUBLIC | PROTECTED) | PRIVATE
-    original = attrs.evolve(method, name=f"{method.name}${len(edited.methods)}", flags=flags)
+    original = attrs.evolve(method, name=method.name + _ORIGINAL, flags=flags)
+    is_again = any(each.name == original.name and each.descriptor == original.descriptor for each in edited.methods)
+    assert not is_again, f"{edited.name}.{method.name} is overridden twice: move it to `combined`"
+    assert not method.is_added, f"{edited.name}.{method.name} comes from a repair: change it there"
     edited.methods.append(original)
     body = MethodBody(classes, edited, method, names, original=(edited.name, original))
     method.attributes = body.compiled(definition.body)
@@ -108,10 +118,12 @@ def _add_method(definition: ast.FunctionDef, edited: ClassFile, classes: Classes
     assert definition.returns is not None, f"the new method {definition.name} needs its types"
     names = [parameter.arg for parameter in definition.args.args]
     types = [classes.type_of(parameter.annotation) for parameter in definition.args.args if parameter.annotation]
+    access = PRIVATE if definition.name.startswith("_") else PUBLIC
     method = Member(
         name=definition.name,
         descriptor=f"({''.join(types)}){classes.type_of(definition.returns)}",
-        flags=PUBLIC | STATIC if "staticmethod" in map(ast.unparse, definition.decorator_list) else PUBLIC,
+        flags=access | STATIC if "staticmethod" in map(ast.unparse, definition.decorator_list) else access,
+        is_added=True,
     )
     edited.methods.append(method)
     method.attributes = MethodBody(classes, edited, method, names).compiled(definition.body)
@@ -120,16 +132,19 @@ def _add_method(definition: ast.FunctionDef, edited: ClassFile, classes: Classes
             case ast.Call(ast.Name("replaces"), arguments, keywords):
                 within, *instructions = map(ast.literal_eval, arguments)
                 options = {keyword.arg: ast.literal_eval(keyword.value) for keyword in keywords}
-                (changed,) = (each for each in edited.methods if each.name == within)
+                changed = [each for each in edited.methods if each.name in (within, within + _ORIGINAL)]
                 loads = b"".join(bytes([OPCODES["aload"], number]) for number in options.get("variables", ()))
                 call = loads + call_instruction(classes, edited, edited.name, method)
-                _replace(changed, _pattern(instructions, edited, classes), call, options["times"])
+                pattern = _pattern(instructions, edited, classes)
+                following = _pattern(options.get("before", ()), edited, classes)
+                count = sum(_replace(each, pattern + b"(?=" + following + b")", call) for each in changed)
+                assert count == options["times"], f"{within} has the instructions {count} times"
             case _:
                 assert ast.unparse(decorator) == "staticmethod", f"unknown decorator {ast.unparse(decorator)}"
 
 
-def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -> re.Pattern[bytes]:
-    """Returns what finds instructions such as `imul`, `aload 17` and `invokevirtual Tool.eval` in a class."""
+def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -> bytes:
+    """Returns a regular expression for instructions such as `imul`, `aload 17` and `invokevirtual Tool.eval`."""
     pattern = b""
     for instruction in instructions:
         opcode, _, operand = instruction.partition(" ")
@@ -141,13 +156,18 @@ def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -
             numbers = edited.references_to(classes.full_name(owner) + dot + method)
             assert numbers, f"{edited.name} does not use {operand}"
             pattern += b"(?:" + b"|".join(re.escape(shorts(number)) for number in numbers) + b")"
-    return re.compile(pattern)
+        if opcode == "invokeinterface":
+            pattern += b"(?s:..)"  # the size of its arguments
+    return pattern
 
 
-def _replace(method: Member, pattern: re.Pattern[bytes], call: bytes, times: int) -> None:
-    """Puts a call in the place of some instructions. It is filled up to their length, so that no jump has to change."""
+def _replace(method: Member, pattern: bytes, call: bytes) -> int:
+    """Puts a call in the place of some instructions, and returns how often.
+
+    The call is filled up to their length, so that no jump has to change.
+    """
     filler = bytes([OPCODES["nop"]])
     before = method.attributes
-    method.attributes, count = pattern.subn(lambda found: call.ljust(len(found[0]), filler), before)
-    assert count == times, f"{method.name} has the instructions {count} times"
+    method.attributes, count = re.subn(pattern, lambda found: call.ljust(len(found[0]), filler), before)
     assert len(method.attributes) == len(before), "the instructions are shorter than a call"
+    return count

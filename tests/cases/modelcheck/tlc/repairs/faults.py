@@ -9,8 +9,19 @@ from pathlib import Path
 
 import attrs
 
-from vsync.modelcheck.tlc.repairs import constants, evaluation, overrides, strings, temporal, values
-from vsync.modelcheck.tlc.tlc import TlcVerdict
+from vsync.modelcheck.tlc.repairs import (
+    constants,
+    enabled,
+    evaluation,
+    operators,
+    overrides,
+    randomness,
+    strings,
+    temporal,
+    values,
+    workers,
+)
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict
 
 HOLDS, VIOLATED, NOT_LIVE = TlcVerdict.HOLDS, TlcVerdict.INVARIANT, TlcVerdict.TEMPORAL
 ERROR = TlcVerdict.EVALUATION_ERROR
@@ -25,7 +36,7 @@ class Fault:
     """A model, with its `right` verdict, and the `wrong` one of TLC without the `repair`; None if that crashes.
 
     `inner` is a second module, and both extend `base`, if there is one. `plain_cache` turns on the cache of that TLC.
-    A refusal `says` something.
+    A refusal `says` something. With `random`, TLC makes such runs in place of a full search.
     """
 
     repair: str
@@ -38,10 +49,11 @@ class Fault:
     plain_cache: bool = False
     workers: int = 1
     says: str = ""
+    random: RandomRuns | None = None
 
     @property
     def can_share_a_jvm(self) -> bool:
-        return "PROPERTY" not in self.config and self.workers == 1
+        return "PROPERTY" not in self.config and self.workers == 1 and not self.random
 
     def write(self, folder: Path) -> tuple[Path, Path]:
         for name, text in (("Model", self.model), ("Inner", self.inner), ("Base", self.base)):
@@ -56,6 +68,50 @@ def true_formula(repair: str, formula: str) -> Fault:
     """A formula that TLC calls false. It may use x, which is 1."""
     model = f"\nVARIABLE x\nInit == x = 1\nNext == UNCHANGED x\nInv == x = 1 /\\ {formula}"
     return Fault(repair=repair, model=model, right=HOLDS, wrong=VIOLATED)
+
+
+def without_value(repair: str, formula: str, says: str) -> Fault:
+    """A formula that TLC calls false, although it cannot know. It may use bags, and x, which is 1."""
+    model = f"\nINSTANCE Bags\nVARIABLE x\nInit == x = 1\nNext == UNCHANGED x\nInv == x = 1 /\\ {formula}"
+    return Fault(repair=repair, model=model, right=ERROR, wrong=VIOLATED, says=says)
+
+
+def overflow(count: str) -> Fault:
+    """A count that is too large for TLC."""
+    formula = f"LET Most == 2147483647 IN {count} > 0"
+    return without_value(operators.COUNT_OF_A_BAG, formula, "Overflow when computing")
+
+
+def same_text(one: str, other: str) -> Fault:
+    """Two forms of one value."""
+    return true_formula(operators.TEXT_OF_EQUAL_VALUES, f"ToString({one}) = ToString({other})")
+
+
+def drawn(start: str, step: str) -> Fault:
+    """A model in which x and y stay equal, unless a name has two random values."""
+    model = rf"""
+        CONSTANT Drawn(_)
+        VARIABLES x, y, n
+        Draw(S) == RandomElement(S)
+        With(Pick(_)) == LET r == Pick(1..99) IN x' = r /\ y' = r
+        Init == n \in 1..20 /\ {start}
+        Next == {step} /\ UNCHANGED n
+        Inv == x = y"""
+    config = f"{SAFETY} CONSTANT Drawn <- Draw"
+    return Fault(repair=randomness.RANDOM_LET, model=model, config=config, right=HOLDS, wrong=VIOLATED)
+
+
+def of_an_earlier_state(function: str, condition: str) -> Fault:
+    """A model in which x becomes 2, unless TLC evaluates the function, which is not in the view, in a later state."""
+    model = rf"""
+        VARIABLES x, wasZero
+        Keys == {{0}} \X {{0}}
+        Init == x = 0 /\ wasZero = {function}
+        Next == {condition} /\ x' = x + 1 /\ UNCHANGED wasZero
+        Inv == x < 2
+        View == x"""
+    config = f"{SAFETY} VIEW View"
+    return Fault(repair=evaluation.FUNCTION_AS_CONDITION, model=model, config=config, right=VIOLATED, wrong=HOLDS)
 
 
 def finite(elements: str) -> Fault:
@@ -96,6 +152,7 @@ def ignored(conjunct: str) -> Fault:
         Below(n) == [](x < n)
         Always(F) == []F
         Both(F, G) == F /\ G
+        Also(n) == x < n /\ [][x' < n]_x
         RECURSIVE Each(_)
         Each(n) == IF n = 5 THEN TRUE ELSE Below(n) /\ Each(n + 1)
         Spec == x = 0 /\ [][x < 5 /\ x' = x + 1]_x /\ {conjunct}
@@ -115,7 +172,7 @@ def guarded(step: str, invariant: str = "x = 0", start: str = "TRUE") -> Fault:
         Init == (x = 0 \/ (x = 1 /\ {start})) /\ last = 0
         Next == {step} /\ UNCHANGED last
         Inv == {invariant}"""
-    return Fault(repair=values.FUNCTION_AS_CONDITION, model=model, right=VIOLATED, wrong=HOLDS)
+    return Fault(repair=evaluation.FUNCTION_AS_CONDITION, model=model, right=VIOLATED, wrong=HOLDS)
 
 
 def shared(formula: str, keys: str) -> Fault:
@@ -127,7 +184,7 @@ def shared(formula: str, keys: str) -> Fault:
                         /\ value = value /\ seen' = Cardinality({keys}) /\ UNCHANGED node
         Next == Count({formula})
         Inv == seen \in {{0, 20000}}"""
-    return Fault(repair=evaluation.SHARED_FORMULA, model=model, workers=2, right=HOLDS, wrong=VIOLATED)
+    return Fault(repair=workers.SHARED_FORMULA, model=model, workers=2, right=HOLDS, wrong=VIOLATED)
 
 
 def outside_the_view(value: str, invariant: str, wrong: TlcVerdict | None) -> Fault:
@@ -146,7 +203,7 @@ def outside_the_view(value: str, invariant: str, wrong: TlcVerdict | None) -> Fa
 def passed(inner: str, replacements: str, formula: str) -> Fault:
     """A formula that is 2, unless the operator Add reads the K of the instance."""
     return Fault(
-        repair=overrides.OPERATOR_PASSED_TO_AN_INSTANCE,
+        repair=evaluation.PASSED_OPERATOR,
         model=f"""
             VARIABLE x
             Add(v) == v + K
@@ -157,13 +214,12 @@ def passed(inner: str, replacements: str, formula: str) -> Fault:
         inner=f"\n{inner}",
         base="\nCONSTANT K",
         config=f"{SAFETY} CONSTANT K = 2",
-        right=ERROR,
+        right=VIOLATED,
         wrong=HOLDS,
-        says="uses K, but is passed to an INSTANCE that replaces this constant",
     )
 
 
-def enabled(replacements: str, formula: str, repair: str = evaluation.ARGUMENT_OF_ENABLED) -> Fault:
+def within_enabled(replacements: str, formula: str, repair: str = enabled.ARGUMENT_OF_ENABLED) -> Fault:
     """A true formula of a module with the variables u and v, unless ENABLED takes them for what replaces them."""
     return Fault(
         repair=repair,
@@ -199,7 +255,7 @@ FAULTS = {
     "an EXCEPT within ENABLED": guarded("UNCHANGED x", "~ ENABLED (Only(x)[<<x, 0>>] /\\ x' = 1)", start="FALSE"),
     "a primed function in a guard": guarded("x' = 1 /\\ Reached'[1]", start="FALSE"),
     "an EXCEPT in a temporal formula": true_property(
-        values.FUNCTION_AS_CONDITION,
+        evaluation.FUNCTION_AS_CONDITION,
         r"<>(x = 1) /\ <>([[p \in {0} \X {0} |-> FALSE] EXCEPT ![<<0, 0>>] = TRUE][<<0, 0>>])",
     ),
     "two functions with one EXCEPT": Fault(
@@ -279,7 +335,7 @@ FAULTS = {
         wrong=VIOLATED,
     ),
     "a function outside the view as a condition": Fault(
-        repair=evaluation.FORMULA_OF_AN_EARLIER_STATE,
+        repair=evaluation.FUNCTION_AS_CONDITION,
         model=r"""
             VARIABLES x, wasZero
             Init == x = 0 /\ wasZero = [p \in {0} \X {0} |-> TRUE]
@@ -298,13 +354,13 @@ FAULTS = {
         evaluation.AT_OF_ANOTHER_EXCEPT,
         "[<<1>> EXCEPT ![1] = LET Plus(v) == v + @ IN [<<5>> EXCEPT ![1] = Plus(x)][1]] = <<2>>",
     ),
-    "a negative quotient": true_formula(values.NEGATIVE_QUOTIENT, r"(0 - x) \div 2 = 0 - 1"),
+    "a negative quotient": true_formula(operators.NEGATIVE_QUOTIENT, r"(0 - x) \div 2 = 0 - 1"),
     "a definition named like a variable": misread("v == x\nBegin == x = 1\nStep == x' = v"),
     "an operator named like a variable": misread("LOCAL v(i) == x\nBegin == x = 1\nStep == x' = v(0)"),
     "a LET in an action": misread("Begin == x = 1\nStep == LET v == x IN x' = v"),
     "a LET in the initial predicate": misread("Begin == LET v == x IN x > 0 /\\ v # 2\nStep == x' = x"),
     "SelectSeq within ENABLED": Fault(
-        repair=evaluation.OPERATOR_WITHIN_ENABLED,
+        repair=enabled.OPERATOR_WITHIN_ENABLED,
         model=r"""
             VARIABLES done, last, queue
             Worker == INSTANCE Inner WITH job <- done, done <- last
@@ -447,7 +503,7 @@ FAULTS = {
         wrong=VIOLATED,
     ),
     "a definition of such a module that the configuration names": Fault(
-        repair=constants.NAMED_BY_THE_CONFIGURATION,
+        repair=constants.EXTENDED_BY_AN_INSTANCE,
         model=r"""
             CONSTANT Used
             VARIABLE x
@@ -523,7 +579,7 @@ FAULTS = {
         wrong=VIOLATED,
     ),
     "two workers with one argument": Fault(
-        repair=evaluation.SHARED_ARGUMENT,
+        repair=workers.SHARED_ARGUMENT,
         model=rf"""
             VARIABLES node, seen
             Init == node \in 1..4 /\ seen = 0
@@ -575,14 +631,14 @@ FAULTS = {
     ),
     "[]P in the specification": ignored("[](x < 3)"),
     "[]P behind a quantifier and a definition": ignored(r"\A n \in {3, 4} : Below(n)"),
-    "ENABLED of an argument, with one variable for two": enabled("u <- x, v <- x", "Can(Step)"),
-    "ENABLED of a LET, with a number for a variable": enabled("u <- 5, v <- y", "LET s == Step IN ENABLED s"),
-    "ENABLED of a variable as an argument, with other names": enabled("u <- x, v <- y", "~CanDiffer(u)"),
-    "ENABLED of a LET for a variable": enabled("u <- x, v <- y", "LET w == u IN ~ENABLED (w' = 0 /\\ u' = 1)"),
-    "ENABLED of an argument beside a prime": enabled("u <- x, v <- y", "~CanWithTwo(Step)"),
-    "ENABLED of an argument with @": enabled("u <- x, v <- x", "[<<1>> EXCEPT ![1] = Can(Step /\\ u' < @)][1]"),
-    "ENABLED of a primed function": enabled(
-        "u <- 5, v <- y", r"ENABLED (Step /\ [i \in {1} |-> u]'[1] = 0)", evaluation.FUNCTION_WITHIN_ENABLED
+    "ENABLED of an argument, with one variable for two": within_enabled("u <- x, v <- x", "Can(Step)"),
+    "ENABLED of a LET, with a number for a variable": within_enabled("u <- 5, v <- y", "LET s == Step IN ENABLED s"),
+    "ENABLED of a variable as an argument, with other names": within_enabled("u <- x, v <- y", "~CanDiffer(u)"),
+    "ENABLED of a LET for a variable": within_enabled("u <- x, v <- y", "LET w == u IN ~ENABLED (w' = 0 /\\ u' = 1)"),
+    "ENABLED of an argument beside a prime": within_enabled("u <- x, v <- y", "~CanWithTwo(Step)"),
+    "ENABLED of an argument with @": within_enabled("u <- x, v <- x", "[<<1>> EXCEPT ![1] = Can(Step /\\ u' < @)][1]"),
+    "ENABLED of a primed function": within_enabled(
+        "u <- 5, v <- y", r"ENABLED (Step /\ [i \in {1} |-> u]'[1] = 0)", enabled.FUNCTION_WITHIN_ENABLED
     ),
     "[]P of an argument": ignored("Always(x < 3)"),
     "[]P as an argument": ignored("Both(WF_x(x' = x + 1), Below(3))"),
@@ -595,4 +651,156 @@ FAULTS = {
     "[]P as the condition of an IF": ignored("(IF <>(x >= 3) THEN FALSE ELSE TRUE)"),
     "[]P as the condition of a CASE": ignored("(CASE <>(x >= 3) -> FALSE [] OTHER -> TRUE)"),
     "a second [][A]_x behind a quantifier": ignored(r"\A n \in {3} : [][x' < n]_x"),
+    "a specification with a parameter": attrs.evolve(
+        ignored("Also(3)"), says="the [][A]_v in Also, since that operator has arguments"
+    ),
+    "a function within a function of an earlier state": of_an_earlier_state(
+        r"[p \in Keys |-> [q \in Keys |-> x = 0]]", "wasZero[0, 0][0, 0]"
+    ),
+    "a function of an earlier state within ENABLED": of_an_earlier_state(
+        r"[p \in Keys |-> [q \in Keys |-> x = 0]]", "(ENABLED (wasZero[0, 0][0, 0] /\\ x' = 0))"
+    ),
+    "the end of the integers": true_formula(values.END_OF_THE_INTEGERS, r"\A i \in 2147483646..2147483647 : i > x"),
+    "a triple in a filter of pairs": true_formula(
+        values.TUPLE_AS_BOUND_NAME, r"{<<a, b>> \in {<<x, 2>>, <<x, 2, 3>>} : a < b} = {<<1, 2>>}"
+    ),
+    "triples as the pairs of a function": without_value(
+        values.TUPLE_AS_BOUND_NAME,
+        r"\E f \in {[<<a, b>> \in {<<x, 2, 3>>, <<4, 5, 6>>} |-> a]} : f[x, 2, 3] = f[4, 5, 6]",
+        "no tuple of that length",
+    ),
+    "a pair after two names": attrs.evolve(
+        true_formula(
+            values.TUPLE_AS_BOUND_NAME,
+            r"DOMAIN [p, q \in x..2, <<a, b>> \in {<<7, 8>>} |-> a] = (1..2) \X (1..2) \X {<<7, 8>>}",
+        ),
+        wrong=ERROR,
+    ),
+    "more model values than a state can name": Fault(
+        repair=values.TOO_MANY_MODEL_VALUES,
+        model="\nCONSTANT Names\nVARIABLE x\nInit == x = 0\nNext == UNCHANGED x\nInv == x = 0",
+        config=f"{SAFETY} CONSTANT Names = {{{', '.join(f'm{number}' for number in range(32769))}}}",
+        right=ERROR,
+        wrong=HOLDS,
+        says="more than 32768 model values",
+    ),
+    "a negative divisor": without_value(operators.NEGATIVE_DIVISOR, r"7 \div (0 - 2) = 0 - 3", "must be positive"),
+    "the cardinality of a large bag": overflow("BagCardinality(<<Most, x>>)"),
+    "the sum of large bags": overflow("(<<Most>> (+) <<x>>)[1]"),
+    "the union of large bags": overflow("BagUnion({<<Most>>, <<x>>})[1]"),
+    "the image of a large bag": overflow("BagOfAll(LAMBDA e : e - e, <<Most, x>>)[0]"),
+    "an element without copies": true_formula(
+        operators.ELEMENT_OF_A_BAG, "LET B == INSTANCE Bags IN B!BagIn(x, <<0>>) /\\ ~B!BagIn(2, <<x>>)"
+    ),
+    "the text of a record": same_text("[a |-> x, b |-> 2]", "[b |-> 2, a |-> x]"),
+    "the text of an interval in a tuple": same_text("<<x..2>>", "<<{2, x}>>"),
+    "the text of the empty function": same_text(r"[i \in x..0 |-> i]", "<<>>"),
+    "the text of a large set": same_text("SUBSET (x..8)", r"{S : S \in SUBSET (x..8)}"),
+    "the text of an infinite set": without_value(
+        operators.TEXT_OF_EQUAL_VALUES, "ToString(Seq(x..2)) = ToString(Seq({x, 2}))", "ToString cannot list"
+    ),
+    "the level in a constraint and an invariant": Fault(
+        repair=operators.LEVEL_OF_THE_STATE,
+        model=r"""
+            VARIABLE depth
+            Init == depth = TLCGet("level") + 1
+            Next == depth' = TLCGet("level") + 1
+            Shallow == TLCGet("level") < 4
+            Inv == depth < 5 /\ depth = TLCGet("level") """,
+        config=f"{SAFETY} CONSTRAINT Shallow",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "the level in a random run": Fault(
+        repair=operators.LEVEL_OF_THE_STATE,
+        model='\nVARIABLE depth\nInit == depth = 1\nNext == depth\' = depth + 1\nInv == depth = TLCGet("level")',
+        random=RandomRuns(runs=3, steps=5, seed=1),
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "an operator that is passed on to an instance": passed(
+        "At(F(_)) == F(0)", "", "LET Via(G(_)) == I!At(G) IN Via(Add)"
+    ),
+    "an operator after WITH in an action, within ENABLED and in a property": Fault(
+        repair=evaluation.PASSED_OPERATOR,
+        model=r"""
+            VARIABLE x
+            Add(v) == v + K
+            I == INSTANCE Inner WITH K <- 5, F <- Add
+            Spec == I!Init /\ [][I!Next]_x /\ WF_x(I!Next)
+            Prop == I!Soon""",
+        inner=r"""
+            CONSTANT F(_)
+            VARIABLE x
+            Init == x = F(0)
+            Next == x' = F(1) /\ ENABLED (x' = F(1) /\ x' = 3)
+            Soon == x = 2 /\ <>(x = F(1)) /\ <>(x = 3)""",
+        base="\nCONSTANT K",
+        config=f"{LIVENESS} CONSTANT K = 2",
+        right=HOLDS,
+        wrong=TlcVerdict.ACTION_PROPERTY,
+    ),
+    "two primed variables of one name": Fault(
+        repair=enabled.NAMESAKES_WITHIN_ENABLED,
+        model=r"""
+            VARIABLES mine, other
+            I == INSTANCE Inner WITH mine <- other
+            Init == mine = 0 /\ other = 0
+            Next == UNCHANGED <<mine, other>>
+            Inv == I!Also(mine' = 1)""",
+        inner="\nVARIABLE mine\nAlso(action) == ENABLED (action /\\ mine' = 2)",
+        right=ERROR,
+        wrong=VIOLATED,
+        says="ENABLED primes the variables mine of two modules",
+    ),
+    "a random LET around an action": drawn("x = 0 /\\ y = 0", "LET r == RandomElement(1..99) IN x' = r /\\ y' = r"),
+    "a random LET around the initial predicate": drawn("LET r == Draw(1..99) IN x = r /\\ y = r", "UNCHANGED <<x, y>>"),
+    "a LET that draws through the configuration": drawn(
+        "x = 0 /\\ y = 0", "LET r == Drawn(1..99)  s == r IN x' = r /\\ y' = s"
+    ),
+    "a LET that draws through a parameter": drawn("x = 0 /\\ y = 0", "With(Draw)"),
+    "a random condition": drawn(
+        "x = TRUE /\\ y = TRUE", "LET heads == Draw(BOOLEAN) IN heads /\\ x' = heads /\\ y' = TRUE"
+    ),
+    "a random constant within an instance": Fault(
+        repair=constants.RANDOM_CONSTANT,
+        model=r"""
+            VARIABLE x
+            Same == INSTANCE Inner
+            I == INSTANCE Inner WITH K <- 5000
+            Init == x = <<Secret, I!Read>>
+            Next == UNCHANGED x
+            Inv == x = <<Same!Read, I!Read>> /\ x[1] < 1000 /\ x[2] > 5000""",
+        inner="\nRead == Secret",
+        base="\nCONSTANT K\nSecret == K + RandomElement(1..900)",
+        config=f"{SAFETY} CONSTANT K = 2",
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
+    "a step of a random run without a value": Fault(
+        repair=randomness.ERROR_IN_A_RANDOM_RUN,
+        model="\nVARIABLE box\nInit == box = <<>>\nNext == box.size = 0 /\\ UNCHANGED box\nInv == box = <<>>",
+        random=RandomRuns(runs=2, steps=5, seed=1),
+        right=ERROR,
+        wrong=ERROR,
+        says="Line 5, column 9 to line 5, column 16 in Model",
+    ),
+    "a product in a property": attrs.evolve(
+        true_property(temporal.PRODUCT_IN_A_PROPERTY, "<>(2 * x > 1)"), wrong=ERROR
+    ),
+    "two workers with one key": attrs.evolve(
+        shared(f"<<0, {UNSORTED}>> :> 0", r"(CHOOSE key \in DOMAIN value : TRUE)[2]"), repair=workers.SHARED_KEYS
+    ),
+    "two workers with one register": Fault(
+        repair=workers.SHARED_REGISTER,
+        model=rf"""
+            VARIABLES node, seen
+            ASSUME TLCSet(1, {UNSORTED})
+            Init == node \in 1..4 /\ seen = 0
+            Next == seen = 0 /\ seen' = Cardinality(TLCGet(1)) /\ UNCHANGED node
+            Inv == seen \in {{0, 20000}}""",
+        workers=2,
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
 }

@@ -11,7 +11,10 @@ import pytest
 from support.plain_tlc import another_jar
 from vsync.errors import EngineError
 from vsync.modelcheck.tlc.installation import find_jar, find_java
+from vsync.modelcheck.tlc.repairs import combined
 from vsync.modelcheck.tlc.repairs.class_path import REPAIRS, class_path
+from vsync.modelcheck.tlc.repairs.classes import Classes
+from vsync.modelcheck.tlc.repairs.compiler import apply_repair
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, jvm_library
 from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 
@@ -36,7 +39,21 @@ def jvm():
 
 def test_each_repair_has_a_model():
     """Those of the network have tests of their own."""
-    assert {fault.repair for fault in FAULTS.values()} == set(REPAIRS)
+    assert {fault.repair for fault in FAULTS.values()} == set(REPAIRS) - {combined.METHODS}
+
+
+@pytest.mark.parametrize(
+    ("method", "says"),
+    [("isValid(self, invariant: Action, state)", "overridden twice"), ("drawingOf(self, node)", "from a repair")],
+)
+def test_a_method_is_overridden_in_one_place(method, says):
+    """Otherwise the result would depend on the order of the repairs."""
+    with zipfile.ZipFile(find_jar()) as jar:
+        classes = Classes(jar)
+        for repair in REPAIRS:
+            apply_repair(repair, classes)
+        with pytest.raises(AssertionError, match=says):
+            apply_repair(f"class Tool:\n    @override\n    def {method}:\n        return 0", classes)
 
 
 def test_the_models_of_safety_get_the_right_verdict(tmp_path, jvm):
@@ -48,11 +65,12 @@ def test_the_models_of_safety_get_the_right_verdict(tmp_path, jvm):
 
 
 @pytest.mark.parametrize("name", ALONE)
-def test_a_model_with_liveness_or_several_workers_gets_the_right_verdict(tmp_path, name):
+def test_a_model_with_liveness_random_runs_or_several_workers_gets_the_right_verdict(tmp_path, name):
     """It needs a JVM of its own."""
-    result = run_tlc(*FAULTS[name].write(tmp_path), brief=True, workers=FAULTS[name].workers)
-    assert result.verdict is FAULTS[name].right
-    assert FAULTS[name].says in result.message
+    fault = FAULTS[name]
+    result = run_tlc(*fault.write(tmp_path), brief=True, workers=fault.workers, random=fault.random)
+    assert result.verdict is fault.right, result.message
+    assert fault.says in result.message
 
 
 def test_another_jar_runs_as_it_is(tmp_path, monkeypatch, jvm):
@@ -71,7 +89,9 @@ def test_each_model_shows_its_fault_in_a_jvm_of_its_own(tmp_path, monkeypatch, n
     monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path))
     fault = FAULTS[name]
     with contextlib.nullcontext() if fault.wrong else pytest.raises(EngineError, match="TLC gave no verdict"):
-        assert run_tlc(*fault.write(tmp_path), brief=True, cache=fault.plain_cache).verdict is fault.wrong
+        result = run_tlc(*fault.write(tmp_path), brief=True, cache=fault.plain_cache, random=fault.random)
+        assert result.verdict is fault.wrong
+        assert not fault.says or fault.says not in result.message
 
 
 RIGHT_ALREADY = {
@@ -192,6 +212,24 @@ def test_a_function_in_a_random_run_keeps_the_values_of_its_own_step(tmp_path, w
         Inv == step < 3"""
     files = Fault(repair="", model=model, right=right, wrong=None).write(tmp_path)
     assert run_tlc(*files, brief=True, random=RandomRuns(runs=2, steps=5, seed=1)).verdict is right
+
+
+def test_a_violation_stands_if_its_random_run_cannot_be_shown(tmp_path):
+    """TLC cannot take the fingerprint of a function over Nat."""
+    model = "\nVARIABLE f\nInit == f = [i \\in Nat |-> 0]\nNext == f' = [f EXCEPT ![0] = 1]\nInv == f[0] = 0"
+    files = Fault(repair="", model=model, right=TlcVerdict.INVARIANT, wrong=None).write(tmp_path)
+    result = run_tlc(*files, brief=True, random=RandomRuns(runs=2, steps=5, seed=1))
+    assert result.verdict is TlcVerdict.INVARIANT
+    assert "such as a function over Nat" in " ".join(result.warnings)
+
+
+def test_a_property_without_a_value_in_the_initial_state_is_an_error(tmp_path):
+    """TLC ends with the exit code 0 then."""
+    model = "\nVARIABLE q\nSpec == q = <<>> /\\ [][q' = <<1>>]_q\nProp == []<>(Head(q) = 1) /\\ <>(Head(q) = 2)"
+    files = Fault(repair="", model=model, config="SPECIFICATION Spec PROPERTY Prop", right=HOLDS, wrong=None)
+    result = run_tlc(*files.write(tmp_path), brief=True)
+    assert result.verdict is TlcVerdict.EVALUATION_ERROR
+    assert "Head" in result.message
 
 
 def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
