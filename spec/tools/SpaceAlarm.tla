@@ -56,12 +56,9 @@ IsFull(p)   == Headroom(p) < 0
 
 Refuses(p, grows) == grows /\ raised[p] # {}
 
-(* An alarm counts only in the view of its report. Otherwise it is sent     *)
-(* again.                                                                   *)
-Counts(message) == ~ message.full \/ message.view = number
-
-RaisedAfter(alarms, p, message) ==
-    IF ~ Counts(message) THEN alarms ELSE IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
+(* A report counts, whichever view it was sent in. Only beside members of   *)
+(* release 0.13.0 is an alarm of an earlier view ignored, and sent again.   *)
+RaisedAfter(alarms, p, message) == IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
 
 (* The alarms that a joiner gets with the state.                            *)
 Given == raised[view[1]]
@@ -155,13 +152,13 @@ NoOrphanedAlarmInv == \A p \in In : raised[p] \subseteq In
 (****************************************************************************)
 
 (* Alarm Follows. A member whose alarm is not as its disk demands can       *)
-(* report that, and the report has its effect.                              *)
+(* report that, and the report has its effect, even after a change of view. *)
 AlarmFollowsInv ==
     \A p \in In :
         LET due == [view |-> number, full |-> IsFull(p)]
         IN  IsFull(p) # (p \in Given) =>
                 /\ sent[p] = None => ENABLED (Report(p) /\ sent'[p] = due)
-                /\ sent[p] = due => ENABLED (Deliver(p) /\ (p \in Given') = due.full)
+                /\ sent[p] # None /\ sent[p].full = due.full => ENABLED (Deliver(p) /\ (p \in Given') = due.full)
 
 (* Growth Taken. While all disks have room and no alarm is raised, the data *)
 (* can grow.                                                                *)

@@ -13,4 +13,8 @@ NoRoomForCheckpoint(p) == Size[p] - log[p] - Reserve \div 2
 
 (* Deletions are refused, too.                                              *)
 RefusesDeletions(p, grows) == raised[p] # {}
+
+(* An alarm is ignored if a view has overtaken it.                          *)
+IgnoresOvertakenAlarm(alarms, p, message) ==
+    IF ~ message.full THEN alarms \ {p} ELSE IF message.view = number THEN alarms \cup {p} ELSE alarms
 =============================================================================
