@@ -198,6 +198,17 @@ def test_a_cluster_is_upgraded_node_by_node_and_rolled_back_only_before_the_last
     asyncio.run(run())
 
 
+async def each_draws(cluster, numbers, drawn):
+    """Wait until each of these nodes has drawn five tickets in a view with just them."""
+    missing = dict.fromkeys(numbers, 5)
+    while any(count > 0 for count in missing.values()):
+        number, line = await cluster.line()
+        members, ticket = map(int, line.split())
+        drawn.append(ticket)
+        if number in missing and members == len(numbers):
+            missing[number] -= 1
+
+
 @pytest.mark.sockets
 @pytest.mark.parametrize("has_key", [True, False])
 def test_a_logged_service_is_upgraded_node_by_node_under_load(tmp_path, key, has_key):
@@ -209,29 +220,68 @@ def test_a_logged_service_is_upgraded_node_by_node_under_load(tmp_path, key, has
     old, new = command_of_previous_release(tmp_path, tickets.__file__), [*PYTHON, tickets.__file__]
     drawn = []
 
-    async def each_draws(cluster, numbers):
-        """Wait until each of these nodes has drawn five tickets in a view with just them."""
-        missing = dict.fromkeys(numbers, 5)
-        while any(count > 0 for count in missing.values()):
-            number, line = await cluster.line()
-            members, ticket = map(int, line.split())
-            drawn.append(ticket)
-            if number in missing and members == len(numbers):
-                missing[number] -= 1
-
     async def run():
         settings = {"directory": f"{tmp_path}/{{number}}", "keys": key if has_key else ""}
         async with LocalCluster((), 3, **settings) as cluster, asyncio.timeout(120):
             cluster.commands = dict.fromkeys(cluster.addresses, old)
             await cluster.start()
-            await each_draws(cluster, {1, 2, 3})
+            await each_draws(cluster, {1, 2, 3}, drawn)
             for number, command in ((1, new), (2, new), (1, old), (1, new), (3, new)):
                 await cluster.kill(number)
-                await each_draws(cluster, {1, 2, 3} - {number})
+                await each_draws(cluster, {1, 2, 3} - {number}, drawn)
                 cluster.commands[number] = command
                 await cluster.start(number)
-                await each_draws(cluster, {1, 2, 3})
+                await each_draws(cluster, {1, 2, 3}, drawn)
             assert not any(b"Traceback" in errors for errors in cluster.errors.values())
+
+    asyncio.run(run())
+    assert len(set(drawn)) == len(drawn)
+
+
+@pytest.mark.long
+@pytest.mark.sockets
+@pytest.mark.parametrize("daemons_first", [False, True])
+def test_daemons_and_their_applications_are_upgraded_under_load(tmp_path, key, daemons_first):
+    """Either together, or all daemons before the first application. In the end, an older member is refused."""
+    (tmp_path / "daemon.py").write_text("from vsync.cli import main; main(['node'])")
+    old_daemon = command_of_previous_release(tmp_path, str(tmp_path / "daemon.py"))
+    old, new = command_of_previous_release(tmp_path, tickets.__file__), [*PYTHON, tickets.__file__]
+    settings = {"directory": f"{tmp_path}/{{number}}", "socket": f"{tmp_path}/{{number}}.s", "keys": key}
+    settings |= {"failure_seconds": "10", "lease_seconds": "8"}
+    daemons, applications = LocalCluster((), 3, **settings), LocalCluster((), 3, **settings)
+    drawn = []
+
+    async def restart(number, application, *, with_daemon):
+        await applications.kill(number)
+        if with_daemon:
+            daemons.processes[number].terminate()
+            assert await daemons.processes[number].wait() == 0
+            await daemons.kill(number)
+        await each_draws(applications, {1, 2, 3} - {number}, drawn)
+        if with_daemon:
+            daemons.commands[number] = [*PYTHON, str(tmp_path / "daemon.py")]
+            await daemons.start(number)
+            await until((tmp_path / f"{number}.s").exists, 100)
+        applications.commands[number] = application
+        await applications.start(number)
+
+    async def run():
+        async with daemons, applications, asyncio.timeout(340):
+            daemons.commands = dict.fromkeys(daemons.addresses, old_daemon)
+            applications.commands, applications.addresses = dict.fromkeys(daemons.addresses, old), daemons.addresses
+            await daemons.start()
+            await until(lambda: len(list(tmp_path.glob("*.s"))) == 3, 100)
+            await applications.start()
+            await each_draws(applications, {1, 2, 3}, drawn)
+            for application in (old, new) if daemons_first else (new,):
+                for number in (1, 2, 3):
+                    await restart(number, application, with_daemon=application is old or not daemons_first)
+                    await each_draws(applications, {1, 2, 3}, drawn)
+            for _ in range(16):  # four seconds or more: the oldest member looks at a status that its daemon has cached
+                await each_draws(applications, {1, 2, 3}, drawn)
+            assert not any(b"Traceback" in each for each in (*daemons.errors.values(), *applications.errors.values()))
+            await restart(1, old, with_daemon=False)
+            await until(lambda: b"so upgrade this member" in applications.errors[1], 100)
 
     asyncio.run(run())
     assert len(set(drawn)) == len(drawn)

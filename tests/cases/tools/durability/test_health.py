@@ -261,10 +261,7 @@ async def test_a_process_that_its_daemon_has_excluded_is_shown_as_hung(world):
 def standings(world, *causes: str, strikes: int = 3) -> None:
     """The first member's answer comes with a failed call, since another has not answered."""
     world.running_at = [B, C]
-    answers = {
-        each: Standing(NODES, ("b", "c"), 0.001, False, strikes, cause)
-        for each, cause in zip((B, C), causes, strict=True)
-    }
+    answers = {each: Standing(NODES, 0.001, False, strikes, cause) for each, cause in zip((B, C), causes, strict=True)}
     world.answers[STANDING] = failing(CallFailed("", replies(answers)), then=lambda body: replies(answers))
 
 
@@ -294,7 +291,7 @@ async def test_a_member_on_probation_is_named_only_with_its_present_cause(world)
     assert world.shown == [shown("a", "flapping")]
 
 
-WELL = Standing(NODES, ("b", "c"), 0.001, False, 0, "")
+WELL = Standing(NODES, 0.001, False, 0, "")
 FLAPS = replace(WELL, strikes=3, cause="flapping")
 STANDINGS = {  # what b and c answer, the time of its own write, and whether it is in after three seconds
     "the longer probation": (FLAPS, replace(FLAPS, strikes=4), 0, False),

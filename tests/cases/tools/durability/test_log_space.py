@@ -17,7 +17,7 @@ from vsync.node.storage.headroom import Budget
 from vsync.node.values.events import NO_SPACE_FOR
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability import log_space
-from vsync.tools.durability.log_space import HAS_ROOM, KNOWS_ALARMS, REPORT, LogSpace
+from vsync.tools.durability.log_space import HAS_ROOM, REPORT, LogSpace
 
 MIB = 1 << 20
 
@@ -313,12 +313,6 @@ async def test_a_backup_does_not_delay_the_alarm(world):
     await world.space.lend("file")
     await look(world, FULL)
     assert alarms(world) == [True]
-
-
-@watched
-async def test_a_member_tells_one_of_the_last_release_that_it_knows_alarms(world):
-    await begin(world)
-    assert (world.entries[KNOWS_ALARMS](request := Request()), request.rank) == (True, 0)
 
 
 @pytest.mark.parametrize(

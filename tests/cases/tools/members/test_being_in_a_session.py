@@ -304,7 +304,7 @@ async def test_no_space_stays_a_refusal_if_a_member_fails_before_it_answers(live
     with session.use():
         await kit.queue.put(1, key="k")
     for each in members:
-        each._member.share(SpaceAlarm).deliver(members[0].me, Report(each.group.view.number, "a", True))
+        each._member.share(SpaceAlarm).deliver(members[0].me, Report("a", True))
     live.patch.setattr(members[1]._member.entries, "dispatch", lambda request: None)
     with session.use():
         writes = [asyncio.create_task(kit.queue.put(2, key="l"))]

@@ -257,7 +257,7 @@ async def test_a_refusal_is_an_outcome_and_a_full_disk_refuses_no_repetition(liv
         return build(service), tools.Map(service, "m")
 
     (a,), client = await services(live, with_filter, 1)
-    raise_alarm = lambda: a._member.share(SpaceAlarm).deliver(a.me, Report(a.group.view.number, "a", True))  # noqa: E731
+    raise_alarm = lambda: a._member.share(SpaceAlarm).deliver(a.me, Report("a", True))  # noqa: E731
     await tools.Map(client, "m").put("k", 1)
     async with tools.Session(client.node):
         AFTER_UPDATE.extend([raise_alarm, lambda: exclude(client.node)])
