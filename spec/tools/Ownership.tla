@@ -15,7 +15,7 @@
 (* Updates are applied in one order and logged later (Recovery). A total    *)
 (* failure of the service loses those that are not logged, so a worker      *)
 (* begins only when its grant is. The attempts at the job are numbered.     *)
-(* Locks are not logged: GracePeriod has what replaces the log for them.    *)
+(* Ordinary locks are not logged: GracePeriod has what replaces the log.    *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/keeping/keeper.py, session_expiry.py and *)
 (* service_clock.py; src/vsync/tools/data/queue_claims.py                   *)

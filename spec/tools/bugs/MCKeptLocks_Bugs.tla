@@ -1,0 +1,19 @@
+-------------------------- MODULE MCKeptLocks_Bugs ---------------------------
+(****************************************************************************)
+(* Planted bugs of KeptLocks. Each is put in place of a definition by a     *)
+(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(****************************************************************************)
+EXTENDS MCKeptLocks
+
+(* A service restarts without its locks, as it did up to 0.13.0.            *)
+ForgetsLocks == NoClaim
+
+(* The holder begins before the log has its grant.                          *)
+BeginsAtOnce(p) == TRUE
+
+(* The holder stops repeating its release before the log has it.            *)
+ReleasesOnce(p) == TRUE
+
+(* A release names only the lock, so a repetition frees the next holder's.  *)
+ReleasesAnyClaim(p) == TRUE
+=============================================================================
