@@ -151,3 +151,12 @@ def test_the_semaphores_decide_as_their_definition() -> None:
             }
             refusals += len(told)
     assert refusals > 100
+
+
+def test_a_loaded_state_has_nothing_of_the_earlier_one() -> None:
+    """A member that joins again may have counted more requests than the group that it finds."""
+    machine = LocksMachine()
+    machine.ask(Lock(Address.parse("1.1.1"), (1,), "key", True, 1, "store", "store"))
+    machine.load("store", [], [], 0)
+    assert machine.requests == 0
+    assert machine.held == []
