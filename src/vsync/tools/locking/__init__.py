@@ -16,6 +16,7 @@ Semaphores:
 - ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
   of a failed holder's permit, and the detection of deadlocks among *semaphores*.
 - ``session_permits``, ``session_entries``: a permit that belongs to a ``Session``, at its holder and at the members.
+- ``kept_locks``: a permit that stays taken when its holder fails is logged, and survives a restart.
 - ``grace_period``: how long a service that has lost its locks waits for sessions to reclaim theirs.
 - ``lowering``: that wait gets shorter again when sessions have released their locks.
 

@@ -1,0 +1,294 @@
+"""A lock that is to stay taken survives a restart of its logged service. Without a log, it is data in memory."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from support.services import without_level
+from vsync import tools
+from vsync.testing import simulate
+from vsync.tools.locking.kept_locks import KEPT, KeptData
+from vsync.tools.logs.log import LogFile
+
+HOLDER, OTHER = 4, 5
+
+
+class World:
+    """Members with logs at the nodes 1 and 2, and clients at 4 and 5, which keep their majority with node 3."""
+
+    def __init__(self, **options):
+        self.locks, self.services, self.logs = {}, {}, {}
+        self.old = set()  # the nodes whose members pose as 0.13.0
+        self._options = options
+
+    async def main(self, node):
+        if node.number > 2:
+            self.locks[node.number] = tools.Semaphores(tools.Client(node, "s", wait=True))
+            await asyncio.Event().wait()
+        service = tools.Service(node, "s")
+        locks = tools.Semaphores(service)
+        self.logs[node.number] = tools.Recovery(service, nodes=node.cluster[:2], **self._options).path
+        if node.number in self.old:
+            without_level(service)
+        async with service:
+            self.locks[node.number], self.services[node.number] = locks, service
+            await service.serve()
+
+    def run(self, scenario):
+        async def faults(cluster):
+            self.cluster = cluster
+            await asyncio.sleep(1)
+            await scenario()
+            cluster.crash(*cluster.numbers)  # this ends the run
+
+        simulate(self.main, nodes=5, faults=faults, directories=True, seconds=60, restart=True)
+
+    async def at(self, number, call):
+        async def run():
+            result = call(self.locks[number])
+            return await result if asyncio.iscoroutine(result) else result
+
+        return await self.cluster.run_at(number, run())
+
+    async def fail(self, how="power"):
+        if how == "stop":
+            await asyncio.gather(self.cluster.stop(1), self.cluster.stop(2))
+        else:
+            self.cluster.crash(1, 2, power=how == "kill")
+
+    async def start(self):
+        self.services.clear()
+        self.cluster.start(1, 2)
+        while len(self.services) < 2:
+            await asyncio.sleep(0.1)
+
+    async def restart(self, how="power"):
+        await self.fail(how)
+        await self.start()
+
+    async def is_taken(self, name="x"):
+        async def probe(locks):
+            try:
+                async with locks.hold(name):
+                    return False
+            except tools.Abandoned:
+                return True
+
+        return await self.at(OTHER, probe)
+
+
+def scenario(test):
+    """Run a test's coroutine as the faults of a `World`."""
+
+    def run():
+        world = World()
+        world.run(lambda: test(world))
+
+    run.__name__, run.__doc__ = test.__name__, test.__doc__
+    return run
+
+
+@pytest.mark.parametrize(("how", "log_bytes"), [("stop", 1 << 20), ("kill", 1), ("power", 1 << 20)])
+def test_others_are_refused_until_the_holder_releases_it(how, log_bytes):
+    """The failure comes in the instant in which `acquire` returns, and a second one finds it in a checkpoint."""
+    world = World(log_bytes=log_bytes)
+
+    async def restarts():
+        token = await world.at(HOLDER, lambda locks: locks.acquire("x"))
+        await world.restart(how)
+        assert await world.is_taken()
+        await world.restart(how)
+        assert await world.is_taken()
+        await world.at(HOLDER, lambda locks: locks.release("x"))
+        with pytest.raises((vsync.Refused, tools.Unanswered)):
+            await world.at(HOLDER, lambda locks: locks.release("x"))
+        assert await world.at(HOLDER, lambda locks: locks.acquire("x")) > token
+
+    world.run(restarts)
+
+
+@scenario
+async def test_a_grant_that_a_failure_has_caused_is_logged(world):
+    await world.at(2, lambda locks: locks.acquire("x", free_on_failure=True))
+    waiting = asyncio.create_task(world.at(HOLDER, lambda locks: locks.acquire("x")))
+    await asyncio.sleep(0.5)
+    world.cluster.crash(2)
+    await waiting
+    await world.restart()
+    assert await world.is_taken()
+
+
+@scenario
+async def test_a_release_while_the_service_is_down_takes_effect_when_it_is_back(world):
+    await world.at(HOLDER, lambda locks: locks.acquire("x"))
+    await world.fail()
+    await asyncio.sleep(3)
+    await world.at(HOLDER, lambda locks: locks.release("x"))
+    await world.start()
+    assert not await world.is_taken()
+
+
+@scenario
+async def test_a_release_that_the_restart_has_lost_is_repeated(world):
+    await world.at(HOLDER, lambda locks: locks.acquire("x"))
+    await world.at(HOLDER, lambda locks: locks.release("x"))
+    await world.restart()
+    assert not await world.is_taken()
+
+
+@scenario
+async def test_a_holder_that_was_partitioned_during_the_restart_releases_it(world):
+    await world.at(HOLDER, lambda locks: locks.acquire("x"))
+    world.cluster.cut(HOLDER)
+    await asyncio.sleep(3)
+    await world.restart("stop")
+    assert await world.is_taken()
+    await world.at(HOLDER, lambda locks: locks.release("x"))
+    world.cluster.heal()
+    await asyncio.sleep(5)
+    assert not await world.is_taken()
+
+
+@scenario
+async def test_a_late_release_does_not_free_the_next_holder(world):
+    await world.at(HOLDER, lambda locks: locks.acquire("x"))
+    await world.restart()
+    await world.at(OTHER, lambda locks: locks.free("x"))
+    token = await world.at(OTHER, lambda locks: locks.acquire("x"))
+    await world.at(HOLDER, lambda locks: locks.release("x"))
+    await asyncio.sleep(1)
+    assert await world.at(OTHER, lambda locks: locks.revoke("x", token))
+
+
+@scenario
+async def test_the_lock_of_a_member_stays_taken_until_it_is_freed(world):
+    await world.at(1, lambda locks: locks.acquire("x"))
+    await world.restart("stop")
+    assert await world.is_taken()
+    await world.at(OTHER, lambda locks: locks.free("x"))
+    assert not await world.is_taken()
+    await world.restart("stop")
+    assert not await world.is_taken()
+
+
+@scenario
+async def test_an_interrupted_block_leaves_its_lock_taken(world):
+    async def work(locks):
+        with contextlib.suppress(tools.LockLost):
+            async with locks.hold("x", free_on_failure=False):
+                await asyncio.Event().wait()
+
+    working = asyncio.create_task(world.at(HOLDER, work))
+    await asyncio.sleep(0.5)
+    await world.restart()
+    await working
+    assert await world.is_taken()
+
+
+@pytest.mark.parametrize("ends", ["while the service is down", "after the restart"])
+def test_a_session_keeps_its_logged_lock_and_releases_it(ends):
+    world, is_done = World(), asyncio.Event()
+
+    async def work(locks):
+        session = tools.Session(locks.service.node, timeout=5)
+        async with session, locks.hold("x", free_on_failure=False, session=session):
+            await is_done.wait()
+
+    async def restart():
+        working = asyncio.create_task(world.at(HOLDER, work))
+        await asyncio.sleep(0.5)
+        await world.fail("kill")
+        if ends == "after the restart":
+            await world.start()
+            await asyncio.sleep(5)
+            assert [each.is_abandoned for each in world.locks[1]._replica.machine.holders("x")] == [False]
+        is_done.set()
+        await working
+        if ends == "while the service is down":
+            await world.start()
+        assert not await world.is_taken()
+
+    world.run(restart)
+
+
+@scenario
+async def test_an_ordinary_lock_logs_nothing(world):
+    await world.at(HOLDER, lambda locks: locks.acquire("y", free_on_failure=True))
+    assert not await world.is_taken()
+    await world.fail("stop")
+    with contextlib.closing(LogFile(world.logs[1])) as file:
+        log = file.read()
+    assert log.mark.updates == 0
+    assert KEPT not in log.checkpoint
+
+
+def test_logging_begins_with_the_last_upgrade():
+    """A lock from before is logged then, too. Until then, all logs count the same updates."""
+    world = World()
+    world.old = {1, 2}
+
+    async def upgrade(number):
+        await world.cluster.stop(number)
+        world.old.remove(number)
+        world.cluster.start(number)
+        await asyncio.sleep(3)
+
+    async def rolling_upgrade():
+        await upgrade(2)
+        await world.at(HOLDER, lambda locks: locks.acquire("x"))
+        assert KEPT not in world.services[2]._member.states.replicas_in_use
+        await upgrade(1)
+        await world.restart()
+        assert await world.is_taken()
+
+    world.run(rolling_upgrade)
+
+
+def test_a_later_format_is_refused():
+    with pytest.raises(ValueError, match="upgrade it"):
+        KeptData().restore([b"\xadvsync locks 2"])
+
+
+async def entered(block):
+    async with block:
+        pass
+
+
+async def in_a_session(locks):
+    async with tools.Session(locks.service.node) as session:
+        await entered(locks.hold("x", free_on_failure=False, session=session))
+
+
+KEPT_WAYS = [
+    lambda locks: locks.acquire("x"),
+    lambda locks: entered(locks.hold("y", free_on_failure=False)),
+    in_a_session,
+]
+
+
+@pytest.mark.parametrize(("directories", "in_memory"), [(True, False), (True, True), (False, False)])
+def test_without_a_log_a_service_with_a_disk_has_to_say_in_memory(directories, in_memory):
+    refusals = []
+
+    async def use(locks):
+        await entered(locks.hold("ordinary"))
+        for take in KEPT_WAYS:
+            try:
+                await take(locks)
+            except vsync.Refused as error:
+                refusals.append(str(error))
+            with contextlib.suppress(vsync.Refused):
+                locks.release("x")
+
+    async def main(node):
+        service = tools.Service(node, "s", in_memory=in_memory)
+        locks = tools.Semaphores(service)
+        async with service, node.spawn() as other:
+            await use(locks)
+            await use(tools.Semaphores(tools.Client(other, "s")))
+
+    simulate(main, nodes=1, directories=directories)
+    assert len(refusals) == (6 if directories and not in_memory else 0)
+    assert all("add Recovery(service), or pass in_memory=True" in each for each in refusals)
