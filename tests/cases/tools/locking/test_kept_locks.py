@@ -9,7 +9,7 @@ import vsync
 from support.services import without_level
 from vsync import tools
 from vsync.testing import simulate
-from vsync.tools.locking.kept_locks import KEPT, KeptData
+from vsync.tools.locking.kept_locks import KEPT, KeptData, Taken
 from vsync.tools.logs.log import LogFile
 
 HOLDER, OTHER = 4, 5
@@ -244,6 +244,14 @@ def test_logging_begins_with_the_last_upgrade():
         assert await world.is_taken()
 
     world.run(rolling_upgrade)
+
+
+def test_the_first_format_is_read_and_written():
+    chunks = [b"\xadvsync locks 1", b"\x95\x00\x07\xa1x\x02\xa54.1.1"]
+    data = KeptData()
+    data.restore(chunks)
+    assert data.taken == {7: Taken(7, "x", 2, vsync.Address.parse("4.1.1"))}
+    assert list(data.checkpoint()) == chunks
 
 
 def test_a_later_format_is_refused():
