@@ -3,8 +3,6 @@
 import json
 from itertools import permutations
 
-import pytest
-
 from vsync.cli.outcome import Exit
 
 
@@ -26,12 +24,3 @@ def test_a_violated_trace_beside_an_undecided_one_gives_1(vsync, tmp_path):
     assert vsync("check", tmp_path / "lacks-a-log.jsonl") == 2
     assert vsync("check", tmp_path, "--json") == 1
     assert vsync.json["verdict"] == "violated"
-
-
-@pytest.mark.java
-def test_a_violated_model_beside_a_broken_one_gives_1(vsync, tmp_path):
-    for name, invariant in (("Wrong", "x = 1"), ("Broken", "x = (")):
-        module = f"---- MODULE {name} ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\nInv == {invariant}\n====\n"
-        (tmp_path / f"{name}.tla").write_text(module)
-        (tmp_path / f"{name}.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Inv\n")
-    assert vsync("models", tmp_path / "Broken.cfg", tmp_path / "Wrong.cfg", "--cores", "1") == 1

@@ -50,9 +50,10 @@ def test_good_traces_hold_and_bad_ones_name_guarantee_and_lines(vsync: CommandLi
 
 
 def test_the_worst_file_decides(vsync: CommandLine, tmp_path: Path) -> None:
-    """If one file cannot be checked, the exit code is 2, and the others are still checked."""
+    """If one file cannot be checked, the others still are. The exit code is 2, unless one is violated."""
     bad = traces_directory() / "bad" / "fifo"
-    assert vsync("check", bad, tmp_path / "missing.jsonl", traces_directory() / "good") == 2
+    assert vsync("check", tmp_path / "missing.jsonl", traces_directory() / "good" / "service") == 2
+    assert vsync("check", bad, tmp_path / "missing.jsonl", traces_directory() / "good") == 1
     assert "violated: FIFO" in vsync.out
     assert "missing.jsonl: not checked: " in vsync.out
     assert vsync("check", bad / "*.jsonl", "--json") == 1

@@ -215,11 +215,11 @@ def test_a_theorem_that_is_not_counted_gets_a_warning(tmp_path: Path) -> None:
 
 @pytest.mark.java
 def test_a_broken_file_does_not_cost_the_verdicts_on_the_others(vsync: CommandLine, tmp_path: Path) -> None:
-    """The exit code still says that something was not checked."""
+    """The violation decides the exit code."""
     _, violated = light(tmp_path, "Spec INVARIANT NotRedInv")
     broken = tmp_path / "Light_Broken.cfg"
     broken.write_text("SPECIFICATION Misspelt")
-    assert vsync("models", violated, broken, "--cores", "1") == 2
+    assert vsync("models", violated, broken, "--cores", "1") == 1
     assert "Light violates NotRedInv" in vsync.out
     assert "Misspelt" in vsync.out
 
