@@ -29,6 +29,8 @@ ORIGIN: Final = "origin"
 """The field of an event that was taken from another log. The end mark of its file says nothing about that log."""
 SITE: Final = "site"
 """In the configuration of a node's log: its site. The name of each of its processes begins with that of the site."""
+NODE: Final = "node"
+"""In the configuration of a node's log: its address, which stays the same when it restarts or forms a new cluster."""
 
 
 class EarlyEnd(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
