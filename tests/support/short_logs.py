@@ -72,7 +72,7 @@ CASES = [
     ("p 1:pq 2:pq !a a !b b | q b", {}, ""),
     ("p :pqr !z z !a a :pq | q :pqr z :pq", {"profile": "same-view", "incomplete": True}, "VirtualSynchrony"),
     ("p 1:pqr !a a !b b 2:pqr | q 1:pqr b 2:pqr | r 1:pqr 2:pqr a b", {"profile": "fifo"}, "ReliableFIFO"),
-    ("p 1:pqr gap>q 2:pqr | q 1:pqr 2:pqr | r 1:pqr !m m 2:pqr", {}, ""),
+    ("q 1:pqr | p 1:pqr gap>q 2:pqr | q 2:pqr | r 1:pqr !m m 2:pqr", {}, ""),
     ("p 1:pqr !m>q | q 1:pqr m | r 1:pqr m", {}, "DeliveryIntegrity"),
     ("p !m>q | r m | q !n", {"profile": "fifo"}, "DeliveryIntegrity"),
     ("p !m>qg | q m | r m", {}, ""),

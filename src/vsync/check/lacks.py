@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from functools import cached_property
 from math import inf
 from typing import Final
 
@@ -52,6 +53,8 @@ class Lacks:
         by_process: The processes whose logs may lack something, each with the reasons.
         of_strangers: The same for every process of which the trace has no event. A cut log may have had any of them.
         complete: Whether the logs are said to be complete, and nothing contradicts that.
+        never_multicast: The messages whose multicasts no lost line can be (`vsync.check.lost_multicasts`).
+        absent_senders: The processes that are no members and have no log, but are named as senders.
     """
 
     def __init__(
@@ -66,6 +69,8 @@ class Lacks:
         self._compact, self._records = compact, header.records or ()
         self.by_process: dict[str, Lack] = {}
         self.of_strangers = Lack.NOTHING
+        self.never_multicast: set[int] = set()
+        self.absent_senders: Collection[str] = ()
         is_minimised = MINIMISED in header.configuration
         if header.incomplete is True:
             self._add(Lack.DECLARED, {*compact.logs, *compact.with_gaps})
@@ -95,6 +100,12 @@ class Lacks:
         """Adds what is known of the whole trace, of which this is a part. The part may lack the views that show it."""
         for process, lack in whole.by_process.items():
             self._add(lack, [process])
+        self.never_multicast = whole.never_multicast
+
+    def add_absent_senders(self, processes: Collection[str]) -> None:
+        """Notes that the logs of these senders are missing."""
+        self.absent_senders = processes
+        self._add(Lack.LOG, processes)
 
     def of(self, process: str) -> Lack:
         """Returns why the log of a process may lack events."""
@@ -113,7 +124,7 @@ class Lacks:
 
     def is_excused(self, m: int) -> bool:
         """Says whether the multicast of a message is missing, and may be in a missing part of a log."""
-        if self._compact.sender[m] != NOBODY:
+        if self._compact.sender[m] != NOBODY or m in self.never_multicast:
             return False
         sender = self._compact.reported_sender[m]
         if not sender:
@@ -122,8 +133,13 @@ class Lacks:
 
     def excused(self) -> list[int]:
         """Returns the messages whose multicasts may be in a missing part of a log."""
+        return [*filter(self.is_excused, self.missing)]
+
+    @cached_property
+    def missing(self) -> list[int]:
+        """The messages whose multicasts no log has."""
         senders = self._compact.sender
-        return [*filter(self.is_excused, range(len(senders)))] if NOBODY in senders else []
+        return [m for m, sender in enumerate(senders) if sender == NOBODY] if NOBODY in senders else []
 
     def senders_of(self, messages: Iterable[int]) -> set[str]:
         """Returns the senders that the receivers of these messages name."""

@@ -16,6 +16,7 @@ swapped pair breaks it in each group that has both processes. In all but one, it
 
 *A conflict at the end is never "holds".* If nothing is violated, but the logs are legal only if a process that looks
 alive has failed (`vsync.check.survivors`), that is a violation in complete logs. Otherwise the guarantee is undecided.
+A skipped message is a violation in any logs: its process violates one guarantee by delivering it, and another by not.
 
 Spec: VSProperties, Survivors.
 """
@@ -55,6 +56,8 @@ SAME_NAMES: Final = "many multicasts have one name"
 """The reason for a guarantee about messages if their deliveries cannot be told apart."""
 SAME_DELIVERIES: Final = "follows from the same deliveries in "
 """How the reason begins if a violation or a conflict is reported for another group."""
+SKIPPED: Final = "a delivery is missing from the log of "
+"""How `unless` begins if a process has skipped a message in its last view. No later event can repair that."""
 _FOLLOWS_AT_END: Final = {
     "ABCASTOrder": ("WeakTotalOrder",),
     "StrongTotalOrder": ("WeakTotalOrder", "ABCASTOrder"),
@@ -133,8 +136,8 @@ class Finding:
         violation: The violation, if there is one.
         reason: Why it was not checked, or from which other violation it follows.
         times: How often it was violated. Only `check_file` counts this.
-        conflict: The conflict at the end of the logs, if there is one. In complete logs it is also the `violation`;
-            otherwise the guarantee is undecided, and counts as not checked.
+        conflict: The conflict at the end of the logs, if there is one. In complete logs it is also the `violation`, and
+            so is a skipped message in any; otherwise the guarantee is undecided, and counts as not checked.
     """
 
     guarantee: str
@@ -227,7 +230,7 @@ class CheckResult:
         """The violations that missing events would explain, in the order of the file, without consequent ones.
 
         Each is legal only if the logs lack what its `unless` says: a crash or a leave, a gap, or a start or an end that
-        they do not show. In complete logs, they are also among the `violations`.
+        they do not show. In complete logs, they are also among the `violations`. A skipped message always is.
         """
         found = [f.conflict for f in self.findings if f.conflict and not f.reason.startswith(SAME_DELIVERIES)]
         return tuple(sorted((each for each in found if not _weaker_conflict(each, found)), key=lambda v: v.line))
@@ -363,7 +366,7 @@ def with_conflicts(findings: Iterable[Finding], conflicts: Sequence[Violation], 
         conflict = by_key.get((finding.group, finding.guarantee))
         if conflict is None:
             return finding
-        if not complete:
+        if not complete and not conflict.unless.startswith(SKIPPED):
             reason = f"undecided: it is violated unless {conflict.unless}: {conflict.sentence}"
             return attrs.evolve(finding, status=Status.NOT_CHECKED, reason=reason, conflict=conflict)
         weaker = _weaker_conflict(conflict, conflicts)
@@ -511,4 +514,5 @@ class TlcCheckResult:
     @property
     def accepted(self) -> bool:
         """Whether no guarantee is violated."""
-        return not self.first_events and not (self.complete and self.in_conflict)
+        has_skipped = any(name in _PRESUPPOSED_AT_END for _, name in self.in_conflict)
+        return not self.first_events and not has_skipped and not (self.complete and self.in_conflict)

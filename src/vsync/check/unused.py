@@ -37,7 +37,8 @@ def unused_input(
     found = lost_events(ends, starts)
     if names := [name for name, lack in lacks.by_process.items() if Lack.GAP in lack and Lack.DECLARED not in lack]:
         found[GAPS] = f"lines of {_some(names)} are missing"
-    absent = (name for name in members_without_log(compact) if Lack.DECLARED not in lacks.of(name))
+    without_log = members_without_log(compact).union(lacks.absent_senders)
+    absent = (name for name in without_log if Lack.DECLARED not in lacks.of(name))
     # A node may be killed after others have installed a view with its process, and before that has its first event.
     found |= missing_logs([name for name in absent if not any(end.would_have(name) for end in ends)])
     return found | unknown_events(reader)
@@ -80,7 +81,7 @@ def undecided_because(unused: Mapping[str, str]) -> str:
 
 
 def missing_logs(absent: Collection[str]) -> dict[str, str]:
-    """Returns the cause for these members without a log, if there are any."""
+    """Returns the cause for these processes without a log, if there are any."""
     return {MISSING_LOGS: f"there is no log of {_some(absent)}"} if absent else {}
 
 

@@ -3,9 +3,11 @@
 A trace holds if nothing is violated, nothing is left open, and at least one guarantee was exercised.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from vsync.check.cut_logs import BEGINS_LATE, ENDS_EARLY
+from vsync.check.guarantees.properties import Violation
 from vsync.check.results import (
     BECAUSE_OF_GAP,
     NO_NUMBERS,
@@ -16,7 +18,7 @@ from vsync.check.results import (
     CheckResult,
     Status,
 )
-from vsync.check.unused import undecided_because, unexcused
+from vsync.check.unused import GAPS, undecided_because, unexcused
 from vsync.traces.format import Delivered, Installed, Multicasted
 
 HOLDS: Final = 0
@@ -74,8 +76,7 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
     if result.failure:
         return TraceVerdict(VIOLATED, f"violated: {result.failure}{remark}")
     if conflicts := result.conflicts:
-        names = [*dict.fromkeys(conflict.guarantee for conflict in conflicts)]
-        return TraceVerdict(NOT_CHECKED, f"undecided: {', '.join(names)}{remark}")
+        return TraceVerdict(NOT_CHECKED, f"undecided: {_in_conflict(conflicts)}{remark}")
     if unmet := unmet_requirements(result):
         reasons = "; ".join(f"{name} is required, but {why}" for name, why in unmet.items())
         return TraceVerdict(NOT_CHECKED, f"not checked: {reasons}")
@@ -90,6 +91,15 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
     if tlc.has_failed:
         return TraceVerdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
     return TraceVerdict(HOLDS, f"holds: {_tally(result)}")
+
+
+def _in_conflict(conflicts: Sequence[Violation]) -> str:
+    """Names the guarantees in conflict; or a lost beginning, which breaks many, and would read like as many bugs."""
+    unless = conflicts[0].unless
+    if BEGINS_LATE not in unless:
+        return ", ".join(dict.fromkeys(conflict.guarantee for conflict in conflicts))
+    options = f"--allow {GAPS} --ends-early" if ENDS_EARLY in unless else f"--allow {GAPS}"
+    return f"correct only if {unless}; {options} accepts that"
 
 
 def unmet_requirements(result: CheckResult) -> dict[str, str]:

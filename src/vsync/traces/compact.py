@@ -17,7 +17,7 @@ import sys
 from array import array
 from bisect import bisect_left, insort
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Any, Final
 
 from msgspec import Struct, to_builtins
@@ -77,6 +77,13 @@ class Column:
     def between(self, first: float, last: float) -> array[int]:
         """Returns the messages of the events between two lines."""
         return self.messages[bisect_left(self.lines, first) : bisect_left(self.lines, last)]
+
+    def take(self, other: Column, first: float, last: float, messages: Container[int]) -> None:
+        """Appends the events about these messages that another column has between two lines."""
+        for place in range(other.before(first), other.before(last)):
+            if other.messages[place] in messages:
+                self.messages.append(other.messages[place])
+                self.lines.append(other.lines[place])
 
 
 class Log:
@@ -205,12 +212,13 @@ class CompactTrace:
         other.logs, other.sender, other.route = dict(self.logs), self.sender[:], self.route[:]
         ends = {log.name: log.gaps[0] for log in self.logs.values() if log.gaps}
         other.states = [event for event in self.states if event.line <= ends.get(event.process, event.line)]
+        unaddressed = [self.number_of(Route(route.group)) for route in routes[:]]
         for name, end in ends.items():
             whole = self.logs[name]
             log = other.logs[name] = Log(name, whole.number)
             log.gaps, log.changes = [end], [change for change in whole.changes if change.line < end]
             for m in whole.sent.messages[whole.sent.before(end) :]:
-                other.sender[m], other.route[m] = NOBODY, self.number_of(Route(routes[self.route[m]].group))
+                other.sender[m], other.route[m] = NOBODY, unaddressed[self.route[m]]
             for column, of in ((log.delivered, whole.delivered), (log.sent, whole.sent), (log.safe, whole.safe)):
                 column.messages, column.lines = of.between(0, end), of.lines[: of.before(end)]
         return other

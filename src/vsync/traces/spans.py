@@ -44,6 +44,13 @@ class Span:
         """The line at which it ends."""
         return self.end.line if self.end else inf
 
+    @property
+    def first_gap(self) -> float | None:
+        """The line of the first gap within it, if it has one."""
+        gaps = self.log.gaps
+        place = bisect_left(gaps, self.first)
+        return gaps[place] if place < len(gaps) and gaps[place] < self.last else None
+
 
 def spans_of(compact: CompactTrace, route: Sequence[int]) -> dict[str, list[Span]]:
     """Returns the spans of each group, process by process, given the route of each message."""

@@ -214,8 +214,8 @@ def test_rotation_excuses_only_what_it_may_have_removed(tmp_path, sender, part, 
     """Each part is declared incomplete, but a log that has all its parts and its end mark lacks nothing."""
     rotated = {"rotated": {"log": "p", "part": 1} | part}
     header = {"run": "r", "marks_end": True, "incomplete": True, "configuration": rotated} | header
-    path = Path(trace("p 1:p !a a", "p.jsonl", **header))
-    lines = [{"event": "deliver", "process": "p", "message": "m", "sender": sender}, end_mark()]
+    path = Path(trace("p 1:pq !a a | q 1:pq a", "p.jsonl", **header))
+    lines = [{"event": "deliver", "process": "q", "message": "m", "sender": sender}, end_mark()]
     path.write_text(path.read_text() + "".join(json.dumps(line) + "\n" for line in lines))
     if is_joined:
         trace("c !b>p", "c.jsonl", run="r")
@@ -308,7 +308,7 @@ def test_a_missing_log_explains_a_delivery_although_only_views_after_a_gap_name_
     lines = [
         {"format": "vsync-trace", "version": 1, **header},
         {"event": "install", "process": "q", "group": "g", "view": {"id": 5, "members": [*"pq"]}},
-        {"event": "deliver", "process": "q", "group": "g", "message": "a", "sender": "q"},
+        {"event": "deliver", "process": "q", "group": "g", "message": "a", "sender": "p"},
         {"event": "multicast", "process": "client", "message": "request", "to": ["p"]},
         {"event": "deliver", "process": "client", "message": "reply", "sender": sender},
     ]
@@ -322,7 +322,7 @@ def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> No
         with Recorder(name, "p") as log:
             log.install(1, ["p"])
             log.multicast("a")
-            log.deliver("b", "p")
+            log.deliver("b")
             assert check_file(name).holds
             end(log)
             assert [each.guarantee for each in check_file(name).violations] == ["DeliveryIntegrity"]

@@ -144,7 +144,7 @@ def test_of_many_messages_with_one_name_only_that_is_checked() -> None:
 @pytest.mark.parametrize(
     "logs",
     [
-        "p 1:pqr gap>q 2:pqr | q 1:pqr 2:pqr | r 1:pqr !m m 2:pqr",
+        "p 1:pqr gap>q 2:pqr | q 2:pqr 3:pqr | r 1:pqr !m m 2:pqr",
         "q 1:pqr | p 1:pqr gap>q 2:pqr | q 2:pqr | r 1:pqr !m m 2:pqr",
     ],
 )

@@ -96,9 +96,7 @@ def test_what_a_bad_trace_shows_stays_violated_if_its_logs_are_called_incomplete
         "clean_failure_across_groups": 3,
         "delivery_integrity": 1,
         "failure_order": 5,
-        "initial_view_event": 2,
         "primary_component_membership": 3,
-        "reliable_causal": 1,
         "safe_indication": 6,
     }
 

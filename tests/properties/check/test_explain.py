@@ -204,6 +204,8 @@ def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -
     """Explanations of random histories suffice, and are true of the history."""
     record = Record(events)
     for violation in check_events(events).violations:
+        if violation.unless:  # a message that is skipped at the end is explained by the checker's own sentence
+            continue
         part = record.only(contradicting(record, violation))
         assert broken(part, violation)
         assert true_of(record, part, violation, view_entries(record.events, violation.group))

@@ -29,7 +29,7 @@ from vsync.check.explanations.order_constraints import cycle_of_deliveries, cycl
 from vsync.check.explanations.reasoning import argument
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.origins import origin_of
-from vsync.check.results import CheckResult
+from vsync.check.results import SKIPPED, CheckResult
 from vsync.check.wording import Evidence
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
@@ -113,7 +113,9 @@ def explanation(
             lines = contradicting(record, violation, on_step, events_max=events_max)
     evidence = Evidence(record, violation, _in_order(record.only(lines or violation.lines)))
     because, however = argument(evidence) if lines else ([], violation.sentence)
-    if violation.unless:
+    if violation.unless.startswith(SKIPPED):
+        because = ["A skipped message would be out of order later, and missing if its process left the view or crashed"]
+    elif violation.unless:
         because = [f"The logs are complete, so it cannot be that {violation.unless}"]
     return Explanation(
         guarantee=violation.guarantee,

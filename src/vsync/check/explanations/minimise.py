@@ -28,7 +28,7 @@ from vsync.check.checker import checker_for
 from vsync.check.guarantees.after_gap import gaps_before
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.lacks import MINIMISED
-from vsync.check.normalized import GAPS_BEFORE, HIDDEN
+from vsync.check.normalized import GAPS_BEFORE, HIDDEN, NEVER_MULTICAST
 from vsync.check.results import CheckResult
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
@@ -267,7 +267,7 @@ def write_minimised(
 
     The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
     other messages than in the whole. For the same reason, views without numbers get those that were inferred, and an
-    event after a gap says so.
+    event after a gap says so, as does a delivery whose missing multicast no loss explains.
     The same trace and lines give the same bytes.
     """
     configuration = {**header.configuration, MINIMISED: guarantee}
@@ -279,6 +279,8 @@ def write_minimised(
                 fields[HIDDEN] = True
             elif isinstance(event, Installed) and event.view.id and fields["view"].get("id") is None:
                 fields["view"] = {**fields["view"], "id": event.view.id}
+            if header.incomplete and type(event) is Delivered and key_of(event) not in record.multicasts:
+                fields[NEVER_MULTICAST] = True
             if gaps := gaps_before(event):
                 fields[GAPS_BEFORE] = gaps
             writer.write(fields)

@@ -26,8 +26,10 @@ The prefilter knows only the guarantees in `COVERED`. If any other is to be chec
 Spec: VSProperties, VSGroups. Paper: 2.4, 3.1.
 """
 
+import copy
 from typing import Final
 
+from vsync.check.excerpts import whole_spans
 from vsync.check.normalized import NormalizedTrace
 from vsync.check.prefilter.causal_order import Causes
 from vsync.check.prefilter.messages import scan_messages
@@ -36,6 +38,8 @@ from vsync.check.prefilter.total_order import TotalOrder
 from vsync.check.prefilter.view_delivery import ViewDelivery
 from vsync.check.survivors import find_conflicts
 from vsync.check.survivors.end import End, Name
+from vsync.traces.format import Crashed
+from vsync.traces.spans import Span
 
 COVERED: Final = frozenset({
     "SelfInclusion", "LocalMonotonicity", "InitialViewEvent", "PrimaryComponentMembership", "AgreementOnSuccessors",
@@ -58,9 +62,33 @@ def find_suspects(normalized: NormalizedTrace) -> Suspects:
     views = ViewDelivery(normalized, found, causes, order)
     for group, spans in normalized.groups.items():
         views.scan(group, spans)
-    del views, causes
+    del views
+    _scan_excerpts(normalized, found, causes, order)
+    del causes
     _scan_end(normalized, found, order)
     return found
+
+
+def _scan_excerpts(normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
+    """Finds the groups whose excerpts need a pass of their own. That saves one for each group of a correct trace."""
+    excerpts = whole_spans(normalized)
+    if not excerpts:
+        return
+    aside = Suspects({*normalized.excluded, "WeakTotalOrder"})  # no gap takes a message out of that order
+    order = copy.copy(order)
+    order.found = aside
+    views = ViewDelivery(normalized, aside, causes, order, are_whole=True)
+    for group, spans in excerpts.items():
+        views.scan(group, [span if span.end else _crashed(span, normalized.compact.last_line + 1) for span in spans])
+    suspected = {group for group, _ in aside.times}
+    found.excerpts = {group: spans for group, spans in excerpts.items() if group in suspected}
+
+
+def _crashed(span: Span, line: int) -> Span:
+    """Returns an open span as if its process had crashed, which makes the scan look for skipped messages."""
+    ended = copy.copy(span)
+    ended.end = Crashed(line=line, process=span.log.name)
+    return ended
 
 
 def _scan_end(normalized: NormalizedTrace, found: Suspects, order: TotalOrder) -> None:

@@ -84,14 +84,14 @@ def _scan_destinations(normalized: NormalizedTrace, found: Suspects) -> None:
 def _scan_late_messages(normalized: NormalizedTrace, found: Suspects) -> None:
     """Finds the messages that a process delivers after it has seen their sender fail."""
     sightings, name, compact = Sightings(), "CleanFailureAcrossGroups", normalized.compact
-    crashed = {log.name for log in compact.logs.values() if log.has_crashed and not log.gaps}
+    crashed = {log.name for log in compact.logs.values() if log.has_crashed} - normalized.ending.crashed
     if not crashed or not found.asks(name):
         return
     for log in compact.logs.values():
         if log.name not in crashed and not log.delivered.lines:  # it neither fails nor can deliver too late
             continue
         for event in log.changes:
-            if not (log.gaps and isinstance(event, Crashed)):  # the gap may hide that it had left
+            if log.name in crashed or not isinstance(event, Crashed):  # a gap may hide that it had left
                 sightings.note(event, event.line)
     for observer, seen in sightings.seen.items():
         delivered, sender = compact.logs[observer].delivered, compact.sender

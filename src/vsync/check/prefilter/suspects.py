@@ -8,6 +8,7 @@ from collections.abc import Container, Iterable
 from typing import Final
 
 from vsync.traces.format import DEFAULT_GROUP
+from vsync.traces.spans import Span
 
 KEPT_MAX: Final = 10
 """The messages of at most this many violations are kept for each guarantee and group."""
@@ -34,6 +35,8 @@ class Suspects:
         """By group: a message that its sender never delivers. Without one, Atomicity fails only through delay."""
         self.in_conflict: set[str] = set()
         """The groups with a conflict at the end of the logs."""
+        self.excerpts: dict[str, list[Span]] = {}
+        """By group: the spans of its excerpt (`vsync.check.excerpts`), if that may have a violation."""
         self.has_duplicates = False
         """Whether a process delivers a message twice."""
         self.inconclusive = ""

@@ -47,7 +47,16 @@ class ViewDelivery:
     - `marked`: the temporary set of `_new`.
     """
 
-    def __init__(self, normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
+    def __init__(
+        self,
+        normalized: NormalizedTrace,
+        found: Suspects,
+        causes: Causes,
+        order: TotalOrder,
+        *,
+        are_whole: bool = False,
+    ) -> None:
+        self.are_whole = are_whole  # whether no gap affects the spans that it gets
         self.compact, self.found, self.causes, self.order = normalized.compact, found, causes, order
         self.ending, self.gaps_before = normalized.ending, normalized.gaps_before
         self.is_gbcast = order.flags(GBCAST)
@@ -194,7 +203,8 @@ class ViewDelivery:
                     self.cases["ReliableCausal"] += 1
                     break
             # Without a next span, it has crashed. After a gap, that does not show what it lacked.
-            if lacking and (span.next or not span.log.gaps) and self.found.asks("ReliableFIFO", "ReliableCausal"):
+            shows_lack = span.next or self.are_whole or span.log.name not in self.ending.crashed
+            if lacking and shows_lack and self.found.asks("ReliableFIFO", "ReliableCausal"):
                 self._skipped(mark, span, lacking)
             if span.next and everything:
                 self._departs(span, lacking, uniform, stable)
@@ -288,7 +298,9 @@ class ViewDelivery:
         views: set[View] = {span.view for span in spans}
         for name in sorted({name for view in views for name in view.members} - have_all):
             log = self.compact.logs.get(name)
-            if log is None or not log.has_crashed or log.gaps:
+            if log is None or not log.has_crashed:
+                continue
+            if name in self.ending.crashed and not (self.are_whole and name in own):
                 continue
             if lacking := {m for m in self._new(own.get(name, ()), stable) if (name, m) not in self.stray_at}:
                 for span in self.with_safe:

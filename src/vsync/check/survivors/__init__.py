@@ -7,7 +7,8 @@ together, and without this package the trace would pass.
 
 A *conflict* is such a state: the logs end in it, and the surviving processes cannot all continue from it without
 violating a guarantee. In complete logs, it is a violation. Otherwise a crash may be missing from them, and the
-guarantee is undecided. A message that is merely in flight is no conflict.
+guarantee is undecided, unless even a crash would violate it, as after a skipped message. A message that is merely in
+flight is no conflict.
 
 Begin with `end`, which works out who survives and which messages are *due*, that is, which ones each survivor has yet
 to deliver. `find_conflicts` below then applies three sets of rules:

@@ -16,6 +16,7 @@ from itertools import dropwhile
 from math import inf
 from typing import Final, NamedTuple
 
+from vsync.check.results import SKIPPED
 from vsync.check.survivors.end import Conflict, End, LastView, MessageSet, Name, Words, mention, one_has_failed
 from vsync.traces.compact import Log
 from vsync.traces.format import ABCAST, CBCAST, DEFAULT_GROUP, GBCAST, PRIMITIVES, UNIFORM
@@ -94,7 +95,7 @@ def _but_delivers(log: Log, effect: int, cause: int) -> Words:
 
 
 def _has_a_gap(log: Log) -> str:
-    return f"a delivery is missing from the log of {log.name}"
+    return SKIPPED + log.name
 
 
 class _Cursor(NamedTuple):

@@ -54,6 +54,7 @@ WITH_GAPS = [
     ("p 1:pq ^a a b | q 1:pq ^b b a gap x", {}, ""),
     ("p 1:pq !a a !b b | q 1:pq gap b", {}, ""),
 ]
+SKIPS = ("ReliableFIFO", "ReliableCausal")
 RULES = {"PrimaryComponentMembership", "VirtualSynchrony", "Atomicity", "ReliableFIFO", "ReliableCausal", "Causal"}
 RULES |= {"WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder", "GBCASTOrder", "CausalAcrossPrimitives"}
 
@@ -75,9 +76,10 @@ def names(violations):
 @pytest.mark.parametrize("check", [check_file, as_if_long])
 @pytest.mark.parametrize(("logs", "header", "guarantee"), CASES)
 def test_a_conflict_is_undecided_and_in_complete_logs_a_violation(check, logs, header, guarantee):
-    """The header and the caller can both say that the logs are complete."""
+    """The header and the caller can both say that the logs are complete. A skipped message needs neither."""
     result = check(trace(logs, **header))
-    assert (names(result.conflicts), result.accepted, result.holds) == (guarantee.split(), True, not guarantee)
+    assert (names(result.conflicts), result.holds) == (guarantee.split(), not guarantee)
+    assert result.accepted == (guarantee not in SKIPS)
     assert names(check(trace(logs, **header), complete=True).violations) == guarantee.split()
     assert names(check(trace(logs, **header, complete=True)).violations) == guarantee.split()
 
@@ -198,7 +200,7 @@ def test_a_conflict_is_exactly_that_the_survivors_cannot_all_continue():
     outcomes = Counter()
     for seed in effort.seeds(100, 400):
         events = unfinished(seed, groups="g", changes=False, messages=3)
-        if (result := check_events(events)).accepted:
+        if not (result := check_events(events)).first_events:
             assert result.holds == can_all_continue(events), seed
             outcomes[result.holds] += 1
     assert min(outcomes[True], outcomes[False]) > 10
@@ -210,7 +212,7 @@ def unfinished_traces(tmp_path_factory):
     paths = []
     for seed in range(300):
         events = unfinished(seed)
-        if check_events(events).accepted:
+        if not check_events(events).first_events:
             folder = tmp_path_factory.mktemp(f"seed-{seed}-")
             profile = "same-view" if seed % 7 == 0 else "fifo" if seed % 11 == 0 else "primary"
             header = {"profile": profile, "complete": seed % 3 > 0, "promises": OPTIONAL if seed % 5 == 0 else None}

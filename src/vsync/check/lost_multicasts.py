@@ -1,0 +1,232 @@
+"""Decides whether a multicast that no log has can be among the lines that its sender's log has lost.
+
+Suppose that a delivers m from b in view 1, and b's log has all of view 1 and ends in view 2. That log may lack lines,
+but only those of view 2 or later, and a message is delivered in the view of its multicast. So no loss explains m.
+
+A lost multicast needs a *place* in the log of its sender: a gap, or a start or an end that may be missing. The place
+comes before the sender's own delivery. If the system promises that messages are delivered in the view of their
+multicast, and the deliveries name a group, more is known:
+
+- The place lies in that view.
+- It comes before the sender delivers an answer: something that a process has multicast after delivering the message.
+- Whoever ends the view with the message has what the sender had at that place. Whoever ends it with an answer has the
+  message. Both follow from ReliableCausal.
+- If the sender reaches the next view, it has delivered the message, and so has whoever goes there with it.
+
+An earlier place gives the message fewer causes, so only the earliest is tried. Deliveries that name no group may be of
+a message to a list, which a client may send at any time.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cached_property
+from math import inf
+from typing import Final, NamedTuple
+
+from vsync.check.lacks import Lack
+from vsync.check.normalized import NormalizedTrace
+from vsync.traces.compact import NOBODY, Log
+from vsync.traces.format import DEFAULT_GROUP, Header
+from vsync.traces.spans import Span, by_view
+
+_FIX_THE_VIEW: Final = frozenset({"SendingViewDelivery", "LocalMonotonicity", "SelfInclusion"})
+"""Together, these guarantees say where in the log of its sender the multicast of a message stands."""
+_GO_TOGETHER: Final = frozenset({"AgreementOnSuccessors", "Atomicity", "SenderIntegrity", "VirtualSynchrony"})
+"""By these, all who go from a view to the next have the messages of each sender that is in both."""
+_NODE: Final = "vsync node"
+
+Unshown = Callable[[], tuple[Collection[str], Collection[str]]]
+"""Returns the processes whose logs do not show their start, and those whose logs do not show their end."""
+
+
+class _InView(NamedTuple):
+    """A view of a group, as the spans of the processes that have installed it."""
+
+    group: str
+    spans: Sequence[Span]
+    following: Sequence[Span]
+    """Those of the view with the next number."""
+
+
+def senders_without_log(trace: NormalizedTrace, header: Header) -> set[str]:
+    """Returns the senders of missing multicasts that have no log, unless that is known or excused for another reason.
+
+    A vsync node has one log for all of its processes. So if that log is there, none of them lacks one.
+    """
+    compact, lacks = trace.compact, trace.lacks
+    if lacks.of_strangers:
+        return set()
+    names = lacks.senders_of(lacks.missing).difference(compact.logs, lacks.by_process)
+    if header.source != _NODE:
+        return names
+    sites = {name.rpartition(".")[0] for name in compact.logs}
+    return {name for name in names if name.rpartition(".")[0] not in sites}
+
+
+def without_place(trace: NormalizedTrace, unshown: Unshown) -> set[int]:
+    """Returns the messages whose senders' logs may lack lines, but none that could be their multicast."""
+    compact = trace.compact
+    knows_senders = "SenderIntegrity" not in trace.ending.unpromised
+    excused = {*trace.lacks.excused()}
+    impossible = excused & compact.conflicting_senders if knows_senders else set()
+    places = _Places(trace, unshown)
+    for view, messages in _by_view(trace, excused):
+        by_sender: defaultdict[str | None, set[int]] = defaultdict(set)
+        for m in messages:
+            by_sender[compact.reported_sender[m] if knows_senders else None].add(m)
+        for sender, left in by_sender.items():
+            if sender:
+                impossible |= places.not_sent_by(sender, left, view)
+            elif view:  # otherwise any client may have sent them
+                for member in view.spans[0].view.members:
+                    left = places.not_sent_by(member, left, view)
+                impossible |= left
+        if not view:
+            continue
+        for span in places.ended(view):
+            if lacking := messages.difference(span.delivered):
+                impossible |= _needed_by(span, lacking, view, trace)
+    return impossible
+
+
+def _by_view(trace: NormalizedTrace, messages: set[int]) -> Iterator[tuple[_InView | None, set[int]]]:
+    """Yields the messages with the view in which they must have been multicast, or with None if that is unknown."""
+    left = {*messages}
+    if trace.numbered and _FIX_THE_VIEW.isdisjoint(trace.ending.unpromised):
+        routes, route = trace.compact.routes, trace.compact.route
+        for group in {routes[number].group for number in {route[m] for m in left}} - {DEFAULT_GROUP}:
+            views = by_view(trace.recorded[group])
+            for number, spans in views.items():
+                found = {m for span in spans for m in _certainly_in(span, left)} if number else set()
+                # Components may give their views the same number.
+                if found and all(span.view == spans[0].view for span in spans):
+                    left -= found
+                    yield _InView(group, spans, views.get(number + 1, ())), found
+    yield None, left
+
+
+def _certainly_in(span: Span, messages: set[int]) -> set[int]:
+    """Returns those of the messages that are delivered in a span, and not after a gap that may hide another view."""
+    found = messages.intersection(span.delivered)
+    has_no_view_between = span.next and span.next.view.id == span.view.id + 1
+    if found and not has_no_view_between and (gap := span.first_gap) is not None:
+        found.intersection_update(span.log.delivered.between(span.first, gap))
+    return found
+
+
+def _needed_by(span: Span, lacking: set[int], view: _InView, trace: NormalizedTrace) -> set[int]:
+    """Returns those of the messages that a process could not have ended a view without, had they been multicast."""
+    unpromised, compact = trace.ending.unpromised, trace.compact
+    found = set() if "ReliableCausal" in unpromised else _answered(lacking, {*span.delivered}, view)
+    if span.next in view.following and _GO_TOGETHER.isdisjoint(unpromised):
+        assert span.next, "it is in the following view"
+        to_group = {m for m in span.next.delivered if compact.routes[compact.route[m]].group == view.group}
+        there = {each.log.name for each in view.following} | trace.lacks.senders_of(_certainly_in(span.next, to_group))
+        found.update(m for m in lacking if compact.reported_sender[m] in there)
+    return found
+
+
+def _answered(messages: set[int], answers: Collection[int], view: _InView) -> set[int]:
+    """Returns those of the messages that a process has delivered before it multicast one of the `answers`."""
+    found = set[int]()
+    for span in view.spans:
+        if (last := next((m for m in reversed(span.sent) if m in answers), None)) is not None:
+            sent = span.log.sent
+            line = sent.lines[sent.messages.index(last, sent.before(span.first))]
+            found |= messages.intersection(span.log.delivered.between(span.first, line))
+    return found
+
+
+class _Places:
+    """The places at which the logs of a trace may lack lines."""
+
+    def __init__(self, trace: NormalizedTrace, unshown: Unshown) -> None:
+        self._trace, self._unshown = trace, unshown
+        self._deliveries: dict[Log, dict[int, int]] = {}
+
+    def not_sent_by(self, process: str, messages: set[int], view: _InView | None) -> set[int]:
+        """Returns the messages that a process cannot have multicast in a view, or at any time if that is None."""
+        if view and process not in view.spans[0].view.members:
+            return messages
+        log = self._trace.compact.logs.get(process)
+        if log is None:
+            return set()
+        left = self._not_at(log, self._earliest(log, view, (), ()), messages, view)
+        # What a log does not show takes a while to find out, and is seldom needed.
+        return left and self._not_at(log, self._earliest(log, view, *self._unshown()), left, view)
+
+    def ended(self, view: _InView) -> Iterator[Span]:
+        """Yields the spans that have all that their processes ever did in a view."""
+        trace = self._trace
+        for span in view.spans:
+            log = span.log
+            may_be_restated = trace.hidden.restates_views and log.gaps
+            may_end_early = log.name in trace.ending.crashed or trace.lacks.of(log.name) & (Lack.DECLARED | Lack.END)
+            if span.first_gap is None and not may_be_restated and (span.next or (span.end and not may_end_early)):
+                yield span
+
+    def _earliest(self, log: Log, view: _InView | None, late: Collection[str], early: Collection[str]) -> float | None:
+        """Returns the first place of a log in a view, if some logs begin `late` or end `early`; None if it has none."""
+        first, last = self._time_in(log, view) if view else (-1, inf)
+        lack = self._trace.lacks.of(log.name)
+        following = bisect_left(log.gaps, first)
+        places = log.gaps[following : following + 1]
+        if log.name in late:
+            places.append(0)
+        if log.has_crashed and lack & (Lack.DECLARED | Lack.END):  # a supervisor may have logged the crash
+            places.append(log.changes[-1].line - 0.5)
+        elif not log.has_crashed and (lack & ~Lack.GAP or log.name in early):
+            places.append(inf)
+        return min((each for each in places if first <= each <= last), default=None)
+
+    def _not_at(self, log: Log, place: float | None, messages: set[int], view: _InView | None) -> set[int]:
+        """Returns the messages that cannot have been multicast at a place of a log."""
+        if place is None:
+            return messages
+        if not view:
+            lines = self._first_deliveries(log) if log.delivered.before(place) else {}
+            return {m for m in messages if lines.get(m, inf) < place}
+        own = next((span for span in view.spans if span.log is log and span.first < place), None)
+        if own is None:
+            return set()
+        delivered = {*log.delivered.between(own.first, place)}
+        found = (messages & delivered) | _answered(messages, delivered, view)
+        causes = delivered.intersection(own.delivered).union({*log.sent.between(own.first, place)} & {*own.sent})
+        routes, route = self._trace.compact.routes, self._trace.compact.route
+        for span in self.ended(view) if "ReliableCausal" not in self._trace.ending.unpromised else ():
+            if any(routes[route[m]].to is None for m in causes.difference(span.delivered)):
+                found |= messages.intersection(span.delivered)
+        return found
+
+    def _time_in(self, log: Log, view: _InView) -> tuple[float, float]:
+        """Returns the lines between which a process may have been in a view."""
+        spans, number = self._in_views.get((log, view.group), []), view.spans[0].view.id
+        index = bisect_left(spans, number, key=lambda span: span.view.id)
+        first = spans[index - 1].first if index else -1
+        if index == len(spans):
+            return first, inf
+        span = spans[index]
+        if span.view.id > number:
+            return first, span.first
+        return first if self._trace.hidden.restates_views else span.first, span.last
+
+    @cached_property
+    def _in_views(self) -> dict[tuple[Log, str], list[Span]]:
+        """By log and group: the spans that have a view."""
+        found: defaultdict[tuple[Log, str], list[Span]] = defaultdict(list)
+        for group, spans in self._trace.recorded.items():
+            for span in spans:
+                if span.view.id:
+                    found[span.log, group].append(span)
+        return found
+
+    def _first_deliveries(self, log: Log) -> dict[int, int]:
+        """Returns the line on which a process first delivers each message whose multicast is missing."""
+        if log not in self._deliveries:
+            sender = self._trace.compact.sender
+            pairs = zip(reversed(log.delivered.messages), reversed(log.delivered.lines), strict=True)
+            self._deliveries[log] = {m: line for m, line in pairs if sender[m] == NOBODY}
+        return self._deliveries[log]
