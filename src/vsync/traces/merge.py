@@ -71,11 +71,11 @@ class _Merger:
 
     def _let_through(self, senders: dict[MessageKey, str]) -> str:
         """Returns the process whose first event need not wait any longer, though nobody has multicast its message."""
+        if missing := [min(waiting) for key, waiting in self._waiting.items() if key not in senders]:
+            return min(missing)
+        if told := [process for process, queue in self._queues.items() if isinstance(queue[0], ToldSafe)]:
+            return min(told)
         awaited = {process: senders.get(_cause(queue[0])) for process, queue in self._queues.items()}
-        missing = [process for process, sender in awaited.items() if sender is None]
-        told = [process for process, queue in self._queues.items() if isinstance(queue[0], ToldSafe)]
-        if missing or told:
-            return min(missing or told)
         process: str | None = min(awaited)
         passed: list[str] = []
         while process is not None and process not in passed:
@@ -112,6 +112,8 @@ class _Merger:
         event = queue.popleft()
         if isinstance(event, Delivered | ToldSafe) and process in self._waiting.get((event.group, event.message), ()):
             self._waiting[event.group, event.message].remove(process)
+            if not self._waiting[event.group, event.message]:
+                del self._waiting[event.group, event.message]
         if not queue:
             del self._queues[process]
         elif self._lacks_cause(queue[0]):
