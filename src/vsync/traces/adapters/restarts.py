@@ -86,7 +86,7 @@ class _Restarts:
                 event["came_with"] = [self._in_view(name, group, number) for name in event["came_with"]]
         if "message" not in event:
             return event
-        if (sender := event.get("sender")) in self._restarted:
+        if (sender := event.get("sender", "")) in self._restarted:
             if (sender, event["message"]) not in self._logged:
                 self._note_sender(self._known_to(event, sender), event)
             event["sender"], _ = self._senders[sender, event["message"]]
