@@ -1,7 +1,7 @@
 """Has TLC validate the steps that a program writes, against the user's trace module.
 
-The runs of a batch are validated together once they have passed, since TLC takes hundreds at little more than the cost
-of one. A rejected run is not shrunk: each try would start TLC again.
+The runs of a batch are validated together once they have passed, so that those with equal constants share one loading
+of the module. Of the rejected runs, the shortest is reported, and is not shrunk.
 """
 
 from __future__ import annotations

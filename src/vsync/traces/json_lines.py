@@ -2,6 +2,7 @@
 
 import io
 import json
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from itertools import islice
 from typing import Any, BinaryIO, Final, NoReturn
@@ -152,10 +153,12 @@ class JsonLines:
             self._refuse(f"{quoted(text.strip())} is not a JSON object", "write one event on each line, as an object")
         if text.count('":') > len(fields) and "event" in fields:
             self._refuse_duplicate_keys(text, fields)
+        elif ("action" in fields or "constants" in fields) and _may_lack_keys(raw, fields):
+            self._refuse_duplicate_keys(text, {})
         return fields
 
     def _refuse_duplicate_keys(self, text: str, fields: dict[str, Any]) -> None:
-        """Rejects a service event with a duplicate key, since either value could be meant."""
+        """Rejects a line with a duplicate key, since either value could be meant."""
         view = fields.get("view") or fields.get("payload")
         if isinstance(view, dict) and text.count('":') == len(fields) + len(view):
             return
@@ -163,7 +166,7 @@ class JsonLines:
         def checked(pairs: list[tuple[str, Any]]) -> None:
             keys = [key for key, _ in pairs]
             if len(set(keys)) < len(keys):
-                duplicate = next(key for key in keys if keys.count(key) > 1)
+                duplicate = Counter(keys).most_common(1)[0][0]
                 self._refuse(f'the key "{duplicate}" appears twice', "remove one of them")
 
         json.loads(text, object_pairs_hook=checked)
@@ -180,6 +183,11 @@ _OBJECTS: Final = msgspec.json.Decoder(dict)
 def _is_within_limits(lines: bytes) -> bool:
     """Says whether a block may be decoded at once. Otherwise its lines are read one by one, to name the wrong one."""
     return len(lines) <= LINE_BYTES_MAX and not has_too_deep_a_line(lines)
+
+
+def _may_lack_keys(raw: bytes, fields: dict[str, Any]) -> bool:
+    """Says whether decoding may have dropped a key, at any depth. This is quicker than looking at each object."""
+    return raw.count(b":") != msgspec.json.encode(fields).count(b":")
 
 
 def _decoded(text: str) -> Any:

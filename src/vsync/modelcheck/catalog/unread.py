@@ -70,11 +70,11 @@ def unlisted_configurations(models: Sequence[Model], directory: Path | None = No
 
 
 def _is_for_traces(file: Path) -> bool:
-    """Whether a file is a trace module or its configuration. Those are for `vsync check`, and have no NEXT."""
+    """Whether a file is a trace module or its configuration. Those are for `vsync check`, and check no formula."""
     module, config = file.with_suffix(".tla"), file.with_suffix(".cfg")
     if not (file.name.startswith("Trace") and module.is_file() and config.is_file()):
         return False
-    is_model = Configuration.read(config).sections.keys() & {"NEXT", "SPECIFICATION"}
+    is_model = Configuration.read(config).sections.keys() & {"SPECIFICATION", "INVARIANTS", "PROPERTIES"}
     return "Step" in read_module(module).definitions and not is_model
 
 

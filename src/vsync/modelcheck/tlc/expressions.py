@@ -1,8 +1,8 @@
 """An expression of a specification in one state of a run: its value, its parts, and its text.
 
 TLC computes all values. This module only takes formulas apart along their logical operators, and evaluates the temporal
-ones, which TLC cannot do for a given run. It works on the syntax trees of the bundled TLC 2.15, through JPype, so only
-`evaluator_process` and `obstacles_process` may use it.
+ones, which TLC cannot do for a given run. It works on TLC's syntax trees, through JPype, so only the processes that
+have a JVM may use it: `evaluator_process`, `obstacles_process`, and that of `vsync.modelcheck.evaluator`.
 """
 
 from __future__ import annotations
@@ -293,7 +293,8 @@ def load(root: str, folders: Sequence[str]) -> Any:
     """Parses the module `root` with its configuration in the first folder, and returns TLC's evaluator for it."""
     JClass("tlc2.util.FP64").Init(0)
     resolver = JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders))
-    return JClass("tlc2.tool.impl.FastTool")(root, f"{folders[0]}/{root}", resolver)
+    JClass("util.ToolIO").setUserDir(folders[0])  # in place of the working directory, which it would search first
+    return JClass("tlc2.tool.impl.FastTool")(root, root, resolver)
 
 
 def defined(run: Run, name: str, index: int) -> Expression:

@@ -128,8 +128,6 @@ class StuckTraces(msgspec.Struct, kw_only=True):
     folders: list[str]
     counter: str
     variables: tuple[str, ...] = ()  # those whose values the obstacles should have
-    names: TraceNames = TraceNames()
-    tries_all: bool = False  # whether to search also from states that unrecorded steps lead on from
 
 
 class Obstacle(msgspec.Struct, kw_only=True):

@@ -8,7 +8,8 @@ most conditions is the one that the trace meant, and its last condition is the o
 Trace modules compare variables in a definition `Differing`, and check invariants in `Broken`. Both pick the false ones
 from pairs of a name and a condition. The search goes on into those conditions.
 
-Like `vsync.modelcheck.tlc.expressions`, this needs a JVM. Only `vsync.modelcheck.tlc.obstacles_process` imports it.
+Like `vsync.modelcheck.tlc.expressions`, this needs a JVM. Only `obstacles_process` and the process of
+`vsync.modelcheck.evaluator` import it.
 """
 
 from __future__ import annotations
@@ -59,9 +60,9 @@ class Search:
         elif listed := _failing_list(formula, self._lists):
             self._ends((*path, listed), way)
         elif operator in AND:
-            yield from self._through(operands, way, path)
+            yield from self.through(operands, way, path)
         elif operator == "$BoundedForall":
-            yield from self._through([part for part in formula.parts() if _written(part) != "TRUE"][:1], way, path)
+            yield from self.through([part for part in formula.parts() if _written(part) != "TRUE"][:1], way, path)
         elif operator in (*OR, "$BoundedExists") and (parts := list(islice(formula.parts(), CHOICES_MAX))):
             for part in parts:
                 yield from self.ways(part, way, path)
@@ -98,12 +99,13 @@ class Search:
     def _lists(self) -> tuple[str, str]:
         return self.names.differing, self.names.broken
 
-    def _through(self, parts: Sequence[Expression], way: Way, path: tuple[Expression, ...]) -> Iterator[Way]:
+    def through(self, parts: Sequence[Expression], way: Way, path: tuple[Expression, ...]) -> Iterator[Way]:
+        """Like `ways`, for the conjunction of several formulas."""
         if not parts:
             yield way
             return
         for further in self.ways(parts[0], way, path):
-            yield from self._through(parts[1:], further, path)
+            yield from self.through(parts[1:], further, path)
 
     def _ends(self, path: tuple[Expression, ...], way: Way) -> None:
         # A way is not meant for the line if it ends at `e.action = "Abcast!Order"`, or is a step between two lines.

@@ -20,22 +20,19 @@ Spec: the Trace modules.
 
 from __future__ import annotations
 
-import re
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from itertools import chain, islice
-from string import digits
-from typing import Any, Final
+from itertools import chain
 
 import attrs
 import msgspec
 
-from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.errors import EngineError, EngineStopped
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.evaluator.wording import SHOWN_MAX, compared, false_condition, other_terms
 from vsync.modelcheck.tla.tla_source import modules_used
-from vsync.modelcheck.tla.values import STRING, as_text, differences, read_value
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, Term
+from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces
 from vsync.modelcheck.tlc.steps import ask_process
 from vsync.modelcheck.validation.by_value import line_in_original
 from vsync.modelcheck.validation.condition_words import RECIPIENTS, ConditionTeller, MissingPacket
@@ -47,13 +44,7 @@ from vsync.modelcheck.validation.run_names import RunNames
 from vsync.modelcheck.validation.step_values import StepValues
 from vsync.modelcheck.validation.step_words import Related, related_step, step_sentence
 
-__all__ = ["OTHER_METHODS", "Rejection", "compared", "described", "explanations", "rejections"]
-
-VALUE_LENGTH_MAX: Final = 400
-WHOLE_LENGTH_MAX: Final = 120
-"""Of two values that are longer than this, only the differences are shown."""
-SHOWN_MAX: Final = 3
-"""How many variables, differences of two values, or enclosing definitions are shown."""
+__all__ = ["OTHER_METHODS", "Rejection", "described", "explanations", "rejections"]
 
 
 @attrs.frozen(kw_only=True)
@@ -186,56 +177,13 @@ def _details(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterat
 
 def described(obstacle: Obstacle) -> Iterator[str]:
     """Yields the lines for a false condition, or for a variable that differs."""
-    place = f"{obstacle.module}.tla, line {obstacle.line}"
-    if obstacle.variable and obstacle.sides:
-        if obstacle.variable == RECIPIENTS:
-            yield f"The recipients of the step differ ({place}):"
-        else:
-            yield f"The variable {obstacle.variable} differs after the step ({place}):"
-        yield from compared("the specification", obstacle.sides[0].value, "the trace", obstacle.sides[1].value)
-    else:
-        # The definitions of a Trace module mostly dispatch, so they are named only if the condition is their own.
-        within = [name for name in obstacle.within[:-1] if not name.startswith("Trace")] + obstacle.within[-1:]
-        where = f" in {' > '.join(within[-SHOWN_MAX:])}" if within else ""
-        yield f"This is false{where} ({place}):"
-        yield f"    {_cut(obstacle.text)}"
-        if obstacle.sides:
-            left, right = obstacle.sides
-            if max(len(left.value), len(right.value), len(right.text)) > WHOLE_LENGTH_MAX and right.text != right.value:
-                yield from compared("the left side", left.value, "the right side", right.value)
-            else:
-                yield from _values(obstacle.sides)
-    yield from _values([term for term in obstacle.terms if term.value != f'"{obstacle.variable}"'])
-
-
-def _values(terms: Sequence[Term]) -> Iterator[str]:
-    yield from (f"  {_cut(term.text)} is {_cut(_tidy(term.value))}" for term in terms if term.text != term.value)
-
-
-def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
-    """Yields two values, each with who has it; or where they differ, if they are long."""
-    try:
-        found = list(islice(differences(read_value(one), read_value(other)), SHOWN_MAX))
-    except InputError:
-        found = []
-    if not found or max(len(one), len(other)) <= WHOLE_LENGTH_MAX:
-        yield from (f"  {first} has {_cut(_tidy(one))}", f"  {second} has {_cut(_tidy(other))}")
+    if not (obstacle.variable and obstacle.sides):
+        yield from false_condition(obstacle)
         return
-    for path, left, right in found:
-        at = f"at {''.join(f'[{as_text(key)}]' for key in path)}, " if path else ""
-        if isinstance(left, frozenset) and isinstance(right, frozenset):
-            at, left, right = f"{at}only ", left - right, right - left
-        yield from (f"  {at}{first} has {_text(left)}", f"  {at}{second} has {_text(right)}")
-
-
-def _tidy(text: str) -> str:
-    """A value without the spaces that TLC puts inside the brackets of a long one."""
-    return re.sub("(" + STRING + r")|(<<|[\[{(]) | (>>|[\]})])", r"\1\2\3", text)
-
-
-def _text(value: Any) -> str:
-    return "nothing" if value is None else _cut(as_text(value))
-
-
-def _cut(text: str) -> str:
-    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX].rstrip(digits)}..."
+    place = f"{obstacle.module}.tla, line {obstacle.line}"
+    if obstacle.variable == RECIPIENTS:
+        yield f"The recipients of the step differ ({place}):"
+    else:
+        yield f"The variable {obstacle.variable} differs after the step ({place}):"
+    yield from compared("the specification", obstacle.sides[0].value, "the trace", obstacle.sides[1].value)
+    yield from other_terms(obstacle)

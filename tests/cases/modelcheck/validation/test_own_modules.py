@@ -11,7 +11,7 @@ from support.command_line import unwrapped
 from support.pages import DOCS, Page
 from vsync.locate import spec_file
 from vsync.modelcheck.catalog.unread import unlisted_configurations, unused_modules
-from vsync.modelcheck.validation import pieces
+from vsync.modelcheck.evaluator import client, messages
 from vsync.modelcheck.validation.own import validator
 from vsync.traces.format import PROTOCOLS
 
@@ -39,7 +39,10 @@ def commit(*replacements):
             Path("spec", Path(title).name).write_text(text)
 
 
-def module(body, configuration="INIT Init"):
+def module(body, configuration="INIT Init", relation="TRUE"):
+    """Write a trace module. Without a `relation`, its configuration names none."""
+    if relation:
+        body, configuration = f"{body}\nAllowed == {relation}", f"{configuration}\nNEXT Allowed"
     Path("spec/TraceMine.tla").write_text(f"---- MODULE TraceMine ----\n{body}\n====\n", encoding="utf-8")
     Path("spec/TraceMine.cfg").write_text(configuration)
 
@@ -64,7 +67,7 @@ def by_file(vsync):
 
 @pytest.mark.java
 def test_each_of_many_files_gets_its_own_verdict(vsync):
-    """A file that cannot be checked ends a run of TLC, and the others in that run are still checked."""
+    """They share a JVM, also with other constants, and one that cannot be checked does not affect the others."""
     commit()
     prepare = step("Prepare", "a")
     files = [
@@ -89,13 +92,12 @@ def test_each_of_many_files_gets_its_own_verdict(vsync):
         "According to the trace, a takes the step Prepare.",
         "This is false in Commit!Prepare (Commit.tla, line 8):",
         '    state[p] = "working"',
-        '  state[p] is "prepared"',
+        '  state[p] is "prepared", since line 2',
     ]
     assert found["differs.jsonl"]["spec"]["rejected"]["explanation"][1:] == [
         "The variable votes differs after the step:",
         '  the specification has {"a"}',
         "  the trace has {}",
-        "If the action has several alternatives, as with \\E, the program may have taken one that is not allowed.",
     ]
     errors = {name: each["error"] for name, each in found.items()}
     assert errors["unknown.jsonl"].startswith("unknown.jsonl:3: TLC cannot evaluate the step Perpare.")
@@ -106,14 +108,119 @@ def test_each_of_many_files_gets_its_own_verdict(vsync):
     assert errors["uncompared.jsonl"].endswith('Did you mean "state"?')
     assert errors["array.jsonl"].startswith("array.jsonl:2: TLC cannot compare")
     assert "#set" in errors["array.jsonl"]
+    assert "#map" in errors["array.jsonl"]
     assert errors["bare.jsonl"].startswith("bare.jsonl:1: TLC cannot compute Participants")
     assert not any("Vsync" in (error or "") or "java" in (error or "") for error in errors.values())
 
 
+LAMP = r"""EXTENDS Naturals
+VARIABLE colour
+Init == colour = "red"
+Show(c) == colour' = c
+Step(e) == IF e.action = "Stuck" THEN colour = "blue" /\ UNCHANGED colour ELSE Show(e.action)
+Unrecorded(e) == e.action = "Stuck" /\ "flickers" \in DOMAIN e.arguments /\ Show("blue")
+"""
+LAMP_NEXT = r"""\E c \in {"red", "green"} : Show(c)"""
+
+
+def lamp_verdicts(vsync):
+    """Check five logs. Return the exit code or the error of each, by its name."""
+    logs = {
+        "right": [step("green"), step("red")],
+        "idle": [step("red")],
+        "typo": [step("green"), step("gren"), step("red")],
+        "stuck": [step("gren"), step("Stuck")],
+        "unrecorded": [step("Stuck", flickers=True)],
+    }
+    check(vsync, "--json", *(log(f"{name}.jsonl", *steps) for name, steps in logs.items()))
+    return {Path(name).stem: each["error"] or each["verdict"] for name, each in by_file(vsync).items()}
+
+
 @pytest.mark.java
-def test_strings_arrive_unchanged_also_in_a_later_piece(vsync, monkeypatch):
-    """They are stored as values and as keys, carried into the next piece, and then compared with their lengths."""
-    monkeypatch.setattr(pieces, "PIECE_LINES_MAX", len(AWKWARD))
+def test_a_step_that_the_named_relation_forbids_is_violated(vsync):
+    """So is an unrecorded one. An action that cannot be evaluated does not hide a later one that fits."""
+    module(LAMP, relation=rf"""(colour' = "green" /\ <<>>[1]) \/ {LAMP_NEXT}""")
+    verdicts = lamp_verdicts(vsync)
+    assert verdicts["right"] == verdicts["idle"] == "holds"
+    assert verdicts["typo"] == verdicts["stuck"] == verdicts["unrecorded"] == "violated"
+    rejected = by_file(vsync)["typo.jsonl"]["spec"]["rejected"]
+    assert rejected["line"] == 3
+    assert rejected["explanation"][1:5] == [
+        "Step allows it, but the next-state relation Allowed does not.",
+        "It changes colour:",
+        '  before, it has "green"',
+        '  afterwards, it has "gren"',
+    ]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(
+    ("definition", "words"),
+    [
+        (f"Next == {LAMP_NEXT}", "add the line `NEXT Next` to TraceMine.cfg"),
+        (rf"Next == ({LAMP_NEXT}) \/ <<>>[1]", "TLC cannot evaluate Next for the step"),
+        ("", "there is no Next to check the step"),
+    ],
+)
+def test_without_a_named_relation_a_doubtful_step_is_undecided(vsync, definition, words):
+    """A step that changes nothing needs no relation, and a later line can still be rejected."""
+    module(LAMP + definition, relation=None)
+    verdicts = lamp_verdicts(vsync)
+    assert verdicts["idle"] == "holds"
+    assert (verdicts["right"] == "holds") == bool(definition)
+    assert verdicts["typo"].startswith(f"typo.jsonl:{3 if definition else 2}: ")
+    assert words in verdicts["typo"]
+    assert words in verdicts["unrecorded"]
+    assert verdicts["stuck"] == "violated"
+
+
+@pytest.mark.java
+def test_a_log_holds_if_one_of_its_alternatives_is_a_behaviour(vsync):
+    """The state 2 is first reached by a step that Next forbids, and then by two that it allows."""
+    Path("spec/Up.tla").write_text("---- MODULE Up ----\nEXTENDS Naturals\nVARIABLE n\nNext == n' = n + 1\n====\n")
+    body = r"""EXTENDS Naturals
+VARIABLE x
+S == INSTANCE Up WITH n <- x
+Next == S!Next
+Init == x = 0
+Unrecorded(e) == \E by \in 1..2 : x + by <= 3 /\ x' = x + by
+Step(e) == x = 3 /\ UNCHANGED x"""
+    module(body, relation=None)
+    assert check(vsync, log("run.jsonl", step("Look"))) == 0
+
+
+@pytest.mark.java
+def test_a_rejection_shows_the_nearest_message_and_that_there_were_several_states(vsync):
+    module(
+        r"""EXTENDS Naturals
+VARIABLES msgs, coin
+Init == msgs = [to : {"a", "b", "c"}, round : 1..9, kind : {"ask"}] /\ coin \in BOOLEAN
+Step(e) == e.arguments \in msgs /\ msgs' = msgs \ {e.arguments} /\ UNCHANGED coin"""
+    )
+    assert check(vsync, "--json", log("run.jsonl", step("Receive", to="b", round=7, kind="answer"))) == 1
+    *_, nearest, several = by_file(vsync)["run.jsonl"]["spec"]["rejected"]["explanation"]
+    assert nearest.startswith("  msgs has 27 elements, of which the nearest is [")
+    assert 'to |-> "b"' in nearest
+    assert "round |-> 7" in nearest
+    assert several.startswith("The specification can be in 2 states here")
+
+
+@pytest.mark.java
+def test_a_step_that_takes_too_long_is_undecided_at_its_line(vsync, monkeypatch):
+    monkeypatch.setattr(client, "SECONDS_MAX", 1)
+    module(
+        r"""EXTENDS Naturals
+VARIABLE x
+Init == x = 0
+Step(e) == (\A a, b \in 0..e.arguments.most : a + b >= x) = TRUE /\ UNCHANGED x"""
+    )
+    assert check(vsync, log("run.jsonl", step("Think", most=1), step("Think", most=10**6))) == 2
+    assert "run.jsonl:3: one evaluation has taken more than 1 seconds" in unwrapped(vsync.out)
+
+
+@pytest.mark.java
+def test_strings_arrive_unchanged(vsync):
+    """They are stored as values and as keys, and then compared with their lengths."""
     module(
         r"""EXTENDS Sequences, TLC
 CONSTANTS Nil, Token
@@ -135,7 +242,10 @@ After(e) == [length |-> Len(e.arguments.key), first |-> marks'[1], kept |-> mark
     found = by_file(vsync)
     assert found["all.jsonl"]["spec"]["actions"] == {"Put": len(AWKWARD), "Get": len(AWKWARD)}
     assert found["all.jsonl"]["spec"]["warnings"] == []
-    assert '  table[e.arguments.key] is "( a,  本😀 )"' in found["wrong.jsonl"]["spec"]["rejected"]["explanation"]
+    assert (
+        '  table[e.arguments.key] is "( a,  本😀 )", since line 2'
+        in found["wrong.jsonl"]["spec"]["rejected"]["explanation"]
+    )
 
 
 @pytest.mark.java
@@ -166,13 +276,14 @@ Step(e) == UNCHANGED x
 After(e) == [
     start |-> x', process |-> e.process, yes |-> TRUE, low |-> -2147483647 - 1, whole |-> -2, nothing |-> Nil,
     sequence |-> <<1, <<>>>>, record |-> [a |-> 1, B |-> 2], set |-> {{1}, {}}, map |-> (1 :> "a" @@ 3 :> "b"),
-    empty |-> [k \in {} |-> 0], pairs |-> (<<1, 2>> :> -1)]""",
+    empty |-> [k \in {} |-> 0], pairs |-> (<<1, 2>> :> -1), tuple |-> <<1, "a">>, big |-> -7]""",
         "INIT Init\nCONSTANT Nil = Null",
     )
     values = {
         "start": [None], "process": 7, "yes": True, "low": -(2**31), "whole": -2.0, "nothing": None,
         "sequence": [1, []], "record": {"B": 2, "a": 1}, "set": {"#set": [{"#set": []}, {"#set": [1, 1]}]},
         "map": {"#map": [[3, "b"], [1, "a"]]}, "empty": {}, "pairs": {"#map": [[[1, 2], -1]]},
+        "tuple": {"#tup": [1, "a"]}, "big": {"#bigint": "-7"},
     }  # fmt: skip
     assert check(vsync, "--json", log("run.jsonl", step("Any", 7, values), constants={"start": [None]})) == 0
     assert by_file(vsync)["run.jsonl"]["spec"]["variables"].keys() == values.keys()
@@ -230,7 +341,7 @@ Init == x = 0
 Unrecorded(e) == x < e.arguments.most /\ x' = x + 1
 Step(e) == x = e.arguments.x /\ x' = 0"""
     )
-    first, most = step("At", x=0, most=0), validator.STATES_MAX - 1
+    first, most = step("At", x=0, most=0), messages.STATES_MAX - 1
     files = [
         log("many.jsonl", first, step("At", x=most, most=most), first),
         log("endless.jsonl", first, first, step("At", x=10**9, most=10**9), first),
@@ -291,8 +402,8 @@ Step(e) == (\A q \in DOMAIN acks : Passed(acks[q], 2)) = TRUE /\ UNCHANGED acks"
 
 
 @pytest.mark.java
-def test_all_choices_are_carried_into_the_next_piece(vsync, monkeypatch):
-    monkeypatch.setattr(pieces, "PIECE_LINES_MAX", 2)
+def test_all_choices_are_kept_until_a_line_decides(vsync, monkeypatch):
+    monkeypatch.setattr(validator, "STEPS_AT_ONCE", 2)
     module(
         r"""VARIABLE x
 Init == x \in {1, 2, 3}
@@ -362,6 +473,12 @@ def test_a_mistake_in_the_module_is_an_error(vsync, old, new, words):
         (step("Decide", outcome={"#set": 1}), "run.jsonl:2: a set is not written as"),
         (step("Decide", outcome={"#map": [[1]]}), "run.jsonl:2: a function is not written as"),
         (step("Decide", outcome={"#map": [[1, 2], [1, 3]]}), 'run.jsonl:2: a "#map" has the key 1 twice'),
+        (step("Decide", outcome={"#map": [[{"#set": [1, 2]}, 5], [{"#set": [2, 1]}, 6]]}), "[2, 1]} twice"),
+        (step("Decide", outcome={"#map": [[[1], 5], [{"#map": [[1.0, 1]]}, 6]]}), "twice"),
+        (step("Decide", outcome={1: "down", "1": "up"}), 'line 2: the key "1" appears twice'),
+        (step("Decide", outcome={"#bigint": str(2**31)}), "run.jsonl:2: 2147483648 does not fit"),
+        (step("Decide", outcome={"#bigint": "many"}), "run.jsonl:2: an integer is not written as"),
+        (step("Decide", outcome={"#tup": [1], "a": 2}), "run.jsonl:2: a tuple is not written as"),
         (step("Decide", outcome=json.loads("[" * 60 + "]" * 60)), "run.jsonl:2: a value is nested more than"),
         ({"action": "Learn", "variable": {"state": 1}}, 'run.jsonl:2: the step has the unknown field "variable"'),
         ({"action": "Learn", "vars": {"state": 1}}, 'unknown field "vars": did you mean "variables"?'),
@@ -379,7 +496,7 @@ def test_a_line_that_tlc_cannot_have_is_an_error(vsync, line, words):
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("INIT Init", "SPECIFICATION Spec", "name only the initial predicate"),
+        ("INIT Init", "SPECIFICATION Spec", "name the initial predicate with INIT"),
         ("INIT Init", "INIT Init\nINVARIANT TypeOK", "make the formula a conjunct of Step"),
         ("INIT Init", "", "must name one initial predicate"),
         ("Step(e) ==", "Take(e) ==", "does not define Step(e)"),
@@ -396,7 +513,7 @@ def test_a_module_that_cannot_work_is_refused(vsync, old, new, words):
 def test_a_missing_module_of_the_proof_system_is_named_with_its_remedy(vsync):
     commit(("CONSTANT Participant\n", "EXTENDS TLAPS\nCONSTANT Participant\n"))
     assert check(vsync, log("run.jsonl", step("Prepare", "a"))) == 2
-    assert "module TLAPS, which Commit extends. It comes with the proof system" in unwrapped(vsync.err)
+    assert "module TLAPS, which Commit uses. It comes with the proof system" in unwrapped(vsync.err)
 
 
 def test_a_folder_must_say_which_module_is_meant(vsync):
@@ -443,7 +560,7 @@ def test_a_trace_module_is_no_forgotten_model():
     commit()
     assert unlisted_configurations([], Path("spec")) == []
     assert unused_modules([], Path("spec")) == []
-    commit(("INIT Init", "INIT Init NEXT Next"))
+    commit(("INIT Init", "INIT Init INVARIANT TypeOK"))
     assert unlisted_configurations([], Path("spec")) == [Path("spec/TraceCommit.cfg")]
 
 

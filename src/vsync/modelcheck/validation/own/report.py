@@ -1,106 +1,121 @@
-"""Tells a step that a user's trace module rejects, or that TLC cannot evaluate::
+"""Tells a step that a user's trace module rejects, or why a run has no verdict::
 
     According to the trace, r2 takes the step RMRcvCommitMsg.
     This is false in TwoPhase!RMRcvCommitMsg (TwoPhase.tla, line 41):
         [type |-> "Commit"] \\in msgs
-      msgs is {[type |-> "Prepared", rm |-> "r1"]}
+      msgs is {[type |-> "Prepared", rm |-> "r1"]}, since line 2
 
-`vsync.modelcheck.tlc.obstacles` finds the condition, as it does for the bundled modules. It has no part in the verdict.
+The evaluator finds the condition. This module adds what the line and the trace module say, and the remedies.
 """
 
 import difflib
 import json
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-import msgspec
-
-from vsync.errors import EngineError, EngineStopped
-from vsync.modelcheck.tla.values import STRING, on_one_line, read_value
-from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces
-from vsync.modelcheck.tlc.steps import ask_process
-from vsync.modelcheck.validation.own.generated import COUNTER, GENERATED, NAMES, write_modules
+from vsync.modelcheck.evaluator.messages import BRANCHES_MAX, STATES_MAX, Stop, TooSlow
+from vsync.modelcheck.evaluator.wording import SHOWN_MAX, cut
+from vsync.modelcheck.tla.values import STRING, read_value
 from vsync.modelcheck.validation.own.steps import Line
 from vsync.modelcheck.validation.own.trace_module import TraceModule
-from vsync.modelcheck.validation.piece_modules import Piece
-from vsync.modelcheck.validation.rejection import SHOWN_MAX, VALUE_LENGTH_MAX, compared, described
 
-_PLACE: Final = re.compile(r"[Ll]ine (\d+), col\w* \d+ to line \d+, col\w* \d+ (?:of module|in) (\w+)")
-_OUR_ACTION: Final = re.compile(r"the action Vsync_\w+ \(line \d+ of module \w+\)")
+NOT_REPEATED: Final = (
+    "TLC accepts the steps in one attempt, and rejects them in another. That happens if a CHOOSE has several "
+    "candidates, or with RandomElement: use \\E in its place."
+)
+_TOO_MANY_STATES: Final = (
+    f"the log leaves too many choices: the specification can be in more than {STATES_MAX:,} states before this line. "
+    "Record more arguments, variables or steps, or let Unrecorded(e) allow only what the line e needs."
+)
+_TOO_MANY_BRANCHES: Final = (
+    f"the log leaves too many choices: TLC finds more than {BRANCHES_MAX:,} ways to take a step at this line. It takes "
+    r"each witness of \E and each true side of \/ for another way, also in a guard, and under \A they multiply. "
+    "Write such a guard as (...) = TRUE. If the ways lead to different states, record more arguments."
+)
 _ACTION_FIELD: Final = re.compile(r"\.action\b")
-_PREAMBLE: Final = re.compile(r"\A.*?The exception was a [\w.]+\s*:?", re.DOTALL)
 
 
-def obstacles_of(module: TraceModule, pieces: Sequence[Piece]) -> list[list[Obstacle]]:
-    """Returns the false conditions at which each of these pieces stops, as far as they can be found."""
-    found: dict[int, list[Obstacle]] = {}
-    names = msgspec.structs.replace(NAMES, line=module.definitions["Step"].parameters[0])
-    try:
-        with scratch_directory("vsync-") as scratch:
-            root, _ = write_modules(module, pieces, scratch, states_max=None)
-            folders = [str(folder.resolve()) for folder in (scratch, *module.library)]
-            question = StuckTraces(root=root.stem, folders=folders, counter=COUNTER, names=names, tries_all=True)
-            answer = ask_process("obstacles_process", question, root, scratch)
-        found = msgspec.json.decode(answer, type=dict[int, list[Obstacle]])
-    except EngineStopped:
-        raise
-    except (EngineError, OSError):
-        pass
-    return [found.get(trace, []) for trace in range(1, len(pieces) + 1)]
-
-
-def rejection(module: TraceModule, line: Line, obstacles: Sequence[Obstacle]) -> Iterator[str]:
+def rejection(module: TraceModule, line: Line, stop: Stop) -> Iterator[str]:
     """Yields the report of a rejected step, without its headline."""
     who = "the step is" if line.get("process") is None else f"{line['process']} takes the step"
     arguments = ", ".join(f"{name}: {_json(value)}" for name, value in (line.get("arguments") or {}).items())
-    yield f"According to the trace, {who} {line['action']}{f' ({_cut(arguments)})' if arguments else ''}."
-    if unknown := _unknown_action(module, line):
+    yield f"According to the trace, {who} {line['action']}{f' ({cut(arguments)})' if arguments else ''}."
+    unknown = "" if stop.passes_step else _unknown_action(module, line)
+    if unknown:
         yield unknown
-    elif not obstacles:
-        yield "TLC's evaluator could not find the condition that is false."
-    yield from map(module.alphabet.restored, _conditions(obstacles))
-    if any(each.variable for each in obstacles):
-        yield "If the action has several alternatives, as with \\E, the program may have taken one that is not allowed."
+    yield from (each for each in stop.details if not (unknown and "could not find" in each))
 
 
-def _conditions(obstacles: Sequence[Obstacle]) -> Iterator[str]:
-    for obstacle in obstacles[:SHOWN_MAX]:
-        if obstacle.variable:
-            yield f"The variable {obstacle.variable} differs after the step:"
-            yield from compared("the specification", obstacle.sides[0].value, "the trace", obstacle.sides[1].value)
-        elif obstacle.module not in GENERATED:
-            within = [name for name in obstacle.within if name.partition("!")[0] not in GENERATED]
-            yield from described(msgspec.structs.replace(obstacle, within=within))
-            shown = (*obstacle.sides, *obstacle.terms)
-            if bound := [each for each in obstacle.bound if each not in shown and not each.text.startswith("Vsync_")]:
-                yield "In the quantifiers around it:"
-                yield from (f"  {each.text} is {_cut(each.value)}" for each in bound)
-
-
-def evaluation_error(module: TraceModule, line: Line, message: str) -> str:
-    """Returns why TLC cannot evaluate a step, given its message."""
-    problem = f"TLC cannot evaluate the step {line['action']}"
+def problem(module: TraceModule, line: Line, stop: Stop) -> str:
+    """Returns why a run that is not rejected has no verdict at this line."""
+    match stop.kind:
+        case "start":
+            return f"{module.init} allows no initial state: correct it, or the constants."
+        case "crowded":
+            return _TOO_MANY_STATES
+        case "branching":
+            return _TOO_MANY_BRANCHES
+        case "uncompared":
+            return _uncompared(module, line, stop.details)
+        case "incomparable":
+            return _incomparable(line, stop.details[0])
+        case "outside" | "unknown":
+            return _unconfirmed(module, line, stop)
+    cannot, reason = f"TLC cannot evaluate the step {line['action']}", stop.details[0]
     if unknown := _unknown_action(module, line):
-        return f"{problem}. {unknown}" if "CASE" in message else f"{problem}: {reason_in(message)}. {unknown}"
-    if line.get("variables") and "VsyncSteps" in message and re.search("equality|compare", message):
-        problem = f"TLC cannot compare the variables of the step {line['action']} with After"
-        return f'{problem}: {reason_in(message)}. An array is a sequence, and a set is written as {{"#set": [...]}}.'
-    return f"{problem}: {reason_in(message)}."
+        return f"{cannot}. {unknown}" if "CASE" in reason else f"{cannot}: {reason}. {unknown}"
+    return f"{cannot}: {reason}."
 
 
-def reason_in(message: str) -> str:
-    """Returns the reason in a message of TLC on one line, with the innermost place in the user's modules."""
-    reason, _, nested = _PREAMBLE.sub("", message).partition("The error occurred when")
-    places = [found for found in _PLACE.finditer(nested) if found[2] not in GENERATED]
-    reason = _OUR_ACTION.sub("it", reason)
-    reason = _PLACE.sub(lambda found: "" if found[2] in GENERATED else f"({found[2]}.tla, line {found[1]})", reason)
-    reason = _cut(on_one_line(reason), 2 * VALUE_LENGTH_MAX).rstrip(". ")
-    return f"{reason} ({places[-1][2]}.tla, line {places[-1][1]})" if places and ".tla, line" not in reason else reason
+def no_steps(module: TraceModule) -> str:
+    """Returns the error for a run without steps."""
+    return f'there are no steps for {module.name}: a step is a line with the key "action".'
 
 
-def uncompared(module: TraceModule, line: Line, fields: Iterable[str]) -> str:
+def no_start(module: TraceModule, reason: str) -> str:
+    """Returns the error for constants with which TLC cannot load the module, or compute its initial states."""
+    if unknown := re.search(r"substitutes constant \w+ with non-constant (\w+)", reason):
+        return (
+            f"TLC cannot compute {unknown[1]}, which the configuration of {module.name} needs: check that it uses no "
+            'variable, and that the "constants" of the header have each field that it reads from Given.'
+        )
+    return f"TLC cannot begin with the constants and the configuration of {module.name}: {reason}."
+
+
+def too_slow(error: TooSlow) -> str:
+    """Returns the error for a step whose evaluation was stopped."""
+    return f"{error}: record more arguments, or let Step and NEXT choose from smaller sets."
+
+
+def _unconfirmed(module: TraceModule, line: Line, stop: Stop) -> str:
+    """Returns the error for a step that the trace module allows, but that may be none of the specification."""
+    step = f"the step {line['action']}" + " or an unrecorded one before it" * ("Unrecorded" in module.definitions)
+    add = f"add the line `NEXT Name` to {module.name}.cfg"
+    turn_off = "To check only Step, name a definition that is TRUE."
+    if stop.kind == "outside":
+        changes = "".join(f"\n{each}" for each in stop.details)
+        return (
+            f"{module.name} allows {step}, but Next does not. If Next is the relation that the program must follow, "
+            f"add the line `NEXT Next` to {module.name}.cfg, and this is a violation. Otherwise name the right one "
+            f"there. {turn_off}{changes}"
+        )
+    if not stop.details:
+        return f"there is no Next to check {step} against: {add}, with the name of the next-state relation. {turn_off}"
+    cannot = f"TLC cannot evaluate {module.relation or 'Next'} for {step}: {stop.details[0]}"
+    remedy = "Name a relation that it can evaluate" + ("" if module.relation else f": {add}")
+    return f"{cannot}. {remedy}. {turn_off}"
+
+
+def _incomparable(line: Line, reason: str) -> str:
+    return (
+        f"TLC cannot compare the variables of the step {line['action']} with After: {reason}. An array is a sequence, "
+        'and a set is written as {"#set": [...]}. The keys of an object are strings, and a function with other keys is '
+        'written as {"#map": [[1, ...], ...]}.'
+    )
+
+
+def _uncompared(module: TraceModule, line: Line, fields: Iterable[str]) -> str:
     """Returns the error for a step with a variable that is none of the `fields` of `After`."""
     name = next(name for name in line["variables"] if name not in fields)
     problem = f"the step {line['action']} records the variable {_json(name)}, which nothing would compare"
@@ -126,7 +141,3 @@ def _unknown_action(module: TraceModule, line: Line) -> str:
 
 def _json(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False)
-
-
-def _cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
-    return text if len(text) <= length else f"{text[:length]}..."

@@ -10,24 +10,23 @@ import attrs
 from vsync.errors import InputError
 from vsync.folders import files_below
 from vsync.locate import module_folders
+from vsync.modelcheck.evaluator.messages import ModelSource
+from vsync.modelcheck.evaluator.values import Packed
 from vsync.modelcheck.tla.configurations import Configuration, constants_of, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import (
     Definition,
     Module,
-    extended,
     files_named,
     modules_used,
     read_module,
     reading_once,
 )
-from vsync.modelcheck.validation.own.alphabet import Alphabet
 
 HOW_TO_ADD: Final = "put a trace module TraceX.tla and its TraceX.cfg into that folder"
 _AS_CONJUNCT: Final = "make the formula a conjunct of Step, with a prime if it is about a state"
 _REMEDIES: Final = {
-    "SPECIFICATION": "name only the initial predicate, with INIT",
-    "NEXT": "remove it, since Step takes its place",
+    "SPECIFICATION": "name the initial predicate with INIT, and the next-state relation with NEXT",
     **dict.fromkeys(("INVARIANTS", "PROPERTIES", "CONSTRAINTS", "ACTION_CONSTRAINTS"), _AS_CONJUNCT),
 }
 
@@ -42,7 +41,7 @@ class TraceModule:
         library: The folders in which they were looked for.
         init: The initial predicate.
         constants: The text of the sections CONSTANTS of its configuration.
-        alphabet: How its strings, and those of the steps, are written for TLC.
+        relation: The next-state relation that its configuration names, if any.
     """
 
     name: str
@@ -50,7 +49,7 @@ class TraceModule:
     library: tuple[Path, ...]
     init: str
     constants: str
-    alphabet: Alphabet = attrs.field(factory=Alphabet)
+    relation: str
 
     @property
     def definitions(self) -> Mapping[str, Definition]:
@@ -58,9 +57,16 @@ class TraceModule:
         return self.modules[self.name].definitions
 
     @property
-    def variables(self) -> list[str]:
-        """All variables of the specification."""
-        return [name for module in extended(self.name, self.modules).values() for name in module.variables]
+    def reads_constants(self) -> bool:
+        """Whether it uses the `constants` of a log's header."""
+        return any("VsyncGiven" in module.uses for module in self.modules.values())
+
+    def source(self, given: Packed) -> ModelSource:
+        """Returns what the evaluator loads for a log with these constants."""
+        configuration = f"{self.constants}\nINIT {self.init}\n"
+        return ModelSource(
+            name=self.name, modules=self.modules, folders=self.library, configuration=configuration, given=given
+        )
 
 
 def trace_module_in(place: Path) -> TraceModule | None:
@@ -81,7 +87,9 @@ def trace_module_in(place: Path) -> TraceModule | None:
         return _read(found[0], folder)
     for path in candidates:
         if path.stem not in bundled_modules() and _has_step(path):
-            raise InputError(f"{path} has no configuration: write {path.stem}.cfg beside it, with INIT and CONSTANTS")
+            raise InputError(
+                f"{path} has no configuration: write {path.stem}.cfg beside it, with INIT, NEXT and CONSTANTS"
+            )
     return None
 
 
@@ -114,11 +122,18 @@ def _read(path: Path, folder: Path) -> TraceModule:
     refuse_ignored(config)
     sections = Configuration.read(config).sections
     for section in sections:
-        if section not in ("INIT", "CHECK_DEADLOCK"):
+        if section not in ("INIT", "NEXT", "CHECK_DEADLOCK"):
             remedy = _REMEDIES.get(section, "remove it")
             raise InputError(f"{config} has a section {section}, which a trace module cannot have: {remedy}")
     if len(sections.get("INIT", ())) != 1:
         raise InputError(f"{config} must name one initial predicate: add a line such as INIT Init")
+    if len(sections.get("NEXT", ())) > 1:
+        raise InputError(f"{config} names several next-state relations: keep one line NEXT")
     return TraceModule(
-        name=path.stem, modules=modules, library=library, init=sections["INIT"][0], constants=constants_of(config)
+        name=path.stem,
+        modules=modules,
+        library=library,
+        init=sections["INIT"][0],
+        constants=constants_of(config),
+        relation="".join(sections.get("NEXT", ())),
     )

@@ -1,9 +1,9 @@
 """Renames the characters that TLC would not take as they are.
 
 TLC's parser looks only at the lower byte of a character, and thus refuses half of those beyond Latin-1. So each unit of
-UTF-16 outside printable ASCII gets a stand-in whose lower byte is beyond ASCII, alike in the lines, the modules and the
-configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the difference. What TLC says about strings is
-translated back.
+UTF-16 outside printable ASCII gets a stand-in whose lower byte is beyond ASCII, alike in the values, the modules and
+the configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the difference. What TLC says about strings
+is translated back.
 """
 
 import re
@@ -17,7 +17,7 @@ _FIRST_BLOCK: Final = 0x4E
 _END_BLOCK: Final = 0xD8
 """The upper bytes of the stand-ins. These blocks have neither spaces nor surrogates."""
 CHARACTERS_MAX: Final = (_END_BLOCK - _FIRST_BLOCK) * 128
-_UNUSUAL: Final = re.compile(r"[^ -~\t\n]")
+_UNUSUAL: Final = re.compile(r"[^ -~\t\n\r\f]")
 
 
 class Alphabet:
@@ -28,7 +28,7 @@ class Alphabet:
         self._units: dict[int, str] = {}
 
     def in_value(self, text: str) -> str:
-        """Returns the text of a value with stand-ins. Raises InputError if there are none left."""
+        """Returns a string with stand-ins. Raises InputError if there are none left."""
         return _UNUSUAL.sub(lambda found: self._stand_in(found[0]), text)
 
     def in_source(self, text: str) -> str:
@@ -41,6 +41,8 @@ class Alphabet:
 
     def restored(self, text: str) -> str:
         """Returns a text of TLC with the user's characters."""
+        if text.isascii():
+            return text
         return text.translate(self._units).encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
     def _stand_in(self, character: str) -> str:

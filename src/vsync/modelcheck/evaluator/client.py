@@ -1,0 +1,148 @@
+"""Starts the evaluator's process, asks it questions, and ends it.
+
+Each JVM is in a process of its own, since TLC keeps its tables in static fields, and since an evaluation can be stopped
+only by ending it. The process also ends, and removes its folder, if this one is killed.
+"""
+
+import importlib.util
+import os
+import pickle
+import shutil
+import subprocess
+import sys
+import tempfile
+import weakref
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+from vsync.errors import EngineError
+from vsync.jobs.interrupts import deferred_signals
+from vsync.modelcheck.evaluator.messages import TooSlow
+from vsync.modelcheck.tla.library import library_jars
+from vsync.modelcheck.tlc.engine_process import OWN_GROUP, disk_needed, engine_environment
+from vsync.modelcheck.tlc.installation import find_jar, find_java
+from vsync.modelcheck.tlc.repairs.class_path import class_path, is_repaired
+from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding
+
+SECONDS_MAX: Final = 60
+"""For one evaluation."""
+LOADING_SECONDS_MAX: Final = 300
+"""For parsing the modules, and computing all their constant definitions."""
+HEAP_MB: Final = 1024
+_OUTPUT_SHOWN: Final = 1_000
+
+
+class Evaluator:
+    """A JVM for the module in this file, for one thread at a time. Raises EngineError if it cannot be started.
+
+    Attributes:
+        warnings: Those that TLC has given so far. The caller may clear them.
+    """
+
+    def __init__(self, module: Path) -> None:
+        self.warnings: set[str] = set()
+        self._name = module.stem
+        self._owner = os.getpid()
+        with disk_needed():
+            self._scratch = Path(tempfile.mkdtemp(prefix="vsync-evaluator-")).resolve()
+        started: list[subprocess.Popen[bytes]] = []
+        self._end = weakref.finalize(self, _end, started, self._scratch, self._owner)
+        command = _command(module, self._scratch)
+        with deferred_signals():  # otherwise Ctrl-C could leave an unknown process behind
+            self._process = _start(command, module.parent, self._scratch)
+            started.append(self._process)
+
+    @property
+    def is_running(self) -> bool:
+        """Whether it can be asked. After a fork, it belongs to the parent."""
+        return self._end.alive and os.getpid() == self._owner
+
+    def close(self) -> None:
+        """Ends the process."""
+        self._end()
+
+    def ask(self, method: str, *arguments: Any) -> Any:
+        """Returns what a method returns in the process: see `process.Server`.
+
+        Raises InputError if the question has no answer, TooSlow after `SECONDS_MAX`, and EngineError if the process has
+        ended. After the last two, and after Ctrl-C, it is closed.
+        """
+        __tracebackhide__ = True
+        if not self.is_running:
+            raise EngineError(f"the evaluator for {self._name} has ended since this run began: start another run")
+        assert self._process.stdin is not None, "it is a pipe"
+        assert self._process.stdout is not None, "it is a pipe"
+        try:
+            seconds_max = LOADING_SECONDS_MAX if method.startswith("load_") else SECONDS_MAX
+            pickle.dump((method, arguments, seconds_max), self._process.stdin)
+            self._process.stdin.flush()
+            answer, problem, warnings = pickle.load(self._process.stdout)
+        except (EOFError, OSError, pickle.UnpicklingError):
+            raise self._ended() from None
+        except BaseException:
+            self.close()  # the next question would get the answer to this one
+            raise
+        self.warnings.update(warnings)
+        if isinstance(problem, TooSlow):
+            self.close()
+        if problem is not None:
+            raise problem
+        return answer
+
+    def _ended(self) -> EngineError:
+        """Closes it, and returns the error with its last words."""
+        said = ""
+        with suppress(OSError):
+            said = (self._scratch / "output").read_text(encoding="utf-8", errors="replace").strip()
+        self.close()
+        if "OutOfMemoryError" in said:
+            return EngineError(f"TLC needs more than {HEAP_MB} MB for {self._name}: use smaller constants or values")
+        return EngineError(f"TLC's evaluator for {self._name} has ended: {said[-_OUTPUT_SHOWN:] or 'it was killed'}")
+
+
+def _command(module: Path, scratch: Path) -> list[str]:
+    if importlib.util.find_spec("jpype") is None:
+        raise EngineError("TLC's evaluator needs JPype, which is not installed: run `pip install jpype1`")
+    jar = find_jar()
+    run = TlcRun(
+        module=module, config=None, options=(), heap_mb=HEAP_MB, deadline=None, library=(), stop=None, brief=True
+    )
+    library, _, *options = embedding(run, scratch)
+    if not library:
+        raise EngineError(
+            f"{find_java()} has no JVM library beside it: set VSYNC_JAVA to a JDK's bin/java, or unset it"
+        )
+    classes = [class_path(jar, scratch)]
+    options.append(f"-Djava.io.tmpdir={scratch}")
+    if not is_repaired(jar):  # the Java of today's libraries does not run on the bundled TLC
+        classes += map(str, library_jars())
+        options.append(NO_CACHE)
+    process = [sys.executable, "-P", "-m", "vsync.modelcheck.evaluator.process"]
+    return [*process, str(scratch), library, os.pathsep.join(classes), *options]
+
+
+def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen[bytes]":
+    """Starts it in the module's folder, from which a specification names the files that it reads."""
+    # It must find this copy of vsync even if that is not installed.
+    imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+    with disk_needed(), (scratch / "output").open("wb") as output:
+        return subprocess.Popen(
+            command,
+            cwd=folder,
+            env=engine_environment() | imports,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=output,
+            start_new_session=True,
+            creationflags=OWN_GROUP,
+        )
+
+
+def _end(started: list["subprocess.Popen[bytes]"], scratch: Path, owner: int) -> None:
+    if os.getpid() != owner:
+        return
+    for process in started:
+        with suppress(OSError), process:  # which closes the pipes, and waits
+            process.kill()
+    shutil.rmtree(scratch, ignore_errors=True)

@@ -1,0 +1,179 @@
+r"""Says why a step is not allowed::
+
+    This is false in Commit!Decide (Commit.tla, line 15):
+        votes = Participant
+      votes is {"a"}, since line 2
+      Participant is {"a", "b"}
+
+`vsync.modelcheck.tlc.obstacles` finds the condition, as it does for the bundled modules.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import Any, Final, TypeVar
+
+import attrs
+import msgspec
+from jpype import JException
+
+from vsync.modelcheck.evaluator import wording
+from vsync.modelcheck.evaluator.messages import GENERATED
+from vsync.modelcheck.evaluator.model import Formula, Model
+from vsync.modelcheck.evaluator.values import Packed
+from vsync.modelcheck.tla.values import on_one_line
+from vsync.modelcheck.tlc.expressions import STATE_LEVEL, Expression
+from vsync.modelcheck.tlc.facts import Obstacle, Term, TraceNames
+from vsync.modelcheck.tlc.nearest import nearest
+from vsync.modelcheck.tlc.obstacles import Search, Way
+
+T = TypeVar("T")
+
+SEARCHED_MAX: Final = 200
+"""From how many of the possible states the false condition is looked for."""
+
+
+class Explanation:
+    """Looks for the way through an action that comes furthest, and returns lines about it.
+
+    `mentioned` are the values that the step names. Of a long set, the element that is most like them is shown.
+
+    Attributes:
+        history: The state that is searched next and those before it, each with the line of the log that led to it.
+    """
+
+    def __init__(self, model: Model, mentioned: Iterable[Packed] = (), line_parameter: str = "Vsync_e") -> None:
+        self._model, self._mentioned = model, list(mentioned)
+        # A user's `Differing` and `Broken` are ordinary definitions.
+        self._search = Search(TraceNames(differing="Vsync_", broken="Vsync_", line=line_parameter))
+        self._noted: Obstacle | None = None  # one that is no conjunct, if it comes further than the search
+        self._noted_passed = -1
+        self._states = 1
+        self.history: Sequence[tuple[int, Any]] = ()
+        self._best_history = self.history
+
+    # -- Looking for the false condition. The definitions in `entered` and `passed` true conditions lead to it.
+
+    def some_of(self, states: Sequence[T]) -> Sequence[T]:
+        """Returns those of the possible states that are worth searching."""
+        self._states = len(states)
+        return states[:SEARCHED_MAX]
+
+    def follow(
+        self, conjuncts: Sequence[Formula], state: Any, entered: Sequence[Formula] = (), passed: int = 0
+    ) -> None:
+        """Goes through a conjunction, and notes where it is false."""
+        parts, above = ([self._model.expression(each, state) for each in some] for some in (conjuncts, entered))
+        best = self._search.path
+        with suppress(JException):
+            list(self._search.through(parts, Way(state.createEmpty(), passed), tuple(above)))
+        if self._search.path is not best:
+            self._best_history = self.history
+
+    def note_argument(
+        self, name: str, given: Any, sign: str, allowed: Formula, state: Any, entered: Sequence[Formula], passed: int
+    ) -> None:
+        """Notes that an argument is not in its set, or not the computed one. With none given, the set is empty."""
+        right = self._model.expression(allowed, state)
+        terms = [] if given is None else [Term(text=name, value=_text(given))]
+        terms.append(Term(text=right.source, value=_text(right.value)))
+        self._note(f"{name} {sign} {right.source}", right, terms, entered, passed)
+
+    def note_true(self, condition: Formula, state: Any, entered: Sequence[Formula], passed: int) -> None:
+        """Notes that an IF or a CASE takes an earlier arm."""
+        formula = self._model.expression(condition, state)
+        self._note(f"~ ({formula.source})", formula, [], entered, passed)
+
+    def false_conditions(self) -> list[str]:
+        """Returns the lines on the condition at which the best way has ended."""
+        obstacles = [self._noted] if self._noted and self._noted_passed > self._search.passed else self._searched()
+        lines = [line for each in obstacles for line in self._told(each)]
+        return self._finished(lines or ["TLC's evaluator could not find the condition that is false."], "furthest")
+
+    # -- Other reasons
+
+    def nearest_state(self, differences: Sequence[Sequence[tuple[str, Any, Any]]], who: str) -> list[str]:
+        """Tells the state with the fewest differences, each of which is a name, the right value and the given one."""
+        self._states = len(differences)
+        lines = []
+        for name, right, given in min(differences, key=len)[: wording.SHOWN_MAX]:
+            lines.append(f"The variable {name} differs after the step:")
+            lines += wording.compared("the specification", _text(right), who, _text(given))
+        return self._finished(lines, "nearest")
+
+    def changes(self, before: Any, after: Any) -> list[str]:
+        """Says what a step changes."""
+        lines, changed = [], 0
+        for variable in before.getVars():
+            old, new = (_text(state.lookup(variable.getName())) for state in (before, after))
+            if old != new and (changed := changed + 1) <= wording.SHOWN_MAX:
+                lines += [
+                    f"It changes {variable.getName()}:",
+                    *wording.compared("before, it", old, "afterwards, it", new),
+                ]
+        return self._finished(lines, "")
+
+    def outside(self, relation: Formula | None, before: Any, after: Any) -> list[str]:
+        """Says what a step changes that the relation forbids, and which of its actions comes nearest."""
+        lines = []
+        with suppress(JException):
+            miss = nearest(self._model.expression(relation, before, after)) if relation else None
+            if miss and miss.action:
+                lines.append(f"The nearest action is {wording.cut(miss.action.text)}.")
+                lines += [f"  This is false there: {wording.cut(each.text)}" for each in miss.guards[:1]]
+        return [*self.changes(before, after), *self._finished(lines, "")]
+
+    # -- Helpers
+
+    def _note(self, text: str, where: Expression, terms: list[Term], entered: Sequence[Formula], passed: int) -> None:
+        if passed > self._noted_passed:
+            names = (self._model.expression(each, where.run.states[0]).defined_as for each in entered)
+            within, line = ["!".join(name) for name in names if name], int(where.node.getLocation().beginLine())
+            self._noted = Obstacle(
+                variable="", text=text, module=where.module, line=line, within=within, sides=[], terms=terms
+            )
+            self._noted_passed = passed
+
+    def _searched(self) -> list[Obstacle]:
+        """Returns what the search has found, with the line since which each value is so."""
+        obstacles = []
+        with suppress(JException, KeyError):  # the second, if it stands in a module of the jar
+            obstacles = [each for each in self._search.obstacles() if each.module not in GENERATED]
+        for obstacle in obstacles if self._best_history else ():
+            parts = {each.source: each for each in self._search.path[-1].subexpressions() if each.level == STATE_LEVEL}
+            for terms in (obstacle.sides, obstacle.terms):
+                terms[:] = [msgspec.structs.replace(each, since=self._since(parts.get(each.text))) for each in terms]
+        return obstacles
+
+    def _since(self, part: Expression | None) -> int | None:
+        """Returns the line that has given an expression its value; None if no remembered one has."""
+        if part is None:
+            return None
+        for (line, _), (_, earlier) in zip(self._best_history, self._best_history[1:], strict=False):
+            try:
+                then = attrs.evolve(part, run=attrs.evolve(part.run, states=[earlier, earlier.createEmpty()])).value
+                if not then.equals(part.value):
+                    return line
+            except JException:  # it had no value then, or one of another kind
+                return line
+        return None
+
+    def _told(self, obstacle: Obstacle) -> Iterator[str]:
+        within = [name for name in obstacle.within if name.partition("!")[0] not in GENERATED]
+        mentioned = [_text(self._model.values.of(each)) for each in self._mentioned]
+        yield from wording.false_condition(msgspec.structs.replace(obstacle, within=within), mentioned)
+        shown = {each.text for each in (*obstacle.sides, *obstacle.terms)}
+        if bound := [each for each in obstacle.bound if each.text not in shown]:
+            yield "In the quantifiers around it:"
+            yield from (f"  {each.text} is {wording.cut(each.value)}" for each in bound)
+
+    def _finished(self, lines: list[str], how_far: str) -> list[str]:
+        if self._states > 1 and how_far:
+            lines.append(
+                f"The specification can be in {self._states:,} states here, and this is the one that comes {how_far}. "
+                "The mistake may be in an earlier step, which left a choice."
+            )
+        return [self._model.alphabet.restored(line) for line in lines]
+
+
+def _text(value: Any) -> str:
+    return on_one_line(str(value))

@@ -1,0 +1,215 @@
+"""A module that is loaded into TLC's evaluator: its definitions, its initial states, and the states after an action."""
+
+import re
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from jpype import JClass, JException
+
+from vsync.errors import InputError
+from vsync.modelcheck.evaluator.alphabet import Alphabet
+from vsync.modelcheck.evaluator.java_values import JavaValues
+from vsync.modelcheck.evaluator.messages import BRANCHES_MAX, ROOT, CannotEvaluate, ModelSource, Unparsable
+from vsync.modelcheck.evaluator.values import MODEL_VALUE, NULL, in_tla
+from vsync.modelcheck.evaluator.wording import reason_in
+from vsync.modelcheck.tla.library import failed_placeholder, missing_module
+from vsync.modelcheck.tla.tla_source import Module, modules_used
+from vsync.modelcheck.tla.values import STRING
+from vsync.modelcheck.tlc.expressions import Expression, Run, is_a, load
+
+BRANCHING: Final = "Vsync_branching"
+"""In the error of a step that has more than `BRANCHES_MAX` ways between `Vsync_SetWays(0)` and `Vsync_CountWay(1)`."""
+
+# The standard modules are LOCAL, so that a specification may have its own `Print` or `+`.
+_STANDARD: Final = "LOCAL INSTANCE Integers\nLOCAL INSTANCE TLC"
+# Only an error gets TLC out of a step. The registers below this one are left to the specification.
+_OPERATORS: Final = rf"""
+Vsync_And(Vsync_a, Vsync_b) == Vsync_a /\ Vsync_b
+Vsync_SetWays(Vsync_n) == TLCSet(10000, Vsync_n)
+Vsync_CountWay(Vsync_n) ==
+    Vsync_SetWays(TLCGet(10000) + Vsync_n) /\ Assert(TLCGet(10000) <= {BRANCHES_MAX}, "{BRANCHING}")
+"""
+_GIVEN: Final = "Vsync_Given_"
+
+
+class Formula(NamedTuple):
+    """A node of the syntax tree, and the context that binds its free names."""
+
+    node: Any
+    context: Any
+
+
+class Output:
+    """Collects what TLC and its parser print."""
+
+    def __init__(self) -> None:
+        self._bytes = JClass("java.io.ByteArrayOutputStream")()
+        tool_io = JClass("util.ToolIO")
+        tool_io.out = tool_io.err = JClass("java.io.PrintStream")(self._bytes, True, "UTF-8")
+
+    def take(self) -> str:
+        """Returns what they have printed since the last call."""
+        if not self._bytes.size():
+            return ""
+        text = str(self._bytes.toString("UTF-8"))
+        self._bytes.reset()
+        return text
+
+
+class Model:
+    """The module of `source`, with further `definitions`. It replaces any model that this JVM had before.
+
+    Raises Unparsable if the modules have a mistake, and InputError if TLC cannot begin with the constants.
+
+    Attributes:
+        tool: TLC's evaluator.
+        empty: The context that binds no name.
+    """
+
+    def __init__(self, source: ModelSource, scratch: Path, output: Output, definitions: str = "") -> None:
+        self.source, self._scratch = source, scratch
+        self.alphabet = Alphabet()
+        for name, text in _files(source, definitions):
+            (scratch / name).write_text(self.alphabet.in_source(text), encoding="utf-8")
+        self.tool = self._loaded(output)
+        self.values = JavaValues(self.alphabet, source.model_values)
+        self.empty = JClass("tlc2.util.Context").Empty
+        self._root = self.tool.getSpecProcessor().getRootModule()
+        self._action = JClass("tlc2.tool.Action")
+        self._both = self.definition("Vsync_And")
+        for each in self.tool.getAssumptions():
+            if not self.call("isValid", each):
+                place = f"{each.getLocation().source()}.tla, line {each.getLocation().beginLine()}"
+                raise InputError(f"the constants violate an ASSUME ({place}): choose others")
+
+    def definition(self, name: str) -> Any:
+        """Returns what a defined name stands for after the configuration's replacements; None if it is not defined.
+
+        For a definition that TLC has computed in advance, that is its value.
+        """
+        defined = self._root.getOpDef(name)
+        return None if defined is None else self.tool.lookup(defined, self.empty, False)
+
+    def applied(self, definition: Any, *arguments: Any) -> Formula:
+        """Returns the body of a definition, with these values for its parameters."""
+        context = self.empty
+        for parameter, argument in zip(definition.getParams(), arguments, strict=True):
+            context = context.cons(parameter, argument)
+        return Formula(definition.getBody(), context)
+
+    @cached_property
+    def initial_states(self) -> dict[int, Any]:
+        """The initial states, by their fingerprints."""
+        states = self._complete(self.call("getInitStates"), "the initial predicate", "")
+        return {fingerprint(each): each for each in states}
+
+    def next_states(self, conjuncts: Sequence[Formula], state: Any) -> list[Any]:
+        """Returns a state for each way in which a conjunction can follow this one. Raises CannotEvaluate."""
+        return self._complete(self._ways(conjuncts, state), "it", "'")
+
+    def is_enabled(self, conjuncts: Sequence[Formula], state: Any) -> bool:
+        """Whether there is such a way, even if it gives values only to some variables."""
+        return bool(self._ways(conjuncts, state).size())
+
+    def call(self, method: str, *arguments: Any) -> Any:
+        """Returns what a method of TLC's evaluator returns. Raises CannotEvaluate, with the place of an error."""
+        try:
+            return getattr(self.tool, method)(*arguments)
+        except JException as error:
+            message, stack = str(error.getMessage() or error), ""
+        if BRANCHING not in message:
+            slower = JClass("tlc2.tool.impl.CallStackTool")(self.tool)  # it knows what it was evaluating
+            try:
+                getattr(slower, method)(*arguments)
+            except JException:
+                stack = str(slower.toString())
+        raise CannotEvaluate(self.alphabet.restored(failed_placeholder(message) or reason_in(message, stack)))
+
+    def expression(self, formula: Formula, state: Any, following: Any = None) -> Expression:
+        """Returns a formula in a state, or in a step, in the form that can be taken apart."""
+        states = [state, state.createEmpty() if following is None else following]
+        return Expression(Run(tool=self.tool, modules=self._modules, states=states, loop=1), *formula, 0)
+
+    @cached_property
+    def _modules(self) -> dict[str, Module]:
+        """The modules as TLC has read them. A stand-in may take more columns than its character."""
+        return modules_used(self._scratch / f"{ROOT}.tla", ())
+
+    def _ways(self, conjuncts: Sequence[Formula], state: Any) -> Any:
+        whole = conjuncts[-1]
+        for each in reversed(conjuncts[:-1]):
+            whole = self.applied(self._both, self.tool.getVal(*each, False), self.tool.getVal(*whole, False))
+        action = self._action(*whole)
+        return self.call("getNextStates", action, state)
+
+    def _complete(self, vector: Any, what: str, prime: str) -> list[Any]:
+        states = [vector.elementAt(index) for index in range(vector.size())]
+        for state in states:
+            if not state.allAssigned():
+                names = [str(variable.getName()) for variable in state.getUnassigned()]
+                other_remedy = f", or UNCHANGED {names[0]}" if prime else ""
+                raise CannotEvaluate(
+                    f"{what} does not assign {', '.join(names)}. Add {names[0]}{prime} = ...{other_remedy}"
+                )
+        return states
+
+    def _loaded(self, output: Output) -> Any:
+        for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
+            name.setLoc(-1)  # where the model before had its variable or definition of this name
+        try:
+            return load(ROOT, [str(folder) for folder in (self._scratch, *self.source.folders)])
+        except JException as error:
+            raise self._refusal(str(error.getMessage() or error), output.take()) from None
+
+    def _refusal(self, message: str, printed: str) -> InputError:
+        """Returns the error for a model that TLC has not loaded."""
+        # These take a tenth of a second to import.
+        from vsync.modelcheck.tlc.newer_features import advice_on
+        from vsync.modelcheck.tlc.tlc_output import sany_complaint
+
+        said, modules = f"{printed}\n{message}", self.source.modules.values()
+        if missing := missing_module(said, self.source.name, modules):
+            return Unparsable(missing)
+        if complaint := sany_complaint(printed):
+            return Unparsable(self.alphabet.restored(complaint) + advice_on(said, modules))
+        return InputError(self.alphabet.restored(failed_placeholder(said) or reason_in(message)))
+
+
+def fingerprint(state: Any) -> int:
+    """Returns the number by which TLC tells states apart. This also computes the values that it had put off."""
+    try:
+        state.deepNormalize()
+        return int(state.fingerPrint())
+    except JException as error:
+        raise CannotEvaluate(reason_in(str(error.getMessage() or error))) from None
+
+
+def is_definition(target: Any) -> bool:
+    """Whether what a name stands for is a definition in TLA+, and neither a value nor an operator in Java."""
+    return is_a(target, "OpDefNode") and target.getBody() is not None
+
+
+def _files(source: ModelSource, definitions: str) -> Iterator[tuple[str, str]]:
+    """Yields the name and the text of each file that TLC reads."""
+    model_values = {f"{MODEL_VALUE}{name}": name for name in (*sorted(source.model_values), NULL[1])}
+    own_values = [f"CONSTANT {name}" for name in model_values]
+    own_values += [f"Vsync_Constant_{name} == {in_tla(value, source.model_values)}" for name, value in source.constants]
+
+    # VsyncGiven declares no constant unless it must, since that would have to be substituted in an INSTANCE.
+    given, null = f"Given == {in_tla(source.given, prefix=_GIVEN)}", _GIVEN + NULL[1]
+    if null in re.sub(STRING, "", given):
+        given, model_values[null] = f"CONSTANT {null}\n{given}", NULL[1]
+
+    bodies = {
+        "VsyncGiven": f"{_STANDARD}\n{given}",
+        "VsyncValues": "\n".join([_STANDARD, *own_values, _OPERATORS]),
+        ROOT: f"EXTENDS {source.name}, VsyncValues\n{definitions}",
+    }
+    yield from ((f"{name}.tla", module.text) for name, module in source.modules.items())
+    yield from ((f"{name}.tla", f"---- MODULE {name} ----\n{body}\n====\n") for name, body in bodies.items())
+
+    assignments = [f"CONSTANT {constant} = {name}" for constant, name in model_values.items()]
+    assignments += [f"CONSTANT {name} <- Vsync_Constant_{name}" for name, _ in source.constants]
+    yield f"{ROOT}.cfg", "\n".join([source.configuration, *assignments, ""])

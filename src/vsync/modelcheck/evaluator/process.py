@@ -1,0 +1,115 @@
+"""The evaluator's process. It answers pickled calls on its standard input, until that ends.
+
+Its arguments are its folder, the JVM's library, the class path, and the JVM's options.
+"""
+
+import os
+import pickle
+import re
+import shutil
+import sys
+import threading
+import time
+import traceback
+from pathlib import Path
+from typing import Any, BinaryIO, Final, NoReturn
+
+import jpype
+from jpype import JClass, JException
+
+from vsync.errors import InputError
+from vsync.modelcheck.evaluator.actions import Actions
+from vsync.modelcheck.evaluator.logs import Logs, definitions_for
+from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, TooSlow
+from vsync.modelcheck.evaluator.model import Model, Output
+from vsync.modelcheck.evaluator.wording import reason_in
+
+_WATCH_SECONDS: Final = 0.25
+_WARNING: Final = re.compile(r"^Warning: (.*?)\(Use the -nowarning option", re.MULTILINE | re.DOTALL)
+
+
+class Server:
+    """Answers calls of its methods `load_actions` and `load_logs`, and then of the methods of what it has loaded."""
+
+    def __init__(self, scratch: Path, answers: BinaryIO) -> None:
+        self._scratch, self._answers = scratch, answers
+        self._seconds_max = 0  # for each evaluation of the present call
+        self._answering = threading.Lock()
+        self._evaluation: tuple[float, int] | None = None  # when it began, and how many steps of a log come before it
+        self._loaded: Actions | Logs | None = None
+
+    def load_actions(self, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
+        """Loads a model for `Actions`."""
+        self._loaded = Actions(Model(source, self._scratch, self._output), relation, unrecorded)
+
+    def load_logs(self, source: ModelSource, relation: str) -> None:
+        """Loads a trace module for `Logs`, in place of the one before."""
+        model = Model(source, self._scratch, self._output, definitions_for(source))
+        self._loaded = Logs(model, relation, on_step=self._evaluation_begins)
+
+    def run(self) -> None:
+        """Answers the calls."""
+        try:
+            self._output = Output()
+            while True:
+                method, arguments, self._seconds_max = pickle.load(sys.stdin.buffer)
+                self._evaluation_begins()
+                self._answer(*self._result(method, arguments), self._warnings())
+        except (EOFError, BrokenPipeError):
+            self._leave()
+        except BaseException:
+            traceback.print_exc()
+            os._exit(1)  # the caller reads the output, and then removes the folder
+
+    def watch(self) -> NoReturn:
+        """Ends the process if an evaluation takes too long, or if nobody is left to read its result."""
+        caller = os.getppid()
+        while os.getppid() == caller:
+            time.sleep(_WATCH_SECONDS)
+            evaluation = self._evaluation
+            if evaluation and time.monotonic() > evaluation[0] + self._seconds_max:
+                problem = TooSlow(f"one evaluation has taken more than {self._seconds_max} seconds")
+                problem.index = evaluation[1]
+                self._answer(None, problem, [])
+                break
+        self._leave()
+
+    def _evaluation_begins(self, index: int = 0) -> None:
+        self._evaluation = time.monotonic(), index
+
+    def _result(self, method: str, arguments: tuple[Any, ...]) -> tuple[Any, Exception | None]:
+        try:
+            return getattr(self if method.startswith("load_") else self._loaded, method)(*arguments), None
+        except InputError as problem:
+            return None, problem
+        except JException as error:
+            return None, CannotEvaluate(self._restored(reason_in(str(error.getMessage() or error))))
+
+    def _warnings(self) -> list[str]:
+        return [self._restored(" ".join(each.split())) for each in _WARNING.findall(self._output.take())]
+
+    def _restored(self, text: str) -> str:
+        return self._loaded.model.alphabet.restored(text) if self._loaded else text
+
+    def _answer(self, result: Any, problem: Exception | None, warnings: list[str]) -> None:
+        with self._answering:
+            self._evaluation = None
+            pickle.dump((result, problem, warnings), self._answers)
+            self._answers.flush()
+
+    def _leave(self) -> NoReturn:
+        shutil.rmtree(self._scratch, ignore_errors=True)
+        os._exit(0)  # TLC leaves threads that the JVM would wait for
+
+
+def main(scratch: str, library: str, classes: str, *options: str) -> NoReturn:
+    """Starts the JVM, and serves in a thread of TLC's kind, since only those have the registers of `TLCSet`."""
+    server = Server(Path(scratch), os.fdopen(os.dup(1), "wb"))
+    os.dup2(2, 1)  # the JVM writes its own messages there
+    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
+    JClass("tlc2.util.IdThread")(jpype.JProxy("java.lang.Runnable", inst=server), "evaluator", 0).start()
+    server.watch()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

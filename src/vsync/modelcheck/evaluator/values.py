@@ -1,0 +1,93 @@
+"""The form in which a TLA+ value passes between the two processes.
+
+A value is an int, a str, or a pair of a tag and its content, such as `("set", frozenset({1, 2}))`. That is hashable,
+and two are equal exactly if they are equal in TLA+. Python's own values would not do: `True == 1`, and `{1: "a"}`
+differs from `("a",)`.
+"""
+
+from collections.abc import Iterable, Mapping, Set
+from typing import Any, Final
+
+from vsync.modelcheck.tla.values import escaped
+
+Packed = Any
+Named = tuple[tuple[str, Packed], ...]
+"""Values with their names, such as the arguments of an action."""
+
+NULL: Final = ("model", "Null")
+INTEGERS: Final = range(-(2**31), 2**31)
+"""Those that TLC has."""
+MODEL_VALUE: Final = "Vsync_Value_"
+"""With the name of a model value after it, the constant that stands for that in a generated module."""
+
+
+def boolean(truth: bool) -> Packed:
+    """Returns TRUE or FALSE."""
+    return "bool", truth
+
+
+def set_of(elements: Iterable[Packed]) -> Packed:
+    """Returns the set with these elements."""
+    return "set", frozenset(elements)
+
+
+def sequence(items: Iterable[Packed]) -> Packed:
+    """Returns the sequence with these items."""
+    return "sequence", tuple(items)
+
+
+def function(pairs: Mapping[Packed, Packed]) -> Packed:
+    """Returns the function or record with these pairs. If it is empty or has the domain 1..n, it is a sequence."""
+    places = range(1, len(pairs) + 1)
+    if all(place in pairs for place in places):
+        return sequence(pairs[place] for place in places)
+    return "function", frozenset(pairs.items())
+
+
+def rank(value: Packed) -> tuple[int, Any]:
+    """Returns a key that sorts values alike in every process. The order of a frozenset depends on the hash seed."""
+    if isinstance(value, int):
+        return 0, value
+    if isinstance(value, str):
+        return 1, value
+    tag, content = value
+    if tag == "sequence":
+        return 2, [rank(each) for each in content]
+    if tag == "set":
+        return 3, sorted(map(rank, content))
+    if tag == "function":
+        return 4, sorted((rank(key), rank(item)) for key, item in content)
+    return 5, value
+
+
+def sorted_pairs(pairs: Iterable[tuple[Packed, Packed]]) -> list[tuple[Packed, Packed]]:
+    """Returns the pairs of a function in the order of their keys."""
+    return sorted(pairs, key=lambda pair: rank(pair[0]))
+
+
+def in_tla(value: Packed, model_values: Set[str] = frozenset(), prefix: str = MODEL_VALUE) -> str:
+    """Returns the text of a value, for a module. A string among `model_values` stands for that model value."""
+    if isinstance(value, int):
+        return str(value) if value >= 0 else f"({value + 1} - 1)"  # the smallest has no literal
+    if isinstance(value, str):
+        return prefix + value if value in model_values else '"' + escaped(value).replace('"', '\\"') + '"'
+
+    def inner(each: Packed) -> str:
+        return in_tla(each, model_values, prefix)
+
+    tag, content = value
+    if tag == "set":
+        return f"{{{', '.join(map(inner, sorted(content, key=rank)))}}}"
+    if tag == "sequence":
+        return f"<<{', '.join(map(inner, content))}>>"
+    if tag == "function":
+        return _merged([f"{inner(key)} :> {inner(item)}" for key, item in sorted_pairs(content)])
+    return str(content).upper() if tag == "bool" else prefix + content
+
+
+def _merged(pairs: list[str]) -> str:
+    """Joins pairs in a balanced tree of `@@`. In a chain, TLC would copy all earlier pairs for each further one."""
+    if len(pairs) == 1:
+        return f"({pairs[0]})"
+    middle = len(pairs) // 2
+    return f"({_merged(pairs[:middle])} @@ {_merged(pairs[middle:])})"

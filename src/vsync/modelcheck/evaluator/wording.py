@@ -1,0 +1,121 @@
+"""The words for a false condition, for two values that differ, and for an error of TLC."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+from string import digits
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.modelcheck.evaluator.messages import GENERATED
+from vsync.modelcheck.tla.values import STRING, as_text, differences, on_one_line, read_value
+from vsync.modelcheck.tlc.facts import Obstacle, Term
+
+VALUE_LENGTH_MAX: Final = 400
+WHOLE_LENGTH_MAX: Final = 120
+"""Of two values that are longer than this, only the differences are shown."""
+SHOWN_MAX: Final = 3
+"""How many variables, differences of two values, or enclosing definitions are shown."""
+
+_PLACE: Final = re.compile(r"[Ll]ine (\d+), col\w* \d+ to line \d+, col\w* \d+ (?:of module|in) (\w+)")
+_PREAMBLE: Final = re.compile(r"\A.*?The exception was a [\w.]+\s*:?", re.DOTALL)
+_SCALAR: Final = re.compile(rf"(\w+ \|-> )?({STRING}|-?\w+\b(?! \|->))")
+
+
+def false_condition(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[str]:
+    """Yields the lines for a false condition. Of a long set, they have the element most like the `mentioned` values."""
+    # The definitions of a Trace module mostly dispatch, so they are named only if the condition is their own.
+    within = [name for name in obstacle.within[:-1] if not name.startswith("Trace")] + obstacle.within[-1:]
+    where = f" in {' > '.join(within[-SHOWN_MAX:])}" if within else ""
+    yield f"This is false{where} ({obstacle.module}.tla, line {obstacle.line}):"
+    yield f"    {cut(obstacle.text)}"
+    if obstacle.sides:
+        left, right = obstacle.sides
+        if max(len(left.value), len(right.value), len(right.text)) > WHOLE_LENGTH_MAX and right.text != right.value:
+            yield from compared("the left side", left.value, "the right side", right.value)
+        else:
+            yield from _values(obstacle.sides)
+    yield from other_terms(obstacle, mentioned if "\\in" in obstacle.text else ())
+
+
+def other_terms(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[str]:
+    """Yields the values on which a condition depends, apart from its two sides."""
+    terms = [term for term in obstacle.terms if term.value != f'"{obstacle.variable}"']
+    for term in terms:
+        others = [each.value for each in terms if each is not term and not each.value.startswith("{")]
+        nearest = _nearest_element(term, [*mentioned, *others]) if mentioned else ""
+        yield from [nearest] if nearest else _values([term])
+
+
+def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
+    """Yields two values, each with who has it; or where they differ, if they are long."""
+    try:
+        found = list(islice(differences(read_value(one), read_value(other)), SHOWN_MAX))
+    except InputError:
+        found = []
+    if not found or max(len(one), len(other)) <= WHOLE_LENGTH_MAX:
+        yield from (f"  {first} has {cut(_tidy(one))}", f"  {second} has {cut(_tidy(other))}")
+        return
+    for path, left, right in found:
+        at = f"at {''.join(f'[{as_text(key)}]' for key in path)}, " if path else ""
+        if isinstance(left, frozenset) and isinstance(right, frozenset):
+            at, left, right = f"{at}only ", left - right, right - left
+        yield from (f"  {at}{first} has {_text(left)}", f"  {at}{second} has {_text(right)}")
+
+
+def reason_in(message: str, stack: str = "") -> str:
+    """Returns the reason in a message of TLC on one line, with the innermost place of `stack` in the user's modules."""
+    places = [found for found in _PLACE.finditer(stack) if found[2] not in GENERATED]
+    reason = _PREAMBLE.sub("", message)
+    reason = _PLACE.sub(lambda found: "" if found[2] in GENERATED else f"({found[2]}.tla, line {found[1]})", reason)
+    reason = cut(on_one_line(reason), 2 * VALUE_LENGTH_MAX).rstrip(". ")
+    return f"{reason} ({places[-1][2]}.tla, line {places[-1][1]})" if places and ".tla, line" not in reason else reason
+
+
+def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
+    """Returns the beginning of a long text. It does not end within a number, which would then look smaller."""
+    return text if len(text) <= length else f"{text[:length].rstrip(digits)}..."
+
+
+def _values(terms: Iterable[Term]) -> Iterator[str]:
+    for term in terms:
+        if term.text != term.value:
+            since = f", since line {term.since}" if term.since else ""
+            yield f"  {cut(term.text)} is {cut(_tidy(term.value))}{since}"
+
+
+def _nearest_element(term: Term, mentioned: Sequence[str]) -> str:
+    """Returns a line on the element of a long set that has the most in common with some values; else nothing."""
+    if len(term.value) <= WHOLE_LENGTH_MAX or not term.value.startswith("{"):
+        return ""
+    elements, wanted = _elements(_tidy(term.value)), _scalars(" ".join(mentioned))
+    nearest = max(elements, key=lambda element: (_scalars(element) & wanted).total())
+    if len(elements) < 2 or not _scalars(nearest) & wanted:
+        return ""
+    return f"  {cut(term.text)} has {len(elements):,} elements, of which the nearest is {cut(nearest)}"
+
+
+def _elements(text: str) -> list[str]:
+    """Returns the texts of the elements of a set."""
+    elements, start, depth = [], 1, 0
+    for mark in re.finditer(rf"{STRING}|<<|>>|[][(){{}},]", text):
+        depth += (mark[0] in ("<<", "[", "(", "{")) - (mark[0] in (">>", "]", ")", "}"))
+        if depth == 0 or (depth == 1 and mark[0] == ","):
+            elements.append(text[start : mark.start()].strip())
+            start = mark.end()
+    return elements
+
+
+def _scalars(text: str) -> Counter[str]:
+    """Returns the strings, numbers and names in a value. One in a record counts again with the name of its field."""
+    return Counter(each for found in _SCALAR.finditer(text) for each in {found[0], found[2]})
+
+
+def _tidy(text: str) -> str:
+    """A value without the spaces that TLC puts inside the brackets of a long one."""
+    return re.sub("(" + STRING + r")|(<<|[\[{(]) | (>>|[\]})])", r"\1\2\3", text)
+
+
+def _text(value: Any) -> str:
+    return "nothing" if value is None else cut(as_text(value))
