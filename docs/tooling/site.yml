@@ -139,6 +139,7 @@ nav:
       - start/model-checking.md
       - start/validate-a-run.md
       - start/stateful-test.md
+      - start/test-against-tla.md
       - start/conform.md
       - start/own-protocol.md
       - start/check-a-log.md
@@ -194,6 +195,7 @@ nav:
       - reference/settings.md
       - reference/api.md
       - reference/models.md
+      - reference/trace-modules.md
       - reference/flush.md
       - reference/paper.md
       - performance.md
@@ -203,7 +205,6 @@ nav:
       - reference/pattern-format.md
       - reference/scenario-format.md
       - reference/lesson-format.md
-      - reference/trace-modules.md
       - reference/conform-protocol.md
       - reference/conform-log.md
       - reference/daemon-protocol.md

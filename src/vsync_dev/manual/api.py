@@ -21,6 +21,7 @@ from vsync_dev.manual.signatures import attributes, methods, signature
 
 SECTIONS = {
     "vsync.testing": "testing",
+    "vsync.tla": "tla",
     "vsync.conform.moves": None,
     "vsync.conform": "checkers",
     "vsync.tools": "tools",

@@ -30,6 +30,7 @@ PUBLIC: Final = {
     "vsync.blocking": ALL,
     "vsync.testing": ALL,
     "vsync.testing.nodes_machine": "Draws NodesMachine",
+    "vsync.tla": ALL,
     "vsync.conform": ALL,
     "vsync.conform.moves": (
         "AddNode Burst Commit Compact Crash Delay Drop Duplicate Flush Heal Join Leave Lose Moment Move Ms Multicast "

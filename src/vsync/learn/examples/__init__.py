@@ -13,7 +13,7 @@ simulated or real clusters of the demos. `clients/` has programs in C and Java t
 for `vsync import`.
 
 `token_abcast/` is a protocol on the flush, with its TLA+ module, its models, its program for `vsync conform` and its
-trace module.
+trace module. `two_phase/` is a specification, its code, and a test with `vsync.tla` that compares them.
 
 The folder is copied with its `README.md`, but without the `__init__.py` files. So what a user needs to know belongs in
 that page or in the modules. It is also why the tests import `seats` and the others as top-level modules: they are meant

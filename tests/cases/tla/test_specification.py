@@ -1,0 +1,211 @@
+"""A run of a `Specification` accepts exactly the steps that the next-state relation allows, and says why not."""
+
+import enum
+import os
+import signal
+import threading
+from collections import deque, namedtuple
+from dataclasses import dataclass
+
+import pytest
+
+from vsync.errors import EngineError, InputError
+from vsync.modelcheck.evaluator import client
+from vsync.testing import Undecided
+from vsync.tla import Specification, specification
+
+pytestmark = pytest.mark.java
+
+FILES = {
+    "Clock.tla": "EXTENDS Naturals\nVARIABLE now\nTick(by) == now' = now + by",
+    "Bank.tla": r"""EXTENDS Naturals, Sequences, TLC
+CONSTANTS Owner, Nil, Sample
+VARIABLES pending, balance, clock, locked
+C == INSTANCE Clock WITH now <- clock
+Init == pending = <<>> /\ balance = 0 /\ clock = 0 /\ locked = FALSE
+Same == UNCHANGED <<pending, balance, clock, locked>>
+Pay(n) == pending' = Append(pending, n) /\ UNCHANGED <<balance, clock, locked>>
+Settle == pending # <<>> /\ balance' = balance+Head(pending) /\ pending' = Tail(pending) /\ UNCHANGED <<clock, locked>>
+Lock(code) == locked' = TRUE /\ UNCHANGED <<pending, balance, clock>>
+Gamble == \E luck \in 1..3 : balance' = luck /\ UNCHANGED <<pending, clock, locked>>
+Greet(o) == Same
+Ignore(o) == Same
+Visit(o) == CASE o = "nobody" -> Ignore(o) [] OTHER -> Greet(o)
+Pair(a, b) == Same
+Faulty == balance' = Head(pending) /\ UNCHANGED <<pending, clock, locked>>
+Think == (\A a, b \in 0..1000000 : a + b + clock >= 0) /\ Same
+Next == /\ ~ locked
+        /\ \/ \E n \in Nat : Pay(n)
+           \/ Settle \/ Gamble \/ Faulty \/ Think
+           \/ \E k \in 1..9 : Lock(2 * k)
+           \/ (\E d \in {1, 2} : C!Tick(d)) /\ UNCHANGED <<pending, balance, locked>>
+           \/ \E o \in {Owner, "nobody"} : Visit(o)
+           \/ \E <<a, b>> \in {<<1, 2>>} : Pair(a, b)
+Early == clock < 4
+Values == [owner |-> Owner, nil |-> Nil, set |-> {1, 2}, pair |-> <<TRUE, "日本">>, map |-> (2 :> [x |-> 0])]
+Given == Sample""",
+}
+SAMPLE = {
+    "least": -(2**31),
+    "nested": {frozenset({1}): [None, "ada", 'a "b"\n']},
+    "many": dict.fromkeys(range(2, 900), 0),
+}
+Point = namedtuple("Point", "x")
+Name = enum.Enum("Name", "ada")
+
+
+@dataclass
+class Values:
+    owner: Name = Name.ada
+    nil: None = None
+    set: range = range(1, 3)
+    pair: tuple = (True, "日本")
+    map: object = None
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("bank")
+    for name, body in FILES.items():
+        (folder / name).write_text(f"---- MODULE {name[:-4]} ----\n{body}\n====\n", encoding="utf-8")
+    (folder / "Bank.cfg").write_text("CONSTANTS Owner = ada Nil = nil Sample = 0\nINVARIANT Early\nSYMMETRY None")
+    return folder
+
+
+@pytest.fixture(scope="module")
+def bank(folder):
+    bank = Specification(folder / "Bank.tla", constants={"Nil": None, "Sample": SAMPLE}, unrecorded=["Settle"])
+    yield bank
+    bank._close()
+
+
+def rejection(run, *step):
+    with pytest.raises(AssertionError) as caught:
+        run.step(*step)
+    return str(caught.value)
+
+
+def test_the_bounds_and_guards_around_an_action_apply(bank):
+    """An argument need only be in its set, which may be infinite. One that Next computes must be that value."""
+    run = bank.start()
+    run.step("Pay", {"n": 10**6})
+    assert "n \\in Nat\n  n is -1" in rejection(run, "Pay", {"n": -1})
+    assert "n \\in Nat" in rejection(run, "Pay", {"n": "one"})
+    assert "code = 2 * k" in rejection(run, "Lock", {"code": 7})
+    run.step("Lock", {"code": 14})
+    assert "~ locked" in rejection(run, "Pay", {"n": 1})
+
+
+def test_only_the_arm_of_a_case_that_applies_can_be_taken(bank):
+    run = bank.start()
+    run.step("Greet", {"o": "ada"})
+    run.step("Ignore", {"o": "nobody"})
+    assert '~ (o = "nobody")' in rejection(run, "Greet", {"o": "nobody"})
+    assert 'o = "nobody"' in rejection(run, "Ignore", {"o": "ada"})
+
+
+def test_what_is_not_named_is_the_choice_of_the_code(bank):
+    """All alternatives are kept until a variable decides. A variable of an `\\E` in the action can be named too."""
+    run = bank.start()
+    run.step("Gamble")
+    assert "can be in 3 states" in rejection(run, "Visit", {}, {"balance": 4})
+    run.step("Visit", {}, {"balance": 2})
+    assert "the specification has 2\n  the code has 3" in rejection(run, "Visit", {}, {"balance": 3})
+    assert "balance differs" in rejection(run, "Gamble", {"luck": 1}, {"balance": 2})
+
+
+def test_unrecorded_steps_happen_before_and_after_any_step(bank):
+    run = bank.start()
+    run.step("Pay", {"n": 5}, {"pending": [5]})
+    run.step("Pay", {"n": 6}, {"balance": 11})
+    assert "pending differs" in rejection(run, "Pay", {"n": 1}, {"pending": [5, 1]})
+
+
+def test_invariants_are_checked_after_each_step_also_of_an_instance(bank):
+    run = bank.start()
+    run.step("Tick", {"by": 2}, {"clock": 2})
+    told = rejection(run, "Tick", {"by": 2})
+    assert "violates its own invariant Early after the step Tick(by=2)" in told
+    assert "clock < 4\n  clock is 4" in told
+
+
+def test_python_values_are_those_that_the_manual_lists(bank):
+    """`True` is not 1, and a list is no set, although the first two are equal in Python."""
+    run = bank.start({"Values": Values(map={2: Point(0)}), "Given": SAMPLE, "pending": deque()})
+    assert "clock differs" in rejection(run, "Tick", {"by": 1}, {"clock": True})
+    assert "pending differs" in rejection(run, "Pay", {"n": 1}, {"pending": {1}})
+    assert '"日本"' in rejection(run, "Visit", {}, {"Values": Values(map={2: Point(1)})})
+
+
+@pytest.mark.parametrize(
+    ("step", "words"),
+    [
+        (("Pai",), "Next has no action Pai: its nearest are Pa"),
+        (("Pay", {"m": 1}), r"neither a parameter nor a choice \\E called m"),
+        (("Pay", {"n": 1}, {"balanse": 1}), "balanse is neither a variable nor a definition"),
+        (("Pay",), "cannot try each n in Nat"),
+        (("Pair",), "cannot be taken apart"),
+        (("Faulty",), r"TLC cannot evaluate the step Faulty: .*Head.* \(Bank.tla, line 16\)"),
+        (("Pay", {"n": 0.5}), "has nothing like 0.5"),
+        (("Pay", {"n": 2**31}), "does not fit"),
+        (("Pay", {"n": {Name.ada: 1, "ada": 2}}), "one key twice"),
+    ],
+)
+def test_a_mistake_in_a_step_is_no_verdict(bank, step, words):
+    with pytest.raises(InputError, match=words):
+        bank.start().step(*step)
+
+
+def test_a_run_survives_when_the_states_of_others_are_forgotten(bank, monkeypatch):
+    monkeypatch.setattr(specification, "ANSWERS_MAX", 0)
+    first, second = bank.start(), bank.start()
+    first.step("Tick", {"by": 1})
+    second.step("Tick", {"by": 2})
+    first.step("Tick", {"by": 2}, {"clock": 3})
+    bank.start().step("Tick", {"by": 1}, {"clock": 1})
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_process_has_a_jvm_of_its_own(bank):
+    run = bank.start()
+    if (child := os.fork()) == 0:
+        try:
+            bank.start().step("Pay", {"n": 77})
+            bank._close()
+            os._exit(0)
+        finally:
+            os._exit(1)
+    assert os.waitpid(child, 0)[1] == 0
+    run.step("Pay", {"n": 78})
+
+
+def test_an_evaluation_that_takes_too_long_is_undecided(bank, monkeypatch):
+    run = bank.start()
+    monkeypatch.setattr(client, "SECONDS_MAX", 0.3)
+    with pytest.raises(Undecided, match="Bank is undecided at the step Think"):
+        run.step("Think")
+    with pytest.raises(EngineError, match="start another run"):
+        run.step("Gamble")
+
+
+def test_ctrl_c_ends_the_jvm_and_removes_its_folder(bank):
+    run = bank.start()
+    evaluator = bank._running().evaluator
+    threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT)).start()
+    with pytest.raises(KeyboardInterrupt):
+        run.step("Think")
+    assert evaluator._process.poll() is not None
+    assert not evaluator._scratch.exists()
+
+
+@pytest.mark.parametrize(
+    ("configuration", "constants", "words"),
+    [
+        ("CONSTANTS Owner = nobody", {}, 'both the model value nobody and the string "nobody"'),
+        ("", {"Ownr": 1}, "did you mean Owner"),
+    ],
+)
+def test_constants_that_would_be_misunderstood_are_refused(folder, tmp_path, configuration, constants, words):
+    (tmp_path / "Other.cfg").write_text(configuration)
+    with pytest.raises(InputError, match=words):
+        Specification(folder / "Bank.tla", config=tmp_path / "Other.cfg", constants=constants).start()
