@@ -478,6 +478,8 @@ class TraceReader(JsonLines):
             self._refuse(*other)
         if fields.get("format") != FORMAT:
             remedy = f"put {_SHORTEST_HEADER} before the first event, or {IMPORT_IT}"
+            if "action" in fields:  # `vsync import` makes events, and no steps
+                remedy = f"put {_SHORTEST_HEADER} before the first step"
             self._refuse(f"{_json(fields)} is not a header", remedy)
         version = self._take(fields, "version", int, "an integer")
         if not 1 <= version <= VERSION:

@@ -97,9 +97,11 @@ def _notes(each: FileResult) -> Iterator[Text]:
         yield Text("The import has skipped lines of the logs: repeat it, and follow its advice.", style="yellow")
     if unknown:
         names = ", ".join(f"{name} ({count})" for name, count in sorted(unknown.items()))
+        advice = f" If one of yours means {each.missing_event}, rename it." if each.missing_event else ""
+        if each.own_steps:
+            advice = f' If one is a step for {each.own_steps.module}, write "action" in place of "event".'
         yield Text(
-            f"Skipped events of unknown kinds: {names}. The known kinds are {', '.join(sorted(KINDS))}."
-            + (f" If one of yours means {each.missing_event}, rename it." if each.missing_event else ""),
+            f"Skipped events of unknown kinds: {names}. The known kinds are {', '.join(sorted(KINDS))}.{advice}",
             style="yellow",
         )
     if each.has_only_own_guarantees and each.spec is not None:

@@ -126,7 +126,9 @@ def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen
     """Starts it in the module's folder, from which a specification names the files that it reads."""
     # It must find this copy of vsync even if that is not installed.
     imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
-    with disk_needed(), (scratch / "output").open("wb") as output:
+    with disk_needed():
+        output = (scratch / "output").open("wb")
+    with output:
         return subprocess.Popen(
             command,
             cwd=folder,

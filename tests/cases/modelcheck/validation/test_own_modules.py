@@ -516,6 +516,19 @@ def test_a_missing_module_of_the_proof_system_is_named_with_its_remedy(vsync):
     assert "module TLAPS, which Commit uses. It comes with the proof system" in unwrapped(vsync.err)
 
 
+@pytest.mark.java
+def test_a_log_in_almost_the_right_form_is_told_what_it_lacks(vsync):
+    commit()
+    Path("bare.jsonl").write_text(json.dumps(step("Prepare", "a")) + "\n")
+    mixed = log("mixed.jsonl", step("Prepare", "a"), {"event": "Prepare", "process": "b"})
+    assert check(vsync, "bare.jsonl") == 2
+    assert "before the first step" in unwrapped(vsync.out + vsync.err)
+    assert "vsync import" not in unwrapped(vsync.out + vsync.err)
+    assert check(vsync, mixed) == 2
+    assert 'write "action" in place of "event"' in unwrapped(vsync.out)
+    assert "rename it" not in unwrapped(vsync.out)
+
+
 def test_a_folder_must_say_which_module_is_meant(vsync):
     run = log("run.jsonl", step("Prepare", "a"))
     commit()
