@@ -47,6 +47,7 @@ PLANTED = [
         "vsync.modelcheck.validation.parts",
     ),
     ("vsync does not import the developers' tools", "vsync.cli.cluster.key", "vsync_dev.statements"),
+    ("only locate leads to the stateful models", "vsync_dev.cost", "models"),
     ("state machines have no clock, randomness or I/O", "vsync.protocols.lease", "time"),
     ("state machines have no clock, randomness or I/O", "vsync.site.batching", "random"),
     ("state machines have no clock, randomness or I/O", "vsync.node.lifecycle.roster", "asyncio"),
