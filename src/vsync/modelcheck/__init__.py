@@ -11,6 +11,7 @@ Each subpackage imports only those above it:
 - `stories` tells a counterexample in sentences, and argues from it why the formula is violated.
 - `catalog` has the stored models, their expected results, and the record of what has been checked (`vsync models`).
 - `apalache` runs the symbolic model checker Apalache, if it is installed (`vsync models --engine apalache`).
+- `evaluator` takes single steps of a user's specification in a JVM, for `vsync.tla` and for users' trace modules.
 - `validation` checks recorded traces with TLC (`vsync check --spec`).
 - `proofs` proves inductive invariants with z3 (`vsync verify --full`).
 

@@ -34,11 +34,13 @@ Nodes == {Given.nodes[i] : i \in DOMAIN Given.nodes}
 Init == sent = {} /\ got = [p \in Nodes |-> {}]
 Send(m) == m \notin sent /\ sent' = sent \cup {m} /\ UNCHANGED got
 Get(p, m) == m \in sent /\ got' = [got EXCEPT ![p] = @ \cup {m}] /\ UNCHANGED sent
+Restart(p) == got' = [got EXCEPT ![p] = {}] /\ UNCHANGED sent
+Next == (\E m \in sent' : Send(m) \/ \E p \in Nodes : Get(p, m)) \/ \E p \in Nodes : Restart(p)
 Step(e) ==
     CASE e.action = "Send" -> Send(e.arguments.m)
       [] e.action = "Get" -> Get(e.process, e.arguments.m)
       [] e.action = "Harness!Crash" -> UNCHANGED <<sent, got>>
-      [] e.action = "Harness!Restart" -> got' = [got EXCEPT ![e.process] = {}] /\ UNCHANGED sent
+      [] e.action = "Harness!Restart" -> Restart(e.process)
 After(e) == [got |-> got'[e.process]]
 ====
 """
@@ -49,7 +51,7 @@ SAVED = "conform-failure/run.jsonl"
 def conform(vsync, program):
     Path("spec").mkdir()
     Path("spec/TraceNode.tla").write_text(MODULE)
-    Path("spec/TraceNode.cfg").write_text("INIT Init\n")
+    Path("spec/TraceNode.cfg").write_text("INIT Init\nNEXT Next\n")
     return lambda *words: vsync("conform", "--level", "fifo", "--nodes", "3", "--spec-directory", "spec", *words)
 
 

@@ -30,6 +30,8 @@ T = TypeVar("T")
 
 SEARCHED_MAX: Final = 200
 """From how many of the possible states the false condition is looked for."""
+_NO_EXPLANATION: Final = Exception
+"""The search also evaluates what TLC would not reach, and may fail there. That must not cost the verdict."""
 
 
 class Explanation:
@@ -64,7 +66,7 @@ class Explanation:
         """Goes through a conjunction, and notes where it is false."""
         parts, above = ([self._model.expression(each, state) for each in some] for some in (conjuncts, entered))
         best = self._search.path
-        with suppress(JException):
+        with suppress(_NO_EXPLANATION):
             list(self._search.through(parts, Way(state.createEmpty(), passed), tuple(above)))
         if self._search.path is not best:
             self._best_history = self.history
@@ -85,8 +87,10 @@ class Explanation:
 
     def false_conditions(self) -> list[str]:
         """Returns the lines on the condition at which the best way has ended."""
-        obstacles = [self._noted] if self._noted and self._noted_passed > self._search.passed else self._searched()
-        lines = [line for each in obstacles for line in self._told(each)]
+        lines = []
+        with suppress(_NO_EXPLANATION):
+            obstacles = [self._noted] if self._noted and self._noted_passed > self._search.passed else self._searched()
+            lines = [line for each in obstacles for line in self._told(each)]
         return self._finished(lines or ["TLC's evaluator could not find the condition that is false."], "furthest")
 
     # -- Other reasons
@@ -115,7 +119,7 @@ class Explanation:
     def outside(self, relation: Formula | None, before: Any, after: Any) -> list[str]:
         """Says what a step changes that the relation forbids, and which of its actions comes nearest."""
         lines = []
-        with suppress(JException):
+        with suppress(_NO_EXPLANATION):
             miss = nearest(self._model.expression(relation, before, after)) if relation else None
             if miss and miss.action:
                 lines.append(f"The nearest action is {wording.cut(miss.action.text)}.")
@@ -135,9 +139,7 @@ class Explanation:
 
     def _searched(self) -> list[Obstacle]:
         """Returns what the search has found, with the line since which each value is so."""
-        obstacles = []
-        with suppress(JException, KeyError):  # the second, if it stands in a module of the jar
-            obstacles = [each for each in self._search.obstacles() if each.module not in GENERATED]
+        obstacles = [each for each in self._search.obstacles() if each.module not in GENERATED]
         for obstacle in obstacles if self._best_history else ():
             parts = {each.source: each for each in self._search.path[-1].subexpressions() if each.level == STATE_LEVEL}
             for terms in (obstacle.sides, obstacle.terms):

@@ -21,7 +21,7 @@ TLC's numbers back into the names of a replay, and `methods` finds the Python be
 Begin with `agreement.check_by_spec`, which runs both checks, and compares TLC's verdict on the guarantees with that of
 the Python checker in `vsync.check`. If they differ, one of the two has a bug.
 
-The subpackage `own` replays steps in the same way for a trace module that a user has written.
+The subpackage `own` is for a trace module that a user has written. It takes the steps one by one, without pieces.
 
 `histories` is for what clients see of a logged service, and not for traces. It has TLC check that against `Store`.
 

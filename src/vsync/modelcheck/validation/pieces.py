@@ -15,7 +15,6 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from pathlib import Path
 from typing import Final
 
 from attrs import evolve, frozen
@@ -42,22 +41,16 @@ HEAP_MB: Final = 512
 LARGE_HEAP_MB: Final = 3072
 """For runs with coverage, and for a second attempt if TLC has failed, as it does when a state is very large."""
 OTHER_VALUES: Final = "the step is possible, but leaves other values in"
-_PRINTED = re.compile(
-    r'<<\s*"(accepted|passed|differs|breaks|crowded|uncompared)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>'
-)
+_PRINTED = re.compile(r'<<\s*"(accepted|passed|differs|breaks)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>')
 
 
 @frozen(kw_only=True)
 class Replayer:
-    """Replays steps with these settings, which `check_protocol_with_tlc` and `run_tlc` explain.
-
-    For a user's trace module, a subclass has its own `_write`, `_library` and `_printed`.
-    """
+    """Replays steps with these settings, which `check_protocol_with_tlc` and `run_tlc` explain."""
 
     jvm: SharedJvm | None = None
     brief: bool = True
     heap_mb: int = HEAP_MB
-    characters_max: int = PIECE_CHARACTERS_MAX
     timeout_seconds: float | None = None
     stop: threading.Event | None = None
     on_evaluated: OnEvaluated | None = None
@@ -88,15 +81,16 @@ class Replayer:
     def run(self, pieces: Sequence[Piece], *, telling: bool = False) -> Sequence[str]:
         """Runs TLC once, and returns the values that it has printed."""
         with scratch_directory("vsync-") as scratch:
+            by_value, prune = not self.on_evaluated, self.jvm is not None
             with disk_needed():
-                root, configuration = self._write(pieces, scratch, telling=telling)
+                root, configuration = write_modules(pieces, scratch, telling=telling, by_value=by_value, prune=prune)
             try:
                 result = run_tlc(
                     root,
                     configuration,
                     heap_mb=LARGE_HEAP_MB if self.on_evaluated else self.heap_mb,
                     timeout_seconds=self.timeout_seconds,
-                    library=self._library(),
+                    library=module_folders(),
                     stop=self.stop,
                     coverage=self.on_evaluated is not None,
                     brief=self.brief or self.jvm is None,
@@ -117,14 +111,6 @@ class Replayer:
         for piece in pieces:
             piece.recorded.warnings.update(warnings)
         return self._printed(pieces, evolve(result, message=message, warnings=tuple(warnings)))
-
-    def _write(self, pieces: Sequence[Piece], folder: Path, *, telling: bool) -> tuple[Path, Path]:
-        """Writes the files of a run, and returns the root module and its configuration."""
-        by_value, prune = not self.on_evaluated, self.jvm is not None
-        return write_modules(pieces, folder, telling=telling, by_value=by_value, prune=prune)
-
-    def _library(self) -> Sequence[Path]:
-        return module_folders()
 
     def _printed(self, pieces: Sequence[Piece], result: TlcResult) -> Sequence[str]:
         """Returns the values that a run has printed. Raises InputError or EngineError if it has failed."""
@@ -174,7 +160,7 @@ class Replayer:
         """The end of the longest piece that begins with this step."""
         end_max = part.lifetimes.cut_after(start) if part.lifetimes else len(part.lines)
         end, characters = start, 0
-        while end < min(end_max, start + self._lines_max(part)) and characters < self.characters_max:
+        while end < min(end_max, start + self._lines_max(part)) and characters < PIECE_CHARACTERS_MAX:
             characters += part.sizes[end]
             end += 1
         return end
@@ -214,7 +200,7 @@ class Replayer:
                 continue
             size = sum(piece.recorded.sizes)
             if batch and (
-                lines + piece.end > self._lines_max(piece.recorded) or characters + size > self.characters_max
+                lines + piece.end > self._lines_max(piece.recorded) or characters + size > PIECE_CHARACTERS_MAX
             ):
                 yield batch
                 batch, lines, characters = [], 0, 0
