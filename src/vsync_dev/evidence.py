@@ -49,6 +49,7 @@ class Behaviour:
     actions: Sequence[str] = ()
     steps: Sequence[str] = ()
     traced: str = ""
+    machine: str = ""
     models: str = ""
     proofs: Sequence[str] = ()
     proved: str = ""
@@ -92,7 +93,7 @@ class Evidence:
                 f"{module}, except {each.leaves_out}" if each.leaves_out else module,
                 _marked(", ".join(refined) or "yes", _any_in_ci(refining)) if refining else "no",
                 _marked("yes", _any_in_ci(composed)) if composed else "no",
-                self._traces(each),
+                ", ".join(filter(None, (self._traces(each), each.machine and f"**`{each.machine}`**"))) or "no",
                 ", ".join(f"**`{proof.name}`**" for proof in self._proofs(each)) or "no",
             )
 
@@ -157,7 +158,7 @@ class Evidence:
         steps = {f"{behaviour.module}!{action}" for action in behaviour.actions}
         names = [name for name, modules in self._trace_modules.items() if _validates(modules, behaviour)]
         if not names:
-            return "no"
+            return ""
         name = min(names, key=lambda name: (COMPOSED not in name, behaviour.module not in name))
         return _marked(
             f"`{name}`", name in WITH_OWN_TEST or (behaviour.module in coverage["modules"] and not steps & untaken)

@@ -1,0 +1,1 @@
+"""Machines whose only oracle is the TLA+ module itself, through the public classes of `vsync.tla`."""

@@ -1,0 +1,19 @@
+"""The table of evidence counts exactly the machines of this folder."""
+
+from models.specified.test_cbcast import DrivenCbcast
+from models.specified.test_discovery import DrivenDiscovery
+from models.specified.test_view_checks import DrivenViewChecks
+from vsync.locate import spec_directory
+from vsync_dev.evidence import Evidence
+
+MACHINES = {each.__name__: each for each in (DrivenCbcast, DrivenDiscovery, DrivenViewChecks)}
+
+
+def test_a_machine_that_the_table_names_uses_the_module_and_must_take_the_actions():
+    behaviours = [each for each in Evidence(spec_directory()).behaviours if each.machine]
+    assert {each.machine for each in behaviours} == MACHINES.keys()
+    for behaviour in behaviours:
+        machine = MACHINES[behaviour.machine]
+        source, _ = machine.specification._source()
+        assert behaviour.module in source.modules
+        assert {*machine.untested, *machine.specification._unrecorded}.isdisjoint(behaviour.actions)
