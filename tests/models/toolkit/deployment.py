@@ -111,6 +111,16 @@ class Deployment(deployment.Deployment):
                 life.killed = life.left = self.history.now()
         self.do(lambda cluster: cluster.crash(*nodes, **how))
 
+    def restart_slowly(self, node, seconds):
+        """Restart a node whose programs take so long to start, and wait until it reports ready."""
+        self.kill([node])
+        for program in self.programs:
+            if program.node == node:
+                program.may_start.clear()
+                self._loop.call_later(seconds, program.may_start.set)
+        self.do(lambda cluster: cluster.start(node))
+        assert self.wait_until(lambda: self._cluster.sites[node].status()["ready"]), f"node {node} does not get ready"
+
     def recover(self):
         assert self.wait_until(lambda: not self._absent()), f"{self._absent()} do not come back, or do not agree"
 

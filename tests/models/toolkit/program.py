@@ -37,6 +37,7 @@ class Program:
         self.may_start.set()
         self.succeeds: Life | None = None  # whom its next life replaces
         self.load_seconds = 0  # how long it takes to load a state, as a successor
+        self.entrance = None  # how it enters the blocks of locks and elections; see `Tool.entered`
 
     @property
     def is_running(self):
@@ -60,16 +61,17 @@ class Program:
 
 
 class SlowState:
-    """The application's own state is empty, but a successor may take long to load it."""
+    """The application's own state only says who has created it. A successor may take long to load it."""
 
     def __init__(self, life):
         self.life = life
+        self.creator = repr(life).encode()
 
     def save(self):
-        return b""
+        return self.creator
 
     def load(self, data):
-        life = self.life
+        self.creator, life = data, self.life
         if life.predecessor and life.began == NEVER and life.program.load_seconds:
             life.loading = life.history.now()
             return asyncio.sleep(life.program.load_seconds)
@@ -97,7 +99,8 @@ class Life:
 
         self.clients = {name: tools.Client(node, name, wait=True) for name in design.services}
         if self.serves:
-            options = {"state": SlowState(self), "credentials": SECRET, "rejoin": design.sessions}
+            self.state = SlowState(self)
+            options = {"state": self.state, "credentials": SECRET, "rejoin": design.sessions}
             self.service = tools.Service(node, self.serves, in_memory=True, **options)
             self.clients[self.serves] = self.service
             self.migration = tools.Migration(self.service)

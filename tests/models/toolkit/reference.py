@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import functools
 import itertools
@@ -24,6 +25,23 @@ ARRIVAL_SECONDS = 0.18  # without a fault, a request is in line by then
 SECONDS = [0.02, 0.7, 2.5]  # how long a lock or a leadership is held
 GAP = "earlier multicasts may be lost"
 BOTH = (False, True)
+
+
+async def _through_gather(entering):
+    return (await asyncio.gather(entering))[0]
+
+
+async def _through_wait(entering):
+    task = asyncio.create_task(entering)
+    try:
+        await asyncio.wait([task], timeout=3600)
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+    return task.result()
+
+
+ENTRANCES = {None: lambda entering: entering, "gather": _through_gather, "wait": _through_wait}
 
 
 def rule(kind=STEPS, /, *, weight=1, **choices):
@@ -143,6 +161,13 @@ class Tool:
         span = self.until_settled(call)
         may_be_lost = call.life.is_hit(span) or self.has_outage(span) or self.was_closed(call.life, span)
         return call.has_returned and not may_be_lost
+
+    @contextlib.asynccontextmanager
+    async def entered(self, call, block):
+        """Run a block. If the program has a way to that, a task enters it which ends at once."""
+        async with contextlib.AsyncExitStack() as stack:
+            entering = stack.enter_async_context(block)
+            yield await ENTRANCES[call.life.program.entrance](entering)
 
     @contextlib.contextmanager
     def working(self, life, call, subject=None, token=0):

@@ -9,10 +9,12 @@ import pytest
 
 from models.api.searching import error_of, first_failure, printed_program
 from vsync import tools
+from vsync.node.supervision.running_groups import RunningGroups
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.claims import SemaphoresMachine
 from vsync.tools.members.interface.own_work import OwnWork
 from vsync.tools.members.replica import Replica
+from vsync.tools.rpc.block_owners import _Owner
 from vsync.tools.rpc.replies import CallMachine
 
 from .test_toolkit import Toolkit
@@ -50,6 +52,24 @@ MISTAKES = {
             "start(tools=['locks'], logs=True, sessions=True)",
             "lose_all('a', away=True, busy=(4, 1, 3), at_join=[(3, 'locks.hold', {})])",
         ],
+    ),
+    "a service restarts without its logged locks": (
+        SemaphoresMachine.restore,
+        "if not self.holder(name, claim.token):",
+        "if False:",
+        ["start(logs=True)", "restart_under_a_holder()"],
+    ),
+    "a block stays with a task that has ended": (
+        _Owner._bequeath,
+        "if task is None:",
+        "if True:",
+        ["start()", "isolate_an_heir(1)"],
+    ),
+    "a node is ready before its application has the state": (
+        RunningGroups._may_need_this_node,
+        "if name.startswith(OWN):",
+        "if True:",
+        ["start(logs=True)", "restart_by_readiness()"],
     ),
     "the hand-over is a CBCAST": (
         tools.Migration.__init__,

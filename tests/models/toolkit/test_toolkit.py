@@ -20,6 +20,7 @@ import functools
 import itertools
 import sys
 import traceback
+from unittest import mock
 
 import pytest
 from hypothesis import strategies as st
@@ -28,6 +29,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 import vsync
 from models.api.searching import RUNS_PER_SEARCH, search
 from support import effort
+from vsync.node.supervision import running_groups
 
 from .deployment import NODES, Deployment
 from .history import NEVER, SESSION_SECONDS, History
@@ -38,8 +40,9 @@ from .tools import TOOLS
 RUNS = effort.runs(9, 100)
 RUNS_PER_TEST = 2 * RUNS_PER_SEARCH  # this leaves most of a test's time limit for shrinking a failure
 BRIEF, EXCLUDING, LONG = 0.3, 1.6, SESSION_SECONDS + 2  # a node is suspected after 1 s
+START_SECONDS = 3  # of a slow application; longer than two nodes take to restart
 TIMEOUTS = [None] * 16 + [0.001, 0.008, 0.02, 0.5]
-CHOSEN_TOOLS = [name for name in TOOLS if name != "session"]
+CHOSEN_TOOLS = [name for name in TOOLS if name not in ("session", "holder")]
 
 
 @functools.cache
@@ -103,7 +106,7 @@ class Toolkit(RuleBasedStateMachine):
         options = dict.fromkeys(["logs", "sessions", "daemons", "looks"], False) | options
         self.design = Design(services=services, variant=variant, **options)
         self.any_call = st.sampled_from([*tools, *names]).flatmap(calls_of) if names else st.nothing()
-        names += ["session"] * self.design.sessions
+        names += ["session"] * self.design.sessions + ["holder"]
         self.system = Deployment(self.history, self.design, [TOOLS[name] for name in names], jitter)
         self.system.recover()
 
@@ -279,6 +282,69 @@ class Toolkit(RuleBasedStateMachine):
                 self.system.wait(seconds)
                 self.system.do(lambda cluster: cluster.start(*NODES))
         self._look()
+
+    # -- Faults that a holder or a state has to outlast -----------------------------------------
+
+    @precondition(lambda self: self.design.logs)
+    @fault_rule(how=st.sampled_from(["stop", "die"]), client=st.sampled_from([3, 4]))
+    def restart_under_a_holder(self, how="stop", client=3, before=(), **calls):
+        """All members of a logged service go and come back, while a client works under a lock from `acquire`."""
+        holders = self.system.tools["holder"]
+        self.call(before)
+        holders.may_finish.clear()
+        self.system.programs[client].life.begin(holders, "acquire")
+        self.system.wait(BRIEF)
+        held = [work.subject for work in holders.work() if work.ended == NEVER]
+        self.call(**calls)
+        members = self._members(holders.service)
+        with self.system.fault(f"all members {how}", down=holders.service):
+            for life in members:
+                life.program.may_start.clear()
+                self.system.tell(life, Life.stop if how == "stop" else Life.abort)
+            assert self.system.wait_until(lambda: all(life.left < NEVER for life in members)), f"{members} do not stop"
+        for name in held:
+            self._members(holders.service)[-1].begin(holders, "compete", name=name)
+        self._let_the_holders_finish(after="compete")
+        self._look()
+
+    @fault_rule(node=nodes, entrance=st.sampled_from(["gather", "wait"]))
+    def isolate_an_heir(self, node, entrance="gather", before=(), busy=(), **calls):
+        """The blocks at a node are entered in other tasks, which end at once. Then the node is partitioned."""
+        holders = self.system.tools["holder"]
+        programs = [self.system.programs[(node - 1 + step) % len(NODES)] for step in range(len(NODES))]
+        programs[0].entrance = entrance
+        self.call(before)
+        holders.may_finish.clear()
+        for program in programs[:2]:
+            program.life.begin(holders, "lead")
+            self.system.wait(BRIEF)
+        self.isolate(node, busy=busy and [self.system.programs.index(each) for each in programs], **calls)
+        self._let_the_holders_finish()
+
+    @fault_rule()
+    def restart_by_readiness(self, **calls):
+        """An operator restarts one node after the other, and goes on as soon as each reports ready."""
+        self.call(**calls)
+        creators = {name: self._members(name)[0].state.creator for name in self.design.services}
+        # A node also waits for a group that a tool runs only elsewhere, until it gives up. A minute of that is costly.
+        patience = mock.patch.object(running_groups, "WAIT_SECONDS", START_SECONDS + 2)
+        with patience, self.system.fault("the nodes restart in turn"):
+            for node in NODES:
+                self.system.restart_slowly(node, START_SECONDS)
+        for name, creator in creators.items():
+            assert self._members(name)[0].state.creator == creator, f"the rolling restart has lost the state of {name}"
+        self._look()
+
+    def _let_the_holders_finish(self, after=""):
+        holders = self.system.tools["holder"]
+
+        def have_ended(*names):
+            return all(call.ended < NEVER for call in holders.calls(*names))
+
+        self.system.wait(0.01)
+        assert self.system.wait_until(lambda: have_ended(after)), f"{holders.calls(after)} hang"
+        holders.may_finish.set()
+        assert self.system.wait_until(have_ended), f"{holders.calls()} hang"
 
     def _members(self, service):
         return self.history.members(service) or self.history.members("a")

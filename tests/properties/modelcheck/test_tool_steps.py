@@ -44,6 +44,8 @@ DRIVERS = [
     nodes.replacement,
 ]
 NO_STEP = {
+    "SemaphoresMachine.holder": "it changes nothing",
+    "SemaphoresMachine.restore": "it makes the first state, which the model of the toolkit checks",
     "SemaphoresMachine.holders": "it changes nothing",
     "SemaphoresMachine.load": "it is a part of the step of save",
 }

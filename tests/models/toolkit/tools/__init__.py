@@ -1,4 +1,7 @@
-"""A file for each tool: what programs do with it, and what they may then see. `membership` is part of every run."""
+"""A file for each tool: what programs do with it, and what they may then see. Two are part of every run.
+
+Those are `membership` and `holders`.
+"""
 
 from . import (
     access,
@@ -8,6 +11,7 @@ from . import (
     configuration,
     counters,
     elections,
+    holders,
     items,
     launchers,
     lifetimes,
@@ -44,5 +48,6 @@ TOOLS = {
         launchers.Launchers,
         access.Access,
         sessions.Sessions,
+        holders.Holders,
     )
 }

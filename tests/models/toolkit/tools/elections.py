@@ -47,8 +47,9 @@ class Elections(Tool):
 
     @rule(weight=4, seconds=SECONDS)
     async def lead(self, call, election, seconds):
+        leading = election.lead(call.id, session=call.life.session if self.has_service else None)
         with contextlib.suppress(Mistake):
-            async with election.lead(call.id, session=call.life.session if self.has_service else None) as token:
+            async with self.entered(call, leading) if call.name == "lead" else leading as token:
                 with self.working(call.life, call, token=token):
                     await asyncio.sleep(seconds)
                 if call.id % 2:

@@ -49,6 +49,8 @@ class Locks(Tool):
     async def _holding(self, call, locks, name):
         session = None if call.arguments.get("by_lease") else call.life.session
         hold = locks.hold(name, permits=PERMITS[name], free_on_failure=name != "fragile", session=session)
+        if call.name in ("hold", "contend"):  # no deadlock is found through the lock of a task that has ended
+            hold = self.entered(call, hold)
         with contextlib.suppress(Mistake):
             async with hold as token:
                 with self.working(call.life, call, name, token):
@@ -208,7 +210,9 @@ class Locks(Tool):
         )
 
     def _loses_all_members(self, span):
-        """Locks are not logged, so an abandoned one is forgotten when the last member fails or leaves."""
+        """Without a log, an abandoned lock is forgotten when the last member fails or leaves."""
+        if self.design.logs:
+            return False
         members = [life for life in self.history.lives if self.is_member(life)]
         departures = [life.left for life in members if span.began < life.left < span.ended]
         is_deserted = any(not any(life.began < time < life.left for life in members) for time in departures)
