@@ -1,16 +1,20 @@
 """The modules of libraries are found wherever a module is read, and after all others."""
 
 import os
+import shutil
 import zipfile
 from pathlib import Path
 
 import pytest
 
 from support.command_line import CommandLine
+from support.plain_tlc import another_jar
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.tla.library import SETTING, library_jars, missing_module, original_of
 from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tlc.installation import find_jar
+from vsync.modelcheck.tlc.repairs.class_path import class_path
 
 CLIMB = "VARIABLE n\nInit == n = 0\nNext == n' = n + 1\nLow == Below(n)"
 BOUNDS = "EXTENDS Naturals\nBelow(k) == k < 2"
@@ -104,6 +108,18 @@ def test_a_missing_module_is_told_with_its_source_and_the_setting(name: str, sou
     assert message.startswith(f"cannot find the module {name}, which Mine uses.")
     assert message.count(source) == 1
     assert SETTING in message
+
+
+@pytest.mark.java
+def test_only_another_tlc_gets_the_java_of_a_library(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A copy of the bundled jar would load a neighbour of this name by itself."""
+    bundled = Path(shutil.copy(find_jar(), tmp_path))
+    library = jar(tmp_path / "CommunityModules.jar", Folds="")
+    monkeypatch.setenv(SETTING, str(library))
+    other = another_jar(tmp_path)
+    assert class_path(Path(other), tmp_path).split(os.pathsep) == [other, str(library)]
+    scratch = folder(tmp_path / "scratch")
+    assert {Path(each).parent for each in class_path(bundled, scratch).split(os.pathsep)} == {scratch}
 
 
 @pytest.mark.java

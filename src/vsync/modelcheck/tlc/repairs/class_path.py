@@ -1,14 +1,16 @@
-"""Gives the class path with which a JVM runs TLC: the repaired classes, and then the jar."""
+"""Gives the class path with which a JVM runs TLC: the repaired classes, the jar, and the jars of libraries."""
 
 import hashlib
 import io
 import os
+import shutil
 import zipfile
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Final
 
 from vsync.errors import EngineError
+from vsync.modelcheck.tla.library import library_jars
 from vsync.modelcheck.tlc.engine_process import disk_needed
 from vsync.modelcheck.tlc.repairs import (
     combined,
@@ -50,16 +52,19 @@ REPAIRED_JAR: Final = hashlib.sha256("".join((BUNDLED_JAR, *REPAIRS)).encode()).
 def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
     """Returns the class path for TLC from this jar. For the bundled one, it first writes the repairs into `scratch`.
 
+    That one gets no library: today's CommunityModules need a newer TLC, and would fail its start.
     `distributed` is for the server and the workers of the distributed mode. Raises EngineError if the repairs cannot be
     written, or if Java would not find them.
     """
     if not is_repaired(jar):
-        return str(jar)
+        return os.pathsep.join(map(str, (jar, *library_jars())))
     if os.pathsep in str(scratch):
         raise EngineError(f"Java cannot use {scratch}, with {os.pathsep!r} in its name: set TMPDIR to another place")
     repairs = scratch / "repairs.jar"
     with disk_needed():
         repairs.write_bytes(_repaired_classes(jar, network.LOOPBACK_ONLY if distributed else network.NO_PORT))
+        if jar.resolve().with_name("CommunityModules.jar").exists():  # its manifest names that neighbour
+            jar = shutil.copyfile(jar, scratch / "tla2tools.jar")
     return f"{repairs}{os.pathsep}{jar}"
 
 
