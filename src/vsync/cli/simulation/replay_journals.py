@@ -78,7 +78,8 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
         terminal.show(Text())
     worst = max(outcomes, key=lambda outcome: RESULTS.index(outcome.fields["result"]))
     reports = [report for outcome in outcomes for report in outcome.fields["journals"]]
-    decisive = max(outcomes, key=lambda outcome: outcome.exit)
+    code = Exit.worst(outcome.exit for outcome in outcomes)
+    decisive = next(outcome for outcome in outcomes if outcome.exit is code)
     return Outcome(exit=decisive.exit, fields={**worst.fields, "journals": reports}, error=decisive.error)
 
 

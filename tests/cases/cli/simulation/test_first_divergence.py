@@ -14,6 +14,7 @@ import sortedcontainers
 
 from support.command_line import as_process
 from vsync import Trace
+from vsync.cli.simulation.journal_run import JournalRun
 from vsync.testing import ReplicasDiffer, search, simulate
 from vsync.testing.players.made_calls import is_application
 
@@ -376,6 +377,16 @@ def test_each_of_several_saved_runs_has_its_replicas_compared(vsync):
     assert vsync.out.count("still differ") == 2
     Path("fair.py").write_text(PROGRAM.replace('= change["claim"]', '+= change["claim"]'))
     assert vsync("replay", folder, "another", *options) == 0
+
+
+def test_a_run_that_fails_decides_the_exit_code_beside_one_without_a_verdict(vsync, monkeypatch):
+    (_, folder, *options), *_ = commands_in(report_of("plain"))
+    shutil.copytree(folder, "another")
+    monkeypatch.setattr(JournalRun, "_doubt_about", lambda run, *_: "old" * ("another" in str(run._contents.path)))
+    Path("fair.py").write_text(PROGRAM.replace('send("visit")', 'send("look")'))
+    assert vsync("replay", "another", *options) == 2
+    assert vsync("replay", folder, "another", *options) == 1
+    assert vsync("replay", min(Path(folder).glob("*.journal*")), max(Path("another").glob("*.journal*")), *options) == 1
 
 
 def test_the_report_knows_of_the_setting_journal(vsync):
