@@ -16,9 +16,11 @@ from vsync.testing import (
     check_linearizable,
     check_mutual_exclusion,
     check_order,
+    check_serializable,
     search,
     simulate,
 )
+from vsync.testing.histories.models import MODELS
 from vsync.testing.nodes_machine import NodesMachine
 
 FEW_RUNS = settings(max_examples=2, stateful_step_count=1, derandomize=True)
@@ -278,6 +280,31 @@ def test_a_history_holds_only_with_both_of_its_sides(check, first, second) -> No
     assert status(first, second) == "holds"
     assert status(first, "misnamed") == "undecided"
     assert status("misnamed", second) != "holds"
+
+
+@pytest.mark.parametrize(
+    ("model", "write", "read"), [("register", "write", "read"), ("map", "put", "get"), ("queue", "enqueue", "dequeue")]
+)
+def test_writes_are_linearizable_only_if_a_read_has_succeeded(vsync, model, write, read) -> None:
+    """A store that loses every write, and answers no read, gives the same history."""
+    history = History("history.jsonl")
+    history.invoke("a", write, "x").ok()
+    history.invoke("b", read)
+    assert f"no {read!r}" in check_linearizable(history, MODELS[model]).reason
+    assert vsync("check", "--model", model, "history.jsonl") == 2
+    history.invoke("c", read).ok("x")
+    history.close()
+    assert check_linearizable(history, MODELS[model])
+    assert vsync("check", "--model", model, "history.jsonl") == 0
+
+
+def test_transactions_are_serializable_only_if_one_that_reads_has_committed() -> None:
+    history = History()
+    history.invoke("a", "commit", [["write", "x", 1]]).ok()
+    history.invoke("b", "commit", [["read", "x", 7]]).fail()
+    assert check_serializable(history, strict=True).status == "undecided"
+    history.invoke("b", "commit", [["read", "x", 1]]).ok()
+    assert check_serializable(history, strict=True)
 
 
 def test_a_release_under_another_key_shows_no_hold() -> None:

@@ -193,11 +193,11 @@ def concurrent_adds(history):
     [
         ("counter", lambda h: [h.record(1, "read", result=0) for _ in range(301)], "301 operations"),
         ("counter", lambda h: [h.record(1, "read", key=key, result=0) for key in range(5001)], "5,001 operations"),
-        ("register", lambda h: h.record(1, "write", "a" * 2_000_000), "too long for TLC"),
+        ("register", lambda h: h.record(1, "swap", "a" * 2_000_000), "too long for TLC"),
         ("counter", concurrent_adds, "has 9 updates at once"),
         ("counter", lambda h: h.record(1, "add", 0.5, result=0.5), "adds only integers"),
         ("counter", lambda h: h.record(1, "add", 2**31, result=2**31), "32 bits"),
-        ("map", lambda h: [h.record(1, "append", "a"), h.record(1, "put", 1)], "appends only if"),
+        ("map", lambda h: [h.record(1, "get"), h.record(1, "append", "a"), h.record(1, "put", 1)], "appends only if"),
     ],
 )
 def test_what_tlc_cannot_check_is_refused_before_it_starts(vsync, tmp_path, monkeypatch, model, record, advice):

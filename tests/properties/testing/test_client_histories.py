@@ -254,7 +254,7 @@ def test_a_small_budget_gives_undecided():
     """A search that is cut short never says that the property holds; nor does a run that nobody read back."""
     adds = [(number, 100, number, "add", 2**number, UNKNOWN) for number in range(12)]
     history = history_of(*adds, (101, 102, "b", "read", None, -1))
-    blind = commits(*(f"wx{value}" for value in range(1, 9)))
+    blind = commits(*(f"wx{value}" for value in range(1, 9)), "ry0")
     assert counter(history).status == "violated"
     assert check_serializable(blind)
     unread = check_durable(in_turn(("b", "read", None, []), ("a", "add", 1, None)))
@@ -342,10 +342,10 @@ def serial_orders(history, *, real_time):
                     yield order
 
 
-def status_of(history, is_legal):
-    if all(each.outcome != "ok" for each in history):
-        return "undecided"
-    return "holds" if is_legal else "violated"
+def status_of(history, is_legal, reads):
+    if not is_legal:
+        return "violated"
+    return "holds" if any(each.outcome == "ok" and reads(each) for each in history) else "undecided"
 
 
 def random_histories(calls, size=6):
@@ -404,7 +404,8 @@ def test_linearizability_agrees_with_brute_force(case):
         return continues(model.initial, [*required, *others], [])
 
     verdict = check_linearizable(history, model)
-    assert verdict.status == status_of(history, has_order([each for each in history if each.outcome == "ok"]))
+    is_legal, blind = has_order([each for each in history if each.outcome == "ok"]), "write put append delete enqueue"
+    assert verdict.status == status_of(history, is_legal, lambda each: each.action not in blind.split())
     if verdict.status == "violated":
         smallest = smallest_contradiction(history, model, verdict, 10**6)
         assert not has_order(smallest)
@@ -439,7 +440,8 @@ def test_serializability_agrees_with_brute_force(random, strict):
         return True
 
     expected = any(map(is_legal, serial_orders(history, real_time=strict)))
-    assert check_serializable(history, strict=strict).status == status_of(history, expected)
+    status = status_of(history, expected, lambda each: any(kind == "read" for kind, _, _ in each.argument))
+    assert check_serializable(history, strict=strict).status == status
 
 
 @THOROUGH

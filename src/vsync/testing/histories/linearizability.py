@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 
 from vsync.testing.histories.history import Operation, Substep
-from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.models import MODELS, Model, reading_actions
 from vsync.testing.histories.progress import PERIOD, note
 from vsync.testing.histories.projections import projected
 from vsync.testing.histories.unwritten import read_of_nothing
@@ -47,13 +47,15 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         budget: The most steps of the search for each key.
 
     Returns:
-        The verdict; undecided if the budget ran out, or if no operation succeeded.
+        The verdict; undecided if the budget ran out, or if no operation succeeded. With a built-in model, one must
+        have succeeded whose result depends on the state, such as a ``read``, since any writes are linearizable.
 
     Raises:
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
     operations = list(history)
-    return unless_vacuous(_search_each_key(operations, with_recorded_initial(model), budget), operations)
+    verdict = _search_each_key(operations, with_recorded_initial(model), budget)
+    return unless_vacuous(verdict, operations, *reading_actions(model))
 
 
 def with_recorded_initial(model: Model) -> Model:

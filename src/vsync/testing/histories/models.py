@@ -102,3 +102,16 @@ MODELS: Final = {
     "lock": Model(False, _lock),
 }
 """The models of ``vsync check --model``."""
+
+_READING: Final[dict[object, tuple[str, ...]]] = {
+    _register: ("read", "swap", "cas"),
+    _counter: ("read", "add"),
+    _key_value: ("get", "setdefault"),
+    _queue: ("dequeue",),
+    _lock: ("acquire", "release"),
+}
+
+
+def reading_actions(model: Model) -> tuple[str, ...]:
+    """Return the actions whose results depend on the state; none for a user's model, of which that is unknown."""
+    return next((actions for step, actions in _READING.items() if step is model.step), ())

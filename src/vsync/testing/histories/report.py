@@ -13,8 +13,8 @@ from vsync.errors import InputError
 from vsync.testing.histories.contradiction import smallest_contradiction
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.linearizability import check_linearizable, with_recorded_initial
-from vsync.testing.histories.models import MODELS, Model
-from vsync.testing.histories.verdict import Verdict, evidence_optional
+from vsync.testing.histories.models import MODELS, Model, reading_actions
+from vsync.testing.histories.verdict import Verdict, evidence_optional, lack_of_success
 
 MISFITS = (ValueError, TypeError, LookupError, RecursionError)
 """What a model or a checker raises for values that it cannot work with."""
@@ -57,11 +57,13 @@ def report_linearizability(
     """Check operations against a built-in model, and reduce a violation. Raises InputError if they do not fit it."""
     model = with_recorded_initial(model_named(name, initial))
     try:
-        with evidence_optional():  # the callers look for it in the whole file, where a watch counts too
+        with evidence_optional():  # a watch counts too, which is among the `lines`, but is no call
             verdict = check_linearizable(calls, model, budget=budget)
         smallest = smallest_contradiction(calls, model, verdict, budget) if verdict.unexplained else None
     except MISFITS as error:
         raise InputError(f"the history does not fit the model: {error}") from None
+    if verdict and len(calls) == len(lines) and (lack := lack_of_success([*calls], *reading_actions(model))):
+        verdict = attrs.evolve(verdict, status="undecided", reason=lack)
     if smallest and len(smallest) == 1 and initial is None and smallest[0].result in ("", 0):
         hint = f"if that is the initial value, pass --initial {quote(msgspec.json.encode(smallest[0].result).decode())}"
         verdict = attrs.evolve(verdict, reason=f"{verdict.reason} ({hint})")

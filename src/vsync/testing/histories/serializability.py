@@ -15,9 +15,10 @@ from typing import Final, NamedTuple
 from vsync.testing.histories.graph import Precedence
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, unless_vacuous, violated
+from vsync.testing.histories.verdict import Verdict, lack_of_success, unless_lacking, violated
 
 NAME: Final = "serializability"
+NO_READ: Final = "no transaction that reads has committed, and any writes are serializable: end the run with a read"
 
 _Version = tuple[Hashable, Hashable]  # a key and a value
 _Graph = Precedence[Operation, str]
@@ -49,7 +50,7 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         budget: The most steps of the search for an order of blind writes.
 
     Returns:
-        The verdict; undecided if the budget ran out, or if no ``commit`` succeeded.
+        The verdict; undecided if the budget ran out, or if no ``commit`` with a read succeeded.
 
     Raises:
         ValueError: A step is malformed, or a value is not unique.
@@ -62,7 +63,9 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
         return anomaly.verdict
     if strict:
         _add_real_time(dependencies.graph, dependencies.committed)
-    return unless_vacuous(_search(dependencies, budget), history, "commit")
+    has_read = any(kind == "read" for each in dependencies.committed for kind, _, _ in _steps(each))
+    lack = "" if has_read else lack_of_success(history, "commit") or NO_READ
+    return unless_lacking(_search(dependencies, budget), history, lack)
 
 
 class _Dependencies:

@@ -106,7 +106,7 @@ def test_jepsen(vsync: CommandLine, tmp_path: Path, form: str, model: str, entri
 @pytest.mark.parametrize(("end", "code"), [(b"\r\n", 0), (b"", 2)])
 def test_a_log_must_end_its_last_line(vsync: CommandLine, tmp_path: Path, end: bytes, code: int) -> None:
     """Otherwise its last value may be cut off."""
-    (path := tmp_path / "log").write_bytes(b"jepsen.util - 0 :invoke :write 1\r\njepsen.util - 0 :ok :write 1" + end)
+    (path := tmp_path / "log").write_bytes(b"jepsen.util - 0 :invoke :read nil\r\njepsen.util - 0 :ok :read nil" + end)
     assert vsync("check", "--model", "register", path) == code
 
 

@@ -50,9 +50,9 @@ def test_a_run_is_checked_by_the_best_file_that_it_has(vsync: CommandLine, tmp_p
 
 def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
     """Their folders can be checked one by one. They also show that values have keys, if no read does."""
-    run_folder(tmp_path, "0 write [1,5]; 0 write [2,6]; 1 cas [1,[5,7]]")
+    run_folder(tmp_path, "0 write [1,5]; 0 write [2,6]; 1 cas [1,[5,7]]; 1 cas [2,[6,8]]")
     run_folder(tmp_path / "independent" / "1", "0 write 5; 1 cas [5,7]")
-    run_folder(tmp_path / "independent" / "2", "0 write 6")
+    run_folder(tmp_path / "independent" / "2", "0 write 6; 1 cas [6,8]")
     assert checked(vsync, tmp_path) == [("history.edn", "holds")]
     assert checked(vsync, tmp_path / "independent") == [("1/history.edn", "holds"), ("2/history.edn", "holds")]
     shutil.rmtree(tmp_path / "independent")
@@ -93,14 +93,14 @@ def test_a_compressed_store_has_the_same_verdicts(vsync: CommandLine, tmp_path: 
 @pytest.mark.parametrize("witness", ["history.txt", "jepsen.log", "history.json", "results.edn"])
 def test_another_file_of_the_run_shows_that_a_history_is_cut(vsync: CommandLine, tmp_path: Path, witness: str) -> None:
     """The whole history is violated, and results.edn says so."""
-    results = "{:stats\n {:valid? true,\n  :count 3,\n  :by-f {}},\n :other {:count 9},\n :valid? false}"
-    run_folder(tmp_path, STALE, results)
-    written(tmp_path / "history.json", history_text(STALE, "json"))
+    results = "{:stats\n {:valid? true,\n  :count 4,\n  :by-f {}},\n :other {:count 9},\n :valid? false}"
+    run_folder(tmp_path, whole := f"1 read; {STALE}", results)
+    written(tmp_path / "history.json", history_text(whole, "json"))
     assert "missing" not in check_jepsen(tmp_path).reason
     for name in {"history.txt", "jepsen.log", "history.json", "results.edn"} - {witness}:
         (tmp_path / name).unlink()
     written(tmp_path / "test.jepsen", "")
-    written(tmp_path / "history.edn", history_text("0 write 1; 0 write 2; 1 invoke read"))
+    written(tmp_path / "history.edn", history_text("1 read; 0 write 1; 0 write 2; 1 invoke read"))
     assert checked(vsync, tmp_path) == [("history.edn", "not judged")]
     assert f"in {witness}; --allow cut-off" in vsync.json["files"][0]["reason"]
     assert bool(check_jepsen(tmp_path, allow=["cut-off"])) == (witness != "results.edn")  # which doubts the guess
@@ -149,7 +149,7 @@ def test_a_history_without_clients_is_no_broken_trace(vsync: CommandLine, tmp_pa
 @pytest.mark.parametrize(
     ("test", "results", "entries", "model"),
     [
-        ("a", "{}", "0 put 1", "map"),
+        ("a", "{}", "0 put 1; 0 get 1", "map"),
         ("a", "{}", "0 acquire", "lock"),
         ("a", "{}", "0 generate 1", "unique-ids"),
         ("a", "{}", "0 read", "register"),
@@ -229,7 +229,7 @@ def test_many_histories_end_with_one_count(vsync: CommandLine, tmp_path: Path) -
 
 def test_a_log_that_is_cut_anywhere_in_a_line_holds_only_if_that_is_allowed(tmp_path: Path) -> None:
     """The lost line would have been a violation."""
-    whole, last = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n1\t:invoke\t:read\tnil\n", "1\t:ok\t:read\t7"
+    whole, last = "0\t:invoke\t:read\tnil\n0\t:ok\t:read\tnil\n1\t:invoke\t:read\tnil\n", "1\t:ok\t:read\t7"
     for length in range(1, len(last) + 1):
         path = written(tmp_path / "history.txt", whole + last[:length])
         assert (check_jepsen(path).status, check_jepsen(path, allow=["cut-off"]).status) == ("undecided", "holds")

@@ -79,9 +79,9 @@ def test_foreign_lines_of_a_log_are_skipped(tmp_path):
 
 @pytest.mark.parametrize("error", [":délai", '"délai"', "[délai]", "échec/dû", "#échec {}", "#:é{:a 1}", "\\é"])
 def test_a_history_in_a_local_code_page_is_read(tmp_path, error):
-    write = "{:process 0, :f :write, :value 1"
+    read = "{:process 0, :f :read, :value nil"
     (path := tmp_path / "history").write_text(
-        f"{write}, :type :invoke}}\n{write}, :type :ok, :error {error}}}\n", "latin-1"
+        f"{read}, :type :invoke}}\n{read}, :type :ok, :error {error}}}\n", "latin-1"
     )
     assert check_jepsen(path)
 
@@ -128,7 +128,7 @@ def test_a_history_that_is_cut_off_is_never_violated(tmp_path, form):
 def test_compressed_data_may_be_cut_off_between_two_entries(tmp_path):
     """Only the missing trailer shows that there was more."""
     compressor = zlib.compressobj(wbits=31)
-    data = compressor.compress(history_text("0 write 1").encode()) + compressor.flush(zlib.Z_SYNC_FLUSH)
+    data = compressor.compress(history_text("0 write 1; 1 read 1").encode()) + compressor.flush(zlib.Z_SYNC_FLUSH)
     (path := tmp_path / "history").write_bytes(data)
     assert "the compressed data is cut off; --allow cut-off" in check_jepsen(path).reason
     assert check_jepsen(path, allow="cut-off")

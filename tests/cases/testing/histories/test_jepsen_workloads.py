@@ -17,6 +17,7 @@ CASES = [
     ("register", "0 invoke write; 0 ok write 4; 1 read 4", "holds"),
     ("register", "0 info write; 0 write 1; 1 read 1", "holds"),
     ("register", "0 write [1,5]; 0 invoke cas [1,[5,6]]; 0 info cas; 1 invoke read [1,null]; 1 ok read [1,6]", "holds"),
+    ("register", "0 write 1; 1 invoke read; 1 fail read", "undecided: the history has no 'read' or"),
     ("mutex", "0 acquire [1,null]; 1 acquire [2,null]", "holds"),
     ("mutex", "0 acquire [1,null]; 1 acquire [1,null]", "linearizability is violated"),
     ("counter", "0 invoke add 2; 1 read 1; 1 read 0; 0 ok add 2; 1 read 2", "holds"),
