@@ -34,8 +34,8 @@ def lose_reports(monkeypatch: pytest.MonkeyPatch, count: int) -> None:
     """Gives the next `count` simulations the output that they have if the reporter starts too late."""
     execute, losses = tlc.execute, iter(range(1, count + 1))
 
-    def losing(run, command, scratch, *, read):
-        exit_code, stdout, stderr = execute(run, command, scratch, read=read)
+    def losing(run, command, scratch, **options):
+        exit_code, stdout, stderr = execute(run, command, scratch, **options)
         is_lost = "-simulate" in command and next(losses, 0)
         return exit_code, REPORT.sub("", stdout) if is_lost else stdout, stderr
 
