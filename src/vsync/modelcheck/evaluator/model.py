@@ -78,6 +78,7 @@ class Model:
         self.empty = JClass("tlc2.util.Context").Empty
         self._root = self.tool.getSpecProcessor().getRootModule()
         self._action = JClass("tlc2.tool.Action")
+        self._parts: dict[int, tuple[Any, list[Any], Any]] = {}  # each definition, which keeps its id, and its parts
         self._both = self.definition("Vsync_And")
         for each in self.tool.getAssumptions():
             if not self.call("isValid", each):
@@ -94,10 +95,13 @@ class Model:
 
     def applied(self, definition: Any, *arguments: Any) -> Formula:
         """Returns the body of a definition, with these values for its parameters."""
+        if id(definition) not in self._parts:  # each call of Java takes microseconds, and a log makes many
+            self._parts[id(definition)] = definition, list(definition.getParams()), definition.getBody()
+        _, parameters, body = self._parts[id(definition)]
         context = self.empty
-        for parameter, argument in zip(definition.getParams(), arguments, strict=True):
+        for parameter, argument in zip(parameters, arguments, strict=True):
             context = context.cons(parameter, argument)
-        return Formula(definition.getBody(), context)
+        return Formula(body, context)
 
     @cached_property
     def initial_states(self) -> dict[int, Any]:
@@ -180,7 +184,6 @@ class Model:
 def fingerprint(state: Any) -> int:
     """Returns the number by which TLC tells states apart. This also computes the values that it had put off."""
     try:
-        state.deepNormalize()
         return int(state.fingerPrint())
     except JException as error:
         raise CannotEvaluate(reason_in(str(error.getMessage() or error))) from None

@@ -1,10 +1,11 @@
 """Checks whether a step from one state to another is one of the next-state relation.
 
 Evaluating the whole relation would try action after action, and end at the first that TLC cannot evaluate, though a
-later one may fit. So it is split into its alternatives. Steps of one kind mostly fit the same alternative, so the one
-that has fitted last is tried first.
+later one may fit. So it is split into its alternatives. Steps of one kind mostly fit the same few alternatives, so
+those are tried first, and then the others, the quickest first. The order changes no result.
 """
 
+import time
 from collections.abc import Hashable, Iterator
 from functools import cached_property
 from itertools import islice
@@ -27,23 +28,30 @@ class Relation:
         self._model = model
         self.formula = model.applied(definition) if is_definition(definition) else None
         self.allows_all = self.formula is None and is_a(definition, "BoolValue") and bool(definition.val)
-        self._orders: dict[Hashable, list[Any]] = {}
+        self._fitted: dict[Hashable, list[int]] = {}  # the alternatives for each kind of step, the latest first
+        self._seconds: dict[int, float] = {}  # how long each has taken when it last did not fit
 
     def allows(self, before: Any, after: Any, kind: Hashable) -> bool:
         """Whether it is true of a step. Raises CannotEvaluate if no alternative is, and one has no value."""
-        if len(self._orders) > KINDS_MAX:
-            self._orders.clear()
-        if kind not in self._orders:
-            self._orders[kind] = list(self._alternatives)
-        order, failing = self._orders[kind], None
-        for index, action in enumerate(order):
+        if len(self._fitted) > KINDS_MAX:
+            self._fitted.clear()
+        fitted, failing = self._fitted.setdefault(kind, []), None
+        for index in self._candidates(fitted):
+            began = time.perf_counter()
             try:
-                if self._model.tool.isValid(action, before, after):
-                    order.insert(0, order.pop(index))
+                if self._model.tool.isValid(self._alternatives[index], before, after):
+                    self._fitted[kind] = [index, *(each for each in fitted if each != index)]
                     return True
             except JException:
-                failing = failing or action
-        return failing is not None and bool(self._model.call("isValid", failing, before, after))
+                failing = index if failing is None else min(failing, index)
+            self._seconds[index] = time.perf_counter() - began
+        return failing is not None and bool(self._model.call("isValid", self._alternatives[failing], before, after))
+
+    def _candidates(self, fitted: list[int]) -> Iterator[int]:
+        """Yields the indexes of all alternatives, in the order in which to try them."""
+        yield from fitted
+        others = set(range(len(self._alternatives))).difference(fitted)
+        yield from sorted(others, key=lambda index: self._seconds.get(index, 0))
 
     @cached_property
     def _alternatives(self) -> list[Any]:

@@ -81,7 +81,7 @@ def test_each_of_many_files_gets_its_own_verdict(vsync):
         log("three.jsonl", step("Prepare", "c"), constants={"participants": {"#set": ["a", "b", "c"]}}),
         log("bare.jsonl", prepare, constants=None),
     ]
-    assert check(vsync, "--json", *files) == 2
+    assert check(vsync, "--json", *files) == 1
     found = by_file(vsync)
     assert found["good.jsonl"]["verdict"] == found["three.jsonl"]["verdict"] == "holds"
     assert found["good.jsonl"]["spec"]["actions"] == {"Prepare": 1, "Decide": 1, "Learn": 1}
@@ -347,7 +347,7 @@ Step(e) == x = e.arguments.x /\ x' = 0"""
         log("endless.jsonl", first, first, step("At", x=10**9, most=10**9), first),
         log("wrong.jsonl", step("At", x=300, most=200)),
     ]
-    assert check(vsync, "--json", *files) == 2
+    assert check(vsync, "--json", *files) == 1
     found = by_file(vsync)
     assert found["many.jsonl"]["verdict"] == "holds"
     assert found["endless.jsonl"]["error"].startswith("endless.jsonl:4: the log leaves too many choices")
@@ -428,7 +428,7 @@ def test_files_as_people_save_them_give_the_same_lines(vsync):
     Path("logs/b.jsonl.gz").write_bytes(gzip.compress(text.encode("utf-16")))
     Path("logs/both.jsonl").write_text(PAGE["run.jsonl"] + PAGE["early.jsonl"])
     Path("logs/cut.jsonl").write_text(PAGE["run.jsonl"][:-10])
-    assert check(vsync, "--json", "logs") == 2
+    assert check(vsync, "--json", "logs") == 1
     *rejected, good, second, cut = vsync.json["files"]
     assert [each["spec"]["rejected"]["line"] for each in (*rejected, second)] == [5, 5, 8]
     assert "    votes = Participant" in rejected[0]["spec"]["rejected"]["explanation"]
