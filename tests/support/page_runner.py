@@ -80,7 +80,7 @@ def markers_of(example: Example) -> list[pytest.MarkDecorator]:
     )
     # The developers' commands are searches and benchmarks, and the gate has tests of its own for each.
     markers = [pytest.mark.long] if example.name.startswith(("docs/contributing/", "src/")) else []
-    if re.search(r"vsync models|--spec\b", code):
+    if re.search(r"vsync models|--spec\b|vsync\.tla|two_phase", code):
         markers.append(pytest.mark.java)
     if "go build" in code:
         markers.append(pytest.mark.go)
