@@ -2,12 +2,14 @@
 
 *Protocol errors* come from the state machines: a caller or a peer broke the rules of a protocol. The machine's state is
 then the same as before the offending input. *Input errors* and *engine errors* come from the commands: whoever runs the
-command can correct the input, or fix the installation.
+command can correct the input, or fix the installation. `Refused` comes from a call of an application.
 
 Suspicions, exclusions and the loss of a majority are not errors but ordinary outcomes. The machines report them as
 effects.
 """
 
+from collections.abc import Callable
+from contextvars import ContextVar
 from typing import ClassVar
 
 
@@ -44,3 +46,19 @@ class EngineTimeout(EngineError):
 
 class EngineStopped(EngineError):
     """A checking engine was stopped because its caller no longer needs the answer."""
+
+
+ON_CALL_ERROR = ContextVar[Callable[[VsyncError], object]]("on call error", default=lambda error: None)
+"""In a simulation, gets each new ``Refused`` and ``Excluded``. After a crash, one may replace a failed assertion."""
+
+
+class Refused(VsyncError):
+    """A call was invalid or not allowed, and has not taken effect. The message says why.
+
+    A refused join may have been a member briefly, so the others may have seen views with it. After ``StateLost``, its
+    state object may be partly loaded.
+    """
+
+    def __init__(self, *args: object, **keywords: object) -> None:
+        super().__init__(*args, **keywords)
+        ON_CALL_ERROR.get()(self)

@@ -44,6 +44,12 @@ MOVED: Final = {
     "vsync.testing.application": __name__,
     "vsync.testing.callbacks": __name__,  # only as the package of the next
     "vsync.testing.callbacks.application": __name__,
+    "vsync.testing.histories": "vsync.check.histories",
+    "vsync.testing.histories.files": "vsync.check.histories.files",
+    "vsync.testing.histories.history": "vsync.check.histories.history",
+    "vsync.testing.histories.models": "vsync.check.histories.models",
+    "vsync.testing.histories.values": "vsync.check.histories.values",
+    "vsync.testing.histories.verdict": "vsync.check.histories.verdict",
     "vsync.tools.backups": "vsync.tools",
     "vsync.tools.clocks": "vsync.tools",
     "vsync.tools.departure": "vsync.tools",
@@ -89,6 +95,7 @@ def _set_table(self: Any, state: dict[str, Any]) -> None:
 
 
 CHANGED: Final = {
+    "vsync.check.histories.history": {"Operation": _set_fields_or_defaults},
     "vsync.check.results": {"CheckResult": _set_fields_or_defaults},
     "vsync.conform.extent": {"Extent": _set_fields_or_defaults},
     "vsync.conform.results": {"RunResult": _set_fields_or_defaults},
@@ -96,7 +103,6 @@ CHANGED: Final = {
     "vsync.protocols.state_transfer.blocks": {"Limits": _set_fields_or_defaults},
     "vsync.sim.configuration": {"Configuration": _set_fields_or_defaults},
     "vsync.symbol_table": {"SymbolTable": _set_table},
-    "vsync.testing.histories.history": {"Operation": _set_fields_or_defaults},
     "vsync.traces.format": {"Header": _set_fields_or_defaults},
 }
 """For each module, the ``__setstate__`` of its classes whose fields have changed."""
@@ -122,14 +128,14 @@ class _Finder:
 
 
 class _MovedLoader(Loader):
-    """Makes a module that has only the classes of its successor."""
+    """Makes a module that has only the classes and functions of its successor. A ``Model`` has a function."""
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Let Python make an empty module."""
 
     def exec_module(self, module: ModuleType) -> None:
         successor = import_module(MOVED[module.__name__])
-        vars(module).update({name: value for name, value in vars(successor).items() if isinstance(value, type)})
+        vars(module).update({name: value for name, value in vars(successor).items() if callable(value)})
 
 
 class _ChangedLoader(Loader):

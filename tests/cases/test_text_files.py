@@ -2,9 +2,9 @@
 
 import pytest
 
+from vsync.check.histories.jepsen.entries import entries_in
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import text_of
-from vsync.testing.histories.jepsen.entries import entries_in
 from vsync.text_files import read_text
 from vsync.traces.adapters.lines import lines_of
 

@@ -2,8 +2,8 @@
 
 import attrs
 
+from vsync.check.histories import models
 from vsync.testing import History
-from vsync.testing.histories import models
 
 MODELS = {**models.MODELS, "key-value": models.KEY_VALUE}
 

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.node import Node
+from vsync.errors import Refused
 from vsync.messages import Primitive
-from vsync.node.values.events import Refused, T
+from vsync.node.values.events import T
 from vsync.tools.rpc.client import ANY
 
 if TYPE_CHECKING:

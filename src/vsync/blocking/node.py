@@ -16,9 +16,9 @@ from typing import Any, Generic, Self, Unpack
 from vsync import node as asynchronous
 from vsync.blocking.node_thread import Call, NodeThread, Work, awaited
 from vsync.blocking.threads import FORKED, Flag, Outcome, this_process, wait_for_any
-from vsync.errors import InputError
+from vsync.errors import InputError, Refused
 from vsync.node.host.environment import SettingsArguments, anchored, settings_of
-from vsync.node.values.events import Excluded, Refused, T
+from vsync.node.values.events import Excluded, T
 from vsync.tools import LockLost
 from vsync.tools.data.queue_outcomes import RaisedInThread, is_interruption
 from vsync.tools.data.queues import GIVE_BACK_SECONDS

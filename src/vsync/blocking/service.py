@@ -15,10 +15,11 @@ from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
 from vsync.blocking.node_thread import awaited
 from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
+from vsync.errors import Refused
 from vsync.node.client.user_code import synchronous
 from vsync.node.host.tasks import start_task
 from vsync.node.running import served
-from vsync.node.values.events import Excluded, Refused, T
+from vsync.node.values.events import Excluded, T
 from vsync.tools.members.interface import ENDING
 from vsync.tools.members.interface.life import Life
 from vsync.tools.members.sessions import NodeSessions

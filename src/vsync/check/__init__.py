@@ -4,20 +4,22 @@
 three give a `CheckResult`, which says for each guarantee whether it held, was violated, or was not checked, and why.
 docs/guides/checking-traces.md is the manual. Only the names in the API reference are public.
 
-Begin reading with `checker`. Its `TraceChecker` passes each event to one small checker for each guarantee; these are in
+Begin reading with `trace_checker`. It passes each event to one small checker for each guarantee; these are in
 `guarantees/`. When the events end, `survivors/` asks whether the processes that look alive could all still continue.
 `results` defines the outcome for each guarantee, and decides which of several related violations is reported. `unused`
 finds the input that could not be checked, and `verdict` sums all this up, for the command and for Python alike. `live`
 feeds the same checker line by line, and `simulated` checks the logs of simulated nodes.
 
-`many_files` finds the traces in folders and files, and `runs` decides which logs belong to one run.
+`checker` has `check_file`. `many_files` finds the traces in folders and files, and `runs` decides which logs belong to
+one run. `statuses` has the outcomes of a guarantee, and the reasons for not checking one.
 
 A file takes a longer path, which `file_check` directs, because it may be large, incomplete, or from a system that
 promises less:
 
 1. `profiles` selects the guarantees that this kind of system promises.
 2. `lacks` finds where logs are known to be missing, begin late or end early, and `gaps` which messages that affects.
-   `normalized` sets aside what cannot be held against the system because of its gaps and its profile.
+   `normalized` sets aside what cannot be held against the system because of its gaps and its profile. `lost_multicasts`
+   decides whether a lost line can be a missing multicast, and `excerpts` has the views of which a log lacks nothing.
 3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
 4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
 5. If something is violated, `cut_logs` finds the logs that do not show their start or end, and steps 2 to 4 are
@@ -33,16 +35,18 @@ space-time diagrams. `narration/` puts events and packets into words, and `wordi
 `origins` adds the file and line of the original log, and `summary` counts what happened in each view. `cycles` finds
 contradictory delivery orders, for the prefilter and for `survivors/`.
 
-The trace format is in `vsync.traces`. Linearizability and other properties of what *clients* saw are checked in
-`vsync.testing.histories`, liveness in `vsync.testing.campaign.progress`, and `vsync.modelcheck.validation` has TLC
-check traces against the specification itself.
+`histories/` checks what *clients* saw, such as linearizability. The trace format is in `vsync.traces`. Liveness is
+checked in `vsync.testing.campaign.progress`, and `vsync.modelcheck.validation` has TLC check traces against the
+specification itself.
 """
 
 from vsync.check import guarantees  # noqa: F401 (first, because it registers the checkers in their order)
-from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events, check_file
+from vsync.check.checker import check_file
 from vsync.check.guarantees.properties import Violation
 from vsync.check.live import LiveChecker
-from vsync.check.results import CheckResult, Counts, Finding, Status
+from vsync.check.results import CheckResult, Counts, Finding
+from vsync.check.statuses import Status
+from vsync.check.trace_checker import GuaranteeViolated, TraceChecker, check_events
 
 __all__ = [
     "CheckResult",

@@ -8,9 +8,9 @@ from typing import Any
 
 import attrs
 
-from vsync.check.checker import checker_for
 from vsync.check.guarantees.properties import Violation
 from vsync.check.results import CheckResult
+from vsync.check.trace_checker import checker_for
 from vsync.check.unused import doubts_of_header, ignored_in_header, unknown_events
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader

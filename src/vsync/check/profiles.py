@@ -12,8 +12,9 @@ from typing import Final
 import attrs
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.check.results import NO_NUMBERS, selected
-from vsync.check.results import PRIMARY as PRIMARY
+from vsync.check.results import selected
+from vsync.check.statuses import NO_NUMBERS
+from vsync.check.statuses import PRIMARY as PRIMARY
 from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header

@@ -21,7 +21,6 @@ A skipped message is a violation in any logs: its process violates one guarantee
 Spec: VSProperties, Survivors.
 """
 
-import enum
 import sys
 from collections import defaultdict
 from collections.abc import Collection, Container, Iterable, Mapping, Sequence
@@ -30,6 +29,8 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES, Violation
+from vsync.check.statuses import MISSING_EVENTS, NOT_EXERCISED, NOT_REQUESTED, SAME_DELIVERIES, Status
+from vsync.check.verdict import HOLDS, verdict_of
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP
@@ -38,24 +39,6 @@ FirstEvents = Mapping[tuple[str, str], int]
 """The line of the first event that breaks each violated guarantee, by group and name."""
 
 
-PRIMARY: Final = "primary"
-"""The default profile, which has a single sequence of views."""
-NOT_REQUESTED: Final = "it was not requested"
-"""The reason for a guarantee that the caller leaves out."""
-NOT_EXERCISED: Final = "it was not exercised"
-"""How the reason begins if nothing in the trace could have violated the guarantee."""
-MISSING_EVENTS: Final = "no event of this kind is recorded: "
-"""How the reason begins if the trace lacks a kind of event that the guarantee needs."""
-BECAUSE_OF_GAP: Final = "what it needs may be in a gap in the "
-"""How the reason begins if a gap has kept the guarantee from being checked. The logs follow."""
-NO_NUMBERS: Final = "the views have no numbers"
-"""The reason for a guarantee that cannot be checked with inferred numbers of views."""
-TOO_LONG: Final = "the trace is long, and "
-"""How the reason begins if the prefilter may have missed a violation."""
-SAME_NAMES: Final = "many multicasts have one name"
-"""The reason for a guarantee about messages if their deliveries cannot be told apart."""
-SAME_DELIVERIES: Final = "follows from the same deliveries in "
-"""How the reason begins if a violation or a conflict is reported for another group."""
 SKIPPED: Final = "a delivery is missing from the log of "
 """How `unless` begins if a process has skipped a message in its last view. No later event can repair that."""
 _FOLLOWS_AT_END: Final = {
@@ -101,27 +84,6 @@ class Ending:
     def concerns(self, guarantee: str) -> bool:
         """Says whether a conflict with this guarantee counts, given what the system promises."""
         return _PRESUPPOSED_AT_END.get(guarantee) not in self.unpromised
-
-
-class Status(enum.StrEnum):
-    """The outcome for one guarantee.
-
-    Attributes:
-        HELD: It was exercised and not violated.
-        VIOLATED: It was violated.
-        FOLLOWS: It was violated only as a consequence of the violation of a weaker guarantee.
-        NOT_CHECKED: It was not checked; `Finding.reason` says why. Its value in JSON is `"not judged"`.
-    """
-
-    HELD = "held"
-    VIOLATED = "violated"
-    FOLLOWS = "follows"
-    NOT_CHECKED = "not judged"
-
-    @property
-    def label(self) -> str:
-        """The status as it is shown to people. JSON output has the `value`."""
-        return "not checked" if self is Status.NOT_CHECKED else self.value
 
 
 @attrs.frozen(kw_only=True)
@@ -214,15 +176,11 @@ class CheckResult:
     @property
     def holds(self) -> bool:
         """Whether `vsync check` would exit with 0: nothing is violated or undecided, and something was checked."""
-        from vsync.check.verdict import HOLDS, verdict_of
-
         return verdict_of(self).code == HOLDS
 
     @property
     def verdict(self) -> str:
         """The verdict in the words of `vsync check`, such as `"violated: FIFO"`. It says why a trace does not hold."""
-        from vsync.check.verdict import verdict_of
-
         return verdict_of(self).words
 
     @property

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import attrs
 
 from vsync.check.file_check import FileCheck
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.traces.spans import Span, by_view
 
 

@@ -3,23 +3,19 @@
 A trace holds if nothing is violated, nothing is left open, and at least one guarantee was exercised.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from vsync.check.cut_logs import BEGINS_LATE, ENDS_EARLY
 from vsync.check.guarantees.properties import Violation
-from vsync.check.results import (
-    BECAUSE_OF_GAP,
-    NO_NUMBERS,
-    NOT_REQUESTED,
-    PRIMARY,
-    SAME_NAMES,
-    TOO_LONG,
-    CheckResult,
-    Status,
-)
+from vsync.check.statuses import BECAUSE_OF_GAP, NO_NUMBERS, NOT_REQUESTED, PRIMARY, SAME_NAMES, TOO_LONG, Status
 from vsync.check.unused import GAPS, undecided_because, unexcused
 from vsync.traces.format import Delivered, Installed, Multicasted
+
+if TYPE_CHECKING:
+    from vsync.check.results import CheckResult
 
 HOLDS: Final = 0
 VIOLATED: Final = 1

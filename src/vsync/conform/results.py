@@ -19,9 +19,11 @@ from typing import Any, Final, Literal
 import attrs
 import msgspec
 
-from vsync.check.checker import check_file, check_without
+from vsync.check.checker import check_file
 from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
-from vsync.check.results import CheckResult, Ending, Status
+from vsync.check.results import CheckResult, Ending
+from vsync.check.statuses import Status
+from vsync.check.trace_checker import check_without
 from vsync.conform.extent import Extent
 from vsync.conform.levels import LOG, Settings
 from vsync.conform.log.rules import first_violation

@@ -13,7 +13,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from vsync.jobs import reaper
 from vsync.jobs.interrupts import deferred_signals
 
 if TYPE_CHECKING:
@@ -23,6 +22,7 @@ EXIT_SECONDS_MAX: Final = 10.0
 """How long to wait for killed descendants. One that is blocked on a failed disk may never exit."""
 OWN_GROUP: Final[int] = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 """Keeps Ctrl-C from a process on Windows; on other systems, its session does."""
+_REAPER: Final = Path(__file__).with_name("reaper.py")
 _POLL_SECONDS: Final = 0.001
 _LISTS_CHILDREN: Final = os.path.exists("/proc/thread-self/children")
 
@@ -56,9 +56,9 @@ class Reaper:
 
     def _tell(self, line: bytes) -> None:
         if self._process is None:
-            arguments = (str(self._scratch or ""), str(Path(reaper.__file__).parents[2]), *sys.path)
+            arguments = (str(self._scratch or ""), str(_REAPER.parents[2]), *sys.path)
             self._process = subprocess.Popen(
-                [sys.executable, "-I", "-S", reaper.__file__, *arguments],
+                [sys.executable, "-I", "-S", str(_REAPER), *arguments],
                 bufsize=0,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,

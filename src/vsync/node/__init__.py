@@ -53,7 +53,7 @@ from vsync.effects import (
     SiteJoined,
     SiteRecovered,
 )
-from vsync.errors import InputError, VsyncError
+from vsync.errors import InputError, Refused, VsyncError
 from vsync.node.client.group import Group
 from vsync.node.creation import create_cluster
 from vsync.node.host.environment import SettingsArguments
@@ -68,7 +68,6 @@ from vsync.node.values.events import (
     Majority,
     Message,
     NoGroup,
-    Refused,
     State,
     StateIncomplete,
     StateLost,

@@ -20,12 +20,12 @@ from hypothesis import strategies as st
 from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
+from vsync.check.histories.verdict import Undecided, evidence_optional, require_no_doubts
 from vsync.jobs.progress import SearchProgress
 from vsync.testing import programs
 from vsync.testing.draws import NotAllowed
 from vsync.testing.failed_runs import FailedRun, FailureReport
 from vsync.testing.failures import kinds, without_warnings
-from vsync.testing.histories.verdict import Undecided, evidence_optional, require_no_doubts
 from vsync.testing.programs import Step
 
 CURRENT: Final[ContextVar[MachineSearch | None]] = ContextVar("search", default=None)

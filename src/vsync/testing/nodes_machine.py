@@ -19,6 +19,7 @@ import hypothesis
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
+from vsync.check.histories.verdict import evidence_optional, require_no_doubts
 from vsync.errors import InputError
 from vsync.node.client.inputs import OWNER
 from vsync.node.node import Node
@@ -27,7 +28,6 @@ from vsync.testing.cluster import Cluster
 from vsync.testing.draws import as_in_a_test
 from vsync.testing.failed_runs import report_failure
 from vsync.testing.failures import OwnFrames, asserted
-from vsync.testing.histories.verdict import evidence_optional, require_no_doubts
 from vsync.testing.machine_search import CURRENT, MachineSearch
 from vsync.testing.processes.exceptions import task_errors
 from vsync.testing.programs import Draws as Draws

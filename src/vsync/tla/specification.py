@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from vsync.check.histories.verdict import Undecided
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.evaluator.client import Evaluator
@@ -23,7 +24,6 @@ from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tla.values import STRING
 from vsync.modelcheck.tlc.pluscal import stale_translations
-from vsync.testing.histories.verdict import Undecided
 from vsync.tla.values import in_python, named
 
 ANSWERS_MAX: Final = 30_000

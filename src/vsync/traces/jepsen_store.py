@@ -7,7 +7,7 @@
         independent/KEY/history.edn     the part of the history for one key, beside its own results.edn
         ...                             pictures, the logs of the nodes, and the whole test in a binary format
 
-`vsync.testing.histories.jepsen` reads and checks the histories.
+`vsync.check.histories.jepsen` reads and checks the histories.
 """
 
 import contextlib

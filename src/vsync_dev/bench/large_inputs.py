@@ -14,8 +14,8 @@ from typing import Any, Final
 
 import attrs
 
+from vsync.check.histories.history import History
 from vsync.errors import EngineError
-from vsync.testing.histories.history import History
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
 

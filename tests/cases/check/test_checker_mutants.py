@@ -21,7 +21,6 @@ from support import effort
 from support.formulas import OPTIONAL, first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
 from support.sample_traces import read
-from vsync.check.checker import checker_for
 from vsync.check.guarantees import (
     clean_failure,
     failure_order,
@@ -33,6 +32,7 @@ from vsync.check.guarantees import (
     total_order,
 )
 from vsync.check.guarantees.past import Delivery, Multicast
+from vsync.check.trace_checker import checker_for
 from vsync.locate import traces_directory
 from vsync.traces import groups
 from vsync.traces.format import Multicasted, ServiceEvent

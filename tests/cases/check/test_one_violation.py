@@ -8,8 +8,8 @@ import pytest
 
 from vsync.check import Status, check_file, cycles
 from vsync.check.cycles import CycleFinder, Disputes
+from vsync.check.histories.models import MODELS
 from vsync.testing import KEY_VALUE, REGISTER, History, check_linearizable
-from vsync.testing.histories.models import MODELS
 from vsync.traces.compact import Log
 from vsync.traces.format import Left
 from vsync.traces.spans import Span

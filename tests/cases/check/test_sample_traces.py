@@ -9,7 +9,8 @@ import pytest
 
 from vsync.check.checker import check_events, check_file
 from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
-from vsync.check.results import CheckResult, Status, TlcCheckResult, disagreement
+from vsync.check.results import CheckResult, TlcCheckResult, disagreement
+from vsync.check.statuses import Status
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.modelcheck.validation.service import check_files_with_tlc, check_with_tlc

@@ -152,7 +152,6 @@ def test_help_imports_no_command() -> None:
         own = {name for name in imported if name.startswith("vsync")}
         assert own == {
             "vsync",
-            "vsync.hooks",
             "vsync.stored_pickles",
             "vsync.version",
             "vsync.cli",

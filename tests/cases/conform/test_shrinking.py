@@ -7,7 +7,7 @@ import pytest
 
 from support.searches import searched_runs
 from vsync.check import check_file
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes

@@ -10,7 +10,7 @@ import pytest
 
 from support.sample_traces import read
 from vsync.check.checker import check_events, check_file
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.cli import main
 from vsync.errors import EngineError
 from vsync.traces.format import Header

@@ -41,7 +41,8 @@ def modules_of(subpackage):
     package = importlib.import_module(f"vsync.{subpackage}")
     yield package.__name__
     for module in pkgutil.walk_packages(getattr(package, "__path__", []), f"{package.__name__}."):
-        yield module.name
+        if not module.name.startswith("vsync.check.histories"):  # no page runs them, and they need asyncio
+            yield module.name
 
 
 def run_check_and_draw(directory):

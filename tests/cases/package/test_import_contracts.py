@@ -5,8 +5,10 @@ import os
 import shutil
 import subprocess
 import sys
+from graphlib import TopologicalSorter
 from pathlib import Path
 
+import grimp
 import pytest
 
 from support.paths import ROOT
@@ -21,7 +23,7 @@ PLANTED = [
     ("the layers of vsync.protocols", "vsync.protocols.flush", "vsync.protocols.abcast"),
     ("the layers of vsync.check", "vsync.check.guarantees.order", "vsync.check.show.svg"),
     ("the layers of vsync.sim", "vsync.sim.environment.moves", "vsync.sim.seeded.faults"),
-    ("the layers of vsync.testing", "vsync.testing.histories.graph", "vsync.testing.searching"),
+    ("the layers of vsync.testing", "vsync.testing.states", "vsync.testing.searching"),
     ("the layers of vsync.modelcheck", "vsync.modelcheck.tla.values", "vsync.modelcheck.tlc.tlc"),
     ("the layers of vsync.cli", "vsync.cli.traces.junit", "vsync.cli.start.demo"),
     ("the layers of vsync_dev", "vsync_dev.fuzz.samples", "vsync_dev.commands.fuzz"),
@@ -82,6 +84,14 @@ def reports(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 def test_the_contracts_hold() -> None:
     done = lint_imports(ROOT / "src")
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.main
+def test_no_files_import_each_other() -> None:
+    """Not through others either, and not inside a function. Only an import under `TYPE_CHECKING` may lead back."""
+    graph = grimp.build_graph("vsync", "vsync_dev", exclude_type_checking_imports=True, cache_dir=None)
+    imports = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
+    TopologicalSorter(imports).prepare()  # its error lists the files of a circle
 
 
 @pytest.mark.parametrize(("contract", "module", "imported"), PLANTED)

@@ -8,6 +8,7 @@ from hypothesis import settings
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
 from vsync import tools
+from vsync.check.histories.models import MODELS
 from vsync.testing import (
     COUNTER,
     History,
@@ -20,7 +21,6 @@ from vsync.testing import (
     search,
     simulate,
 )
-from vsync.testing.histories.models import MODELS
 from vsync.testing.nodes_machine import NodesMachine
 
 FEW_RUNS = settings(max_examples=2, stateful_step_count=1, derandomize=True)

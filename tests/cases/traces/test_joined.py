@@ -15,7 +15,7 @@ from support import effort
 from support.command_line import CommandLine
 from support.short_logs import trace
 from vsync.check.checker import check_file
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import open_trace

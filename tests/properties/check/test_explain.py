@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from support import effort
 from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
-from vsync.check.checker import check_events, check_file, checker_for
+from vsync.check.checker import check_events, check_file
 from vsync.check.explanations import reasoning
 from vsync.check.explanations.explain import Explanation, contradicting, explanation, explanations
 from vsync.check.explanations.minimise import ViolationTest, minimised, write_minimised
@@ -28,7 +28,8 @@ from vsync.check.explanations.order_constraints import (
     uniform_deliveries,
 )
 from vsync.check.guarantees.properties import GUARANTEES, Violation
-from vsync.check.results import MISSING_EVENTS, Status
+from vsync.check.statuses import MISSING_EVENTS, Status
+from vsync.check.trace_checker import checker_for
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.traces.format import ABCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View

@@ -20,10 +20,12 @@ from support.random_histories import (
     legal_of_groups,
     noise,
 )
-from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events, checker_for
+from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events
 from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
-from vsync.check.results import CheckResult, Status, disagreement, lacking
+from vsync.check.results import CheckResult, disagreement, lacking
+from vsync.check.statuses import Status
+from vsync.check.trace_checker import checker_for
 from vsync.locate import spec_file
 from vsync.modelcheck.validation.service import check_with_tlc
 from vsync.traces.format import Delivered, ServiceEvent

@@ -25,7 +25,7 @@ from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
 from vsync.check.prefilter import Causes, TotalOrder, ViewDelivery
 from vsync.check.prefilter.membership import orderly_groups
 from vsync.check.profiles import PROFILES
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.jobs.time_limit import time_limit
 from vsync.traces import compact
 from vsync.traces.format import (

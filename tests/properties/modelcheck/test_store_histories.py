@@ -13,12 +13,12 @@ from support.client_histories import MODELS, corrupt, generate, write
 from support.command_line import CommandLine, unwrapped
 from support.effort import runs, seed, seeds
 from vsync import tools
+from vsync.check.histories.values import hashable
+from vsync.check.histories.verdict import evidence_optional
 from vsync.cli.traces import histories_by_spec
 from vsync.modelcheck.validation.histories import StoreVerdict, check_with_store, traces_of
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, Model, check_linearizable, simulate
 from vsync.testing.campaign.workloads import WORKLOADS
-from vsync.testing.histories.values import hashable
-from vsync.testing.histories.verdict import evidence_optional
 
 
 @pytest.fixture

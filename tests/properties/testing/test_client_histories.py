@@ -19,6 +19,8 @@ from hypothesis import strategies as st
 
 import vsync
 from support import effort
+from vsync.check.histories.contradiction import smallest_contradiction
+from vsync.check.histories.models import MODELS
 from vsync.errors import InputError
 from vsync.testing import (
     COUNTER,
@@ -35,8 +37,6 @@ from vsync.testing import (
     check_serializable,
     simulate,
 )
-from vsync.testing.histories.contradiction import smallest_contradiction
-from vsync.testing.histories.models import MODELS
 
 UNKNOWN, FAILED = object(), object()
 

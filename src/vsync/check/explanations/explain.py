@@ -16,7 +16,6 @@ from math import inf
 
 import attrs
 
-from vsync.check.checker import check_events
 from vsync.check.explanations.minimise import (
     Progress,
     SearchLimitReached,
@@ -30,6 +29,7 @@ from vsync.check.explanations.reasoning import argument
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.origins import origin_of
 from vsync.check.results import SKIPPED, CheckResult
+from vsync.check.trace_checker import check_events
 from vsync.check.wording import Evidence
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of

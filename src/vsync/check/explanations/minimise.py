@@ -24,12 +24,12 @@ from typing import Final
 
 import attrs
 
-from vsync.check.checker import checker_for
 from vsync.check.guarantees.after_gap import gaps_before
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.lacks import MINIMISED
 from vsync.check.normalized import GAPS_BEFORE, HIDDEN, NEVER_MULTICAST
 from vsync.check.results import CheckResult
+from vsync.check.trace_checker import checker_for
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.groups import AboutMessage, key_of

@@ -22,7 +22,7 @@ from typing import Any
 import attrs
 from rich.text import Text
 
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import output_file, refuse_beside, warn_beside
 from vsync.cli.outcome import Exit, Outcome

@@ -17,7 +17,7 @@ from pathlib import Path
 from rich.text import Text
 
 from vsync.check.checker import check_file
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import output_file
 from vsync.cli.outcome import Exit, Outcome

@@ -16,7 +16,8 @@ from rich.text import Text
 from vsync.check.gap_notes import gap_notes
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.profiles import PRIMARY
-from vsync.check.results import CheckResult, Finding, Status
+from vsync.check.results import CheckResult, Finding
+from vsync.check.statuses import Status
 from vsync.check.summary import ViewSummary
 from vsync.check.unused import CUT_OFF
 from vsync.check.verdict import VIOLATIONS_MAX

@@ -30,7 +30,8 @@ from vsync.check.explanations.explain import Explanation, explanation, explanati
 from vsync.check.explanations.minimise import Progress, minimised, write_minimised
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES, Violation
-from vsync.check.results import CheckResult, Status
+from vsync.check.results import CheckResult
+from vsync.check.statuses import Status
 from vsync.check.unused import CAUSES, unexcused
 from vsync.check.verdict import missing_event, verdict_of
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested

@@ -9,8 +9,9 @@ from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.many_files import CheckedTrace
 from vsync.check.narration.events import SITES
-from vsync.check.results import CheckResult, Status, TlcCheckResult
+from vsync.check.results import CheckResult, TlcCheckResult
 from vsync.check.show.naming import OF_NODES
+from vsync.check.statuses import Status
 from vsync.check.summary import ViewSummary
 from vsync.check.verdict import (
     HOLDS,

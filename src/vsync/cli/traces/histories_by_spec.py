@@ -7,6 +7,12 @@ from typing import Any
 
 import attrs
 
+from vsync.check.histories import Model, Operation, Verdict, check_linearizable
+from vsync.check.histories.files import without_watches
+from vsync.check.histories.history import Substep
+from vsync.check.histories.linearizability import BUDGET
+from vsync.check.histories.values import hashable
+from vsync.check.histories.verdict import evidence_optional
 from vsync.cli.outcome import Exit
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.histories import (
@@ -17,12 +23,6 @@ from vsync.modelcheck.validation.histories import (
     traces_of,
     warnings_of_edits,
 )
-from vsync.testing.histories import Model, Operation, Verdict, check_linearizable
-from vsync.testing.histories.files import without_watches
-from vsync.testing.histories.history import Substep
-from vsync.testing.histories.linearizability import BUDGET
-from vsync.testing.histories.values import hashable
-from vsync.testing.histories.verdict import evidence_optional
 
 
 @attrs.frozen(kw_only=True)

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from vsync.check.guarantees.properties import GUARANTEES
-from vsync.check.results import Status
+from vsync.check.statuses import Status
 from vsync.cli.outcome import Exit
 from vsync.cli.traces.file_result import FileResult
 

@@ -31,7 +31,7 @@ from vsync.check.gap_notes import gap_notes
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.origins import counterexample_note
-from vsync.check.results import CheckResult, Status
+from vsync.check.results import CheckResult
 from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
@@ -59,6 +59,7 @@ from vsync.check.show.selection import (
     without_setup,
 )
 from vsync.check.show.svg import as_file
+from vsync.check.statuses import Status
 from vsync.check.verdict import verdict_of
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_addresses, add_check_options, check_options, output_file, positive, repeat_options

@@ -4,7 +4,7 @@ Spec: Store, whose one history that only grows is `Log.entries`. An `apply` and 
 an `ok` is Reply. `Log` compares each of them with that history as it comes: Agreement, Validity and AtMostOnce.
 
 What is left is `oldest` in Store's action Call: no reply shows a version from before its call. That is linearizability,
-which `vsync.testing.histories` decides. A violation is reported as FreshReads or as Durability.
+which `vsync.check.histories` decides. A violation is reported as FreshReads or as Durability.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.explanations.explain import ExplainedEvent, Explanation
+from vsync.check.histories import History, Model, Operation, check_linearizable
+from vsync.check.histories.verdict import evidence_optional
 from vsync.conform.levels import LOG_RULES
 from vsync.conform.log.events import Event, predicate
 from vsync.errors import EngineError
-from vsync.testing.histories import History, Model, Operation, check_linearizable
-from vsync.testing.histories.verdict import evidence_optional
 
 FIRST_LINE: Final = 2
 """The line of the first event in a trace."""

@@ -23,11 +23,11 @@ import attrs
 import msgspec
 
 from vsync import Excluded, Node
+from vsync.check.histories.verdict import evidence_optional
 from vsync.learn.course.printed_output import take_printed
 from vsync.learn.course.stages import StoreFault, StoreRuns
 from vsync.learn.course.store_module import StoreCopy, described
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
-from vsync.testing.histories.verdict import evidence_optional
 from vsync.testing.hosts import address_of
 from vsync.testing.node_faults import PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.tools import CallFailed

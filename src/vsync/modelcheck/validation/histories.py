@@ -2,7 +2,7 @@
 
 Each key of a history is a store of its own, as linearizability is a local property. This module only writes the calls,
 replies and watch events of each key in their order. What the operations mean is defined in `TraceStore`, so the verdict
-shares no logic with that of `vsync.testing.histories`, and the two can check each other.
+shares no logic with that of `vsync.check.histories`, and the two can check each other.
 
 Spec: TraceStore, Store.
 """
@@ -64,7 +64,7 @@ _GAVE_UP = re.compile(r'<<"gave up", (\d+)>>')
 
 
 class Operation(Protocol):
-    """An operation of a history, as `vsync.testing.histories` records it."""
+    """An operation of a history, as `vsync.check.histories` records it."""
 
     process: str
     action: str

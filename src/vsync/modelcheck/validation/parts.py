@@ -20,11 +20,11 @@ from typing import Final
 
 import attrs
 
-from vsync.check.checker import check_without
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.after_gap import gaps_before, without_gaps
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import CheckResult, Ending, TlcCheckResult
+from vsync.check.trace_checker import check_without
 from vsync.traces.format import Crashed, Installed, Left, Multicasted, ServiceEvent, Stated
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge

@@ -10,13 +10,14 @@ from collections.abc import AsyncIterator, Mapping
 from types import MappingProxyType
 from typing import Generic, get_args
 
+from vsync.errors import Refused
 from vsync.messages import Primitive
 from vsync.node.client.exclusions import Reporting
 from vsync.node.client.membership import Membership
 from vsync.node.client.outbox import Route, encode_body
 from vsync.node.client.process import Process
 from vsync.node.values import calls
-from vsync.node.values.events import Event, Refused, T, View
+from vsync.node.values.events import Event, T, View
 from vsync.types import Address
 
 

@@ -22,6 +22,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from vsync.errors import Refused
 from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process, RetryJoin, validated
@@ -31,7 +32,7 @@ from vsync.node.host.log import Log
 from vsync.node.host.waiters import time_limit
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
-from vsync.node.values.events import LOBBY, TOO_FEW, Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
+from vsync.node.values.events import LOBBY, TOO_FEW, Excluded, NoGroup, StateIncomplete, StateLost, state_lost
 from vsync.node.values.settings import unread_ticks_max
 from vsync.types import Address
 

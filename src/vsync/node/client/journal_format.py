@@ -22,12 +22,11 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from vsync.errors import InputError
+from vsync.errors import InputError, Refused
 from vsync.node.storage.append_file import as_part, part_path, uncompressed
 from vsync.node.storage.database import DamagedError, DiskFullError, StorageError
 from vsync.node.values import calls
 from vsync.node.values.bodies import UNREADABLE, decoder_of
-from vsync.node.values.events import Refused
 from vsync.node.values.frames import LENGTH_BYTES
 from vsync.traces.decoding import decompressed, unreadable
 

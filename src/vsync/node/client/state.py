@@ -28,13 +28,13 @@ from collections.abc import (
 from functools import partial
 from typing import Any, Final, Protocol, TypeVar
 
-from vsync.errors import VsyncError
+from vsync.errors import Refused, VsyncError
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
 from vsync.node.host.waiters import Waiters, time_limit
 from vsync.node.site.transfers import PIECE_BYTES
 from vsync.node.values import calls
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.node.values.events import Refused, State
+from vsync.node.values.events import State
 from vsync.traces.calls import StateDigest
 from vsync.types import Address
 

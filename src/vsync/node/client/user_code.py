@@ -20,7 +20,8 @@ from collections.abc import AsyncGenerator, Callable, Iterator
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 
-from vsync.node.values.events import Refused, T
+from vsync.errors import Refused
+from vsync.node.values.events import T
 
 F = TypeVar("F", bound=Callable[..., Any])
 

@@ -12,8 +12,7 @@ from typing import Annotated, Any, Final, get_origin
 
 import msgspec
 
-from vsync.errors import InputError, LocalProtocolError
-from vsync.node.values.events import Refused
+from vsync.errors import InputError, LocalProtocolError, Refused
 from vsync.symbol_table import Field, FieldType, SymbolTable
 from vsync.types import Address
 from vsync.wire.sizes import CALL_BYTES_MAX

@@ -6,13 +6,12 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextvars import ContextVar
+from collections.abc import AsyncIterator, Awaitable, Iterator
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct
 
-from vsync.errors import VsyncError
+from vsync.errors import ON_CALL_ERROR, Refused, VsyncError
 from vsync.types import Address
 
 if TYPE_CHECKING:  # `typing.TypeVar` has no defaults before Python 3.13, and only type checkers need them
@@ -114,22 +113,6 @@ class State(Protocol):
                 ``load`` gets an async iterator over the same chunks, and a plain one gets a list of them.
         """
         ...
-
-
-ON_CALL_ERROR = ContextVar[Callable[[VsyncError], object]]("on call error", default=lambda error: None)
-"""In a simulation, gets each new ``Refused`` and ``Excluded``. After a crash, one may replace a failed assertion."""
-
-
-class Refused(VsyncError):
-    """A call was invalid or not allowed, and has not taken effect. The message says why.
-
-    A refused join may have been a member briefly, so the others may have seen views with it. After ``StateLost``, its
-    state object may be partly loaded.
-    """
-
-    def __init__(self, *args: object, **keywords: object) -> None:
-        super().__init__(*args, **keywords)
-        ON_CALL_ERROR.get()(self)
 
 
 class StateLost(Refused):

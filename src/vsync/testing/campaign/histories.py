@@ -11,10 +11,10 @@ from itertools import pairwise
 from random import Random
 from typing import Final
 
+from vsync.check import histories
 from vsync.node import Node, Refused
 from vsync.node.values.events import LOBBY
 from vsync.sim.campaign import KIND, GuaranteeVerdict
-from vsync.testing import histories
 from vsync.testing.campaign.faults import Faults
 from vsync.testing.campaign.premises import RECOVERY_SECONDS
 from vsync.testing.campaign.progress import within

@@ -17,8 +17,8 @@ import inspect
 from collections.abc import Callable, Collection, Iterable
 from typing import Any
 
+from vsync.errors import Refused
 from vsync.node.client.user_code import call_synchronously, finished
-from vsync.node.values.events import Refused
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 

@@ -11,9 +11,9 @@ from typing import Final
 
 from msgspec import Raw, Struct
 
+from vsync.errors import Refused
 from vsync.node.values.bodies import encoded
 from vsync.node.values.events import OWN as OWN
-from vsync.node.values.events import Refused
 from vsync.node.values.rpc import LISTS as LISTS
 from vsync.node.values.rpc import NOTHING as NOTHING
 from vsync.node.values.rpc import Answer as Answer

@@ -11,9 +11,10 @@ from typing import Any, Final, Generic, Literal
 
 from msgspec import Raw
 
+from vsync.errors import Refused
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, validated_route
-from vsync.node.values.events import Refused, T
+from vsync.node.values.events import T
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.types import Address
 

@@ -19,7 +19,7 @@ from support.command_line import (
     written,
 )
 from vsync.check.checker import check_file
-from vsync.check.results import MISSING_EVENTS, NOT_EXERCISED
+from vsync.check.statuses import MISSING_EVENTS, NOT_EXERCISED
 from vsync.locate import traces_directory
 from vsync.traces.writer import encoded
 

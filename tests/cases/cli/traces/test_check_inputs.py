@@ -11,9 +11,9 @@ import pytest
 
 from support.command_line import HEADER, CommandLine, written
 from vsync.check import check_file
+from vsync.check.histories.jepsen.operations import read_jepsen
+from vsync.check.histories.values import same
 from vsync.testing import History
-from vsync.testing.histories.jepsen.operations import read_jepsen
-from vsync.testing.histories.values import same
 
 
 def install(process: str, members: str) -> str:

@@ -17,10 +17,10 @@ from support.command_line import unwrapped
 from support.node_clusters import until
 from support.old_programs import ledger
 from support.previous_release import command_of_previous_release
+from vsync.check.histories import COUNTER, History, check_linearizable
 from vsync.cli import main
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
-from vsync.testing.histories import COUNTER, History, check_linearizable
 from vsync.testing.local import PYTHON, free_addresses
 
 

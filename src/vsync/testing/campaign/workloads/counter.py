@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from vsync import tools
+from vsync.check.histories import COUNTER, Verdict, check_linearizable
 from vsync.testing.campaign.workloads.hosting import Hosting
 from vsync.testing.campaign.workloads.workload import Session
-from vsync.testing.histories import COUNTER, Verdict, check_linearizable
 
 
 class Counters(Hosting[tools.Counter]):

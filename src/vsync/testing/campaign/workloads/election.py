@@ -6,10 +6,10 @@ import asyncio
 import contextlib
 
 from vsync import tools
+from vsync.check.histories import Operation, Verdict, check_mutual_exclusion
+from vsync.check.histories.verdict import violated
 from vsync.testing.campaign.workloads.locks import LONG_STEPS, work_timely
 from vsync.testing.campaign.workloads.workload import Session, Workload
-from vsync.testing.histories import Operation, Verdict, check_mutual_exclusion
-from vsync.testing.histories.verdict import violated
 from vsync.tools.rpc.background import in_background
 
 

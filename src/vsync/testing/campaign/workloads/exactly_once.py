@@ -23,10 +23,10 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
+from vsync.check.histories import Operation, Verdict
+from vsync.check.histories.verdict import violated
 from vsync.testing.campaign.workloads.recovery import DAMAGE, as_of
 from vsync.testing.campaign.workloads.workload import DRIVER, Session, Workload, node_of
-from vsync.testing.histories import Operation, Verdict
-from vsync.testing.histories.verdict import violated
 
 SERVICE: Final = "exactly-once"
 CALLS: Final = ("add", "read")

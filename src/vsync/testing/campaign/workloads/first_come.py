@@ -6,9 +6,9 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
+from vsync.check.histories import KEY_VALUE, Verdict, check_linearizable
 from vsync.testing.campaign.workloads.generations import Replica, complete
 from vsync.testing.campaign.workloads.workload import Session, Workload
-from vsync.testing.histories import KEY_VALUE, Verdict, check_linearizable
 
 TICKS_PER_SEAT: Final = 1.5
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from vsync.testing.histories import Operation
+from vsync.check.histories import Operation
 
 
 class Replica:

@@ -14,10 +14,10 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from vsync import tools
+from vsync.check.histories import Operation, Verdict
+from vsync.check.histories.verdict import violated
 from vsync.node import Excluded, Message, Node, NoGroup
 from vsync.testing.campaign.workloads.workload import Session, Workload, node_of
-from vsync.testing.histories import Operation, Verdict
-from vsync.testing.histories.verdict import violated
 from vsync.tools.rpc.background import in_background
 
 ISOLATION, EVICTION = "isolation of groups", "eviction of hung processes"

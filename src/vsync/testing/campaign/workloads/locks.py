@@ -9,8 +9,8 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
+from vsync.check.histories import Verdict, check_mutual_exclusion
 from vsync.testing.campaign.workloads.workload import Session, Workload, check_agreement
-from vsync.testing.histories import Verdict, check_mutual_exclusion
 
 USE_SECONDS: Final = 0.1
 LATE_SECONDS: Final = 0.01

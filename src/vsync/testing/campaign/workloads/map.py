@@ -8,10 +8,10 @@ from collections.abc import AsyncIterator
 from typing import Final
 
 from vsync import tools
+from vsync.check.histories import REGISTER, Operation, Verdict, check_linearizable
+from vsync.check.histories.verdict import violated
 from vsync.testing.campaign.workloads.hosting import TIMEOUTS, Hosting
 from vsync.testing.campaign.workloads.workload import Session, check_agreement
-from vsync.testing.histories import REGISTER, Operation, Verdict, check_linearizable
-from vsync.testing.histories.verdict import violated
 from vsync.tools.rpc.background import in_background
 
 TTL_SECONDS: Final = 1

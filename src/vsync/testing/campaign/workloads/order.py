@@ -8,9 +8,9 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
+from vsync.check.histories import Verdict, check_order
 from vsync.node import Message
 from vsync.testing.campaign.workloads.workload import Session, Workload
-from vsync.testing.histories import Verdict, check_order
 from vsync.tools.rpc.background import in_background
 
 GROUPS: Final = ("prices", "orders")

@@ -6,11 +6,11 @@ import contextlib
 from typing import Final
 
 from vsync import tools
+from vsync.check.histories import Operation, Verdict, check_mutual_exclusion
+from vsync.check.histories.verdict import violated
 from vsync.testing.campaign.workloads.hosting import TIMEOUTS, Hosting
 from vsync.testing.campaign.workloads.locks import LONG_STEPS, work_timely
 from vsync.testing.campaign.workloads.workload import Session
-from vsync.testing.histories import Operation, Verdict, check_mutual_exclusion
-from vsync.testing.histories.verdict import violated
 from vsync.tools.rpc.background import in_background
 
 TICKS_PER_JOB: Final = 4

@@ -11,8 +11,8 @@ from typing import Any, ClassVar, Final
 import attrs
 
 from vsync import tools
+from vsync.check.histories import Model, Operation, Verdict, check_durable, check_linearizable
 from vsync.testing.campaign.workloads.workload import Session, Workload, node_of
-from vsync.testing.histories import Model, Operation, Verdict, check_durable, check_linearizable
 from vsync.tools.members.prefetch import RECORD_BYTES
 
 DAMAGE: Final = ("lost files", "outdated files")

@@ -8,10 +8,10 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
+from vsync.check.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
+from vsync.check.histories.verdict import by_key, violated
 from vsync.testing.campaign.workloads.generations import Replica, complete
 from vsync.testing.campaign.workloads.workload import Session, Workload
-from vsync.testing.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
-from vsync.testing.histories.verdict import by_key, violated
 from vsync.tools.rpc.background import in_background
 
 MODELS: Final = {"register": REGISTER, "counter": COUNTER}

@@ -8,11 +8,11 @@ import zlib
 from typing import Any
 
 from vsync import tools
+from vsync.check.histories import Verdict
+from vsync.check.histories.verdict import violated
 from vsync.node import Refused
 from vsync.testing.campaign.workloads.generations import Replica
 from vsync.testing.campaign.workloads.workload import Session, Workload, check_agreement
-from vsync.testing.histories import Verdict
-from vsync.testing.histories.verdict import violated
 
 
 class _Checksum(Replica):

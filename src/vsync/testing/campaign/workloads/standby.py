@@ -10,10 +10,10 @@ import asyncio
 from random import Random
 from typing import Any
 
+from vsync.check.histories import Verdict, check_mutual_exclusion
 from vsync.node import Group, Message
 from vsync.testing.campaign.workloads.generations import Replica
 from vsync.testing.campaign.workloads.workload import Session, Workload
-from vsync.testing.histories import Verdict, check_mutual_exclusion
 from vsync.tools.rpc.background import in_background
 
 

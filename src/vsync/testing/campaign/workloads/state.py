@@ -7,13 +7,13 @@ from collections.abc import AsyncIterator
 from random import Random
 from typing import Any, Final
 
+from vsync.check.histories import Operation, Verdict, check_durable
+from vsync.check.histories.verdict import violated
 from vsync.node import Group, Message
 from vsync.testing import block
 from vsync.testing.campaign.workloads.generations import Replica
 from vsync.testing.campaign.workloads.recovery import unless_unread
 from vsync.testing.campaign.workloads.workload import Session, Workload, node_of
-from vsync.testing.histories import Operation, Verdict, check_durable
-from vsync.testing.histories.verdict import violated
 from vsync.tools.rpc.background import in_background
 
 CHUNKS: Final = 5

@@ -7,10 +7,10 @@ import contextlib
 from typing import Final
 
 from vsync import tools
+from vsync.check.histories import Verdict, check_serializable
 from vsync.node import Refused
 from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.campaign.workloads.workload import Session
-from vsync.testing.histories import Verdict, check_serializable
 
 KEYS: Final = ("a", "b", "c", "d")
 

@@ -14,9 +14,9 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator
 from random import Random
 from typing import Any, ClassVar, Final, Literal
 
+from vsync.check.histories import History, Operation, Verdict
+from vsync.check.histories.verdict import evidence_optional, violated
 from vsync.node import Excluded, Node, Refused
-from vsync.testing.histories import History, Operation, Verdict
-from vsync.testing.histories.verdict import evidence_optional, violated
 from vsync.tools import CallFailed
 
 Fault = Literal["crash", "partition", "pause", "hang", "lost files", "outdated files"]

@@ -7,11 +7,11 @@ import pytest
 
 from support import effort
 from support.jepsen_histories import history_text
+from vsync.check.histories import contradiction
+from vsync.check.histories.jepsen.setting import Setting
+from vsync.check.histories.jepsen.workloads import WORKLOADS
+from vsync.check.histories.models import MODELS
 from vsync.testing import History, check_jepsen, check_linearizable
-from vsync.testing.histories import contradiction
-from vsync.testing.histories.jepsen.setting import Setting
-from vsync.testing.histories.jepsen.workloads import WORKLOADS
-from vsync.testing.histories.models import MODELS
 
 CASES = [
     ("register", "0 invoke write; 0 ok write 4; 1 read 4", "holds"),

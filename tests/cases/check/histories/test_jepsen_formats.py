@@ -9,11 +9,11 @@ import pytest
 
 from support import effort
 from support.jepsen_histories import FORMS, history_text
+from vsync.check.histories.jepsen import entries
+from vsync.check.histories.jepsen.edn import Parser
+from vsync.check.histories.jepsen.operations import read_jepsen
+from vsync.check.histories.values import same
 from vsync.testing import check_jepsen
-from vsync.testing.histories.jepsen import entries
-from vsync.testing.histories.jepsen.edn import Parser
-from vsync.testing.histories.jepsen.operations import read_jepsen
-from vsync.testing.histories.values import same
 
 GOOD = '0 write "ä\\"}"; 1 invoke cas [1,2]; 1 info cas; 2 invoke write 3; 2 fail write 3; 0 write 123; 0 read 123'
 PRINTED_BY_CLOJURE = r"""

@@ -13,18 +13,19 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.guarantees.properties import Violation
+from vsync.check.histories.history import FORMAT, History, Operation
+from vsync.check.histories.jepsen.checking import UNCHECKED, Request, report_jepsen
+from vsync.check.histories.jepsen.workloads import WITH_KEYS, workload_named
+from vsync.check.histories.late_start import late_start_notes
+from vsync.check.histories.linearizability import BUDGET, NAME, check_linearizable
+from vsync.check.histories.models import MODELS
+from vsync.check.histories.report import Report, model_named, report_linearizability
+from vsync.check.histories.verdict import Verdict
 from vsync.check.many_files import open_files
-from vsync.check.results import CheckResult, Counts, Finding, Status
+from vsync.check.results import CheckResult, Counts, Finding
+from vsync.check.statuses import Status
 from vsync.check.unused import CUT_OFF, ending_early, undecided_because, unexcused
 from vsync.errors import InputError
-from vsync.testing.histories.history import FORMAT, History, Operation
-from vsync.testing.histories.jepsen.checking import UNCHECKED, Request, report_jepsen
-from vsync.testing.histories.jepsen.workloads import WITH_KEYS, workload_named
-from vsync.testing.histories.late_start import late_start_notes
-from vsync.testing.histories.linearizability import BUDGET, NAME, check_linearizable
-from vsync.testing.histories.models import MODELS
-from vsync.testing.histories.report import Report, model_named, report_linearizability
-from vsync.testing.histories.verdict import Verdict
 from vsync.traces.decoding import unreadable
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.files import opened

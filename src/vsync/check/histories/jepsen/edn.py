@@ -17,7 +17,7 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Any, Final
 
-from vsync.testing.histories.values import SET, hashable, named, shorten
+from vsync.check.histories.values import SET, hashable, named, shorten
 from vsync.text_files import KEPT_BYTES
 from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX
 

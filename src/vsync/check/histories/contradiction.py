@@ -17,12 +17,12 @@ from collections.abc import Hashable, Iterable, Sequence
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
-from vsync.testing.histories.history import Operation, Substep
-from vsync.testing.histories.models import MODELS, Model
-from vsync.testing.histories.progress import PERIOD, note
-from vsync.testing.histories.projections import projected
-from vsync.testing.histories.values import hashable, same
-from vsync.testing.histories.verdict import Verdict, by_key
+from vsync.check.histories.history import Operation, Substep
+from vsync.check.histories.models import MODELS, Model
+from vsync.check.histories.progress import PERIOD, note
+from vsync.check.histories.projections import projected
+from vsync.check.histories.values import hashable, same
+from vsync.check.histories.verdict import Verdict, by_key
 
 _LOCK_CHAIN_DIVISOR: Final = 32
 """With the default budget, the contradiction of a lock may have 31 operations."""

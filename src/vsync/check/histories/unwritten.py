@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.models import KEY_VALUE, MODELS, REGISTER, Model
-from vsync.testing.histories.values import hashable
+from vsync.check.histories.history import Operation
+from vsync.check.histories.models import KEY_VALUE, MODELS, REGISTER, Model
+from vsync.check.histories.values import hashable
 
 _READS: Final = ("read", "swap", "get", "setdefault", "dequeue")
 _SEQUENCES: Final = (str, bytes, list, tuple)

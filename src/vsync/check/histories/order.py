@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 from msgspec import Struct
 
-from vsync.testing.histories.graph import Precedence
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, unless_vacuous, violated
+from vsync.check.histories.graph import Precedence
+from vsync.check.histories.history import Operation
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict, unless_vacuous, violated
 
 NAME: Final = "delivery order"
 

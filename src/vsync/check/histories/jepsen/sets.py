@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Final
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict
+from vsync.check.histories.history import Operation
+from vsync.check.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict
 
 _ADDING: Final = ("add", "broadcast")
 _STALE_SECONDS_MIN: Final = 0.001

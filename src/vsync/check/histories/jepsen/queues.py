@@ -8,10 +8,10 @@ from typing import Any
 
 import attrs
 
-from vsync.testing.histories.history import Operation, Substep
-from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict
+from vsync.check.histories.history import Operation, Substep
+from vsync.check.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict
 
 
 def check_at_least_once(operations: Sequence[Operation], setting: Setting) -> Verdict:

@@ -12,10 +12,10 @@ from collections.abc import Hashable, Iterable
 from itertools import combinations
 from typing import Final, NamedTuple
 
-from vsync.testing.histories.graph import Precedence
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, lack_of_success, unless_lacking, violated
+from vsync.check.histories.graph import Precedence
+from vsync.check.histories.history import Operation
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict, lack_of_success, unless_lacking, violated
 
 NAME: Final = "serializability"
 NO_READ: Final = "no transaction that reads has committed, and any writes are serializable: end the run with a read"

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.verdict import Verdict, violated
+from vsync.check.histories.history import Operation
+from vsync.check.histories.verdict import Verdict, violated
 
 UNFINISHED: Final = "the history ends before the run does"
 

@@ -7,16 +7,16 @@ from typing import Final
 
 import attrs
 
+from vsync.check.histories.history import Operation
+from vsync.check.histories.jepsen import counters, queues, sets
+from vsync.check.histories.jepsen.entries import NO_TRANSACTIONS
+from vsync.check.histories.jepsen.operations import JepsenHistory
+from vsync.check.histories.jepsen.setting import Setting, succeeded
+from vsync.check.histories.linearizability import NAME as LINEARIZABILITY
+from vsync.check.histories.progress import note
+from vsync.check.histories.values import shorten
+from vsync.check.histories.verdict import Verdict, by_key
 from vsync.errors import InputError
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.jepsen import counters, queues, sets
-from vsync.testing.histories.jepsen.entries import NO_TRANSACTIONS
-from vsync.testing.histories.jepsen.operations import JepsenHistory
-from vsync.testing.histories.jepsen.setting import Setting, succeeded
-from vsync.testing.histories.linearizability import NAME as LINEARIZABILITY
-from vsync.testing.histories.progress import note
-from vsync.testing.histories.values import shorten
-from vsync.testing.histories.verdict import Verdict, by_key
 from vsync.traces.jepsen_store import Run
 
 _NAMED_MAX: Final = 5

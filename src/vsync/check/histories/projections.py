@@ -10,9 +10,9 @@ from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from typing import Any, Final, Self
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.models import KEY_VALUE, REGISTER, Model
-from vsync.testing.histories.values import hashable
+from vsync.check.histories.history import Operation
+from vsync.check.histories.models import KEY_VALUE, REGISTER, Model
+from vsync.check.histories.values import hashable
 
 
 class _Unobserved:

@@ -10,13 +10,11 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check.unused import CUT_OFF, UNKNOWN_EVENTS, undecided_because
-from vsync.errors import InputError
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.jepsen.operations import JepsenHistory, read_jepsen
-from vsync.testing.histories.jepsen.queues import as_dequeues
-from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting
-from vsync.testing.histories.jepsen.workloads import (
+from vsync.check.histories.history import Operation
+from vsync.check.histories.jepsen.operations import JepsenHistory, read_jepsen
+from vsync.check.histories.jepsen.queues import as_dequeues
+from vsync.check.histories.jepsen.setting import UNFINISHED, Setting
+from vsync.check.histories.jepsen.workloads import (
     WITH_KEYS,
     Workload,
     alternative_to,
@@ -26,10 +24,12 @@ from vsync.testing.histories.jepsen.workloads import (
     recognize,
     workload_named,
 )
-from vsync.testing.histories.late_start import late_start_notes
-from vsync.testing.histories.linearizability import BUDGET, check_linearizable
-from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
-from vsync.testing.histories.verdict import Verdict, evidence_optional
+from vsync.check.histories.late_start import late_start_notes
+from vsync.check.histories.linearizability import BUDGET, check_linearizable
+from vsync.check.histories.report import MISFITS, Report, model_named, report_linearizability
+from vsync.check.histories.verdict import Verdict, evidence_optional
+from vsync.check.unused import CUT_OFF, UNKNOWN_EVENTS, undecided_because
+from vsync.errors import InputError
 from vsync.traces.jepsen_store import HISTORY_NAMES, Run, run_of
 
 UNCHECKED: Final = "consistency"

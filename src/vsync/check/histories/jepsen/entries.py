@@ -16,9 +16,9 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TextIO, cast
 
+from vsync.check.histories.jepsen.edn import CutOff, Parser, keyword
+from vsync.check.histories.values import shorten
 from vsync.errors import InputError
-from vsync.testing.histories.jepsen.edn import CutOff, Parser, keyword
-from vsync.testing.histories.values import shorten
 from vsync.text_files import text_stream
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import opened

@@ -20,13 +20,13 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from vsync.testing.histories.history import Operation, Substep
-from vsync.testing.histories.models import MODELS, Model, reading_actions
-from vsync.testing.histories.progress import PERIOD, note
-from vsync.testing.histories.projections import projected
-from vsync.testing.histories.unwritten import read_of_nothing
-from vsync.testing.histories.values import describes, hashable, hashable_in_order, recorded, same, shorten
-from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
+from vsync.check.histories.history import Operation, Substep
+from vsync.check.histories.models import MODELS, Model, reading_actions
+from vsync.check.histories.progress import PERIOD, note
+from vsync.check.histories.projections import projected
+from vsync.check.histories.unwritten import read_of_nothing
+from vsync.check.histories.values import describes, hashable, hashable_in_order, recorded, same, shorten
+from vsync.check.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "linearizability"
 BUDGET: Final = 1_000_000

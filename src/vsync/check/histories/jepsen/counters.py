@@ -6,10 +6,10 @@ from bisect import bisect_left
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from itertools import accumulate
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict
+from vsync.check.histories.history import Operation
+from vsync.check.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict
 
 
 def check_bounds(operations: Sequence[Operation], setting: Setting) -> Verdict:

@@ -15,10 +15,10 @@ from typing import Any, Final
 
 import msgspec
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.report import MISFITS
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, by_key, evidence_optional
+from vsync.check.histories.history import Operation
+from vsync.check.histories.report import MISFITS
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict, by_key, evidence_optional
 
 TRIED_MAX: Final = 4
 """How many states are tried. Each takes another check of one key."""

@@ -14,8 +14,8 @@ from collections.abc import Iterable
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.verdict import Verdict, by_key, lack_of_success, unless_lacking, violated
+from vsync.check.histories.history import Operation
+from vsync.check.histories.verdict import Verdict, by_key, lack_of_success, unless_lacking, violated
 
 NAME: Final = "mutual exclusion"
 NO_HOLD: Final = "no 'use' or 'release' follows an 'acquire' of its own process and key: record all three alike"

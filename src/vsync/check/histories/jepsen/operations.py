@@ -8,12 +8,12 @@ from typing import Any, Final
 
 import attrs
 
+from vsync.check.histories.history import History, Operation
+from vsync.check.histories.jepsen.edn import CutOff
+from vsync.check.histories.jepsen.entries import MISSING, Entry, Unfinished, count_entries, entries_in
+from vsync.check.histories.progress import PERIOD, note
+from vsync.check.histories.values import hashable, shorten
 from vsync.errors import InputError
-from vsync.testing.histories.history import History, Operation
-from vsync.testing.histories.jepsen.edn import CutOff
-from vsync.testing.histories.jepsen.entries import MISSING, Entry, Unfinished, count_entries, entries_in
-from vsync.testing.histories.progress import PERIOD, note
-from vsync.testing.histories.values import hashable, shorten
 from vsync.traces.jepsen_store import Run
 
 _WITH_RESULT: Final = frozenset({"read", "get", "dequeue", "drain", "generate"})

@@ -9,7 +9,7 @@ from typing import Final, Literal
 
 from attrs import frozen
 
-from vsync.testing.histories.history import Operation, is_in_flight
+from vsync.check.histories.history import Operation, is_in_flight
 
 ACTIONS_SHOWN_MAX: Final = 5
 _EVIDENCE: Final[ContextVar[Evidence | None]] = ContextVar("evidence", default=None)

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import Final
 
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.values import hashable, shorten
-from vsync.testing.histories.verdict import Verdict, by_key, unless_vacuous, violated
+from vsync.check.histories.history import Operation
+from vsync.check.histories.values import hashable, shorten
+from vsync.check.histories.verdict import Verdict, by_key, unless_vacuous, violated
 
 NAME: Final = "durability"
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from attrs import frozen
 
-from vsync.testing.histories.values import same
+from vsync.check.histories.values import same
 
 
 @frozen

@@ -27,10 +27,9 @@ import msgspec
 from attrs import define, field
 from msgspec.structs import replace
 
-import vsync
-from vsync.errors import InputError
-from vsync.testing.histories.progress import PERIOD, note
-from vsync.testing.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
+from vsync.check.histories.progress import PERIOD, note
+from vsync.check.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
+from vsync.errors import InputError, Refused
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import MARK, limited_lines, opened
 from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, TOO_DEEP, is_too_deep
@@ -110,7 +109,7 @@ class Operation:
         """Record a normal end as ``ok``, and ``Refused`` as failed. Any other exception leaves the outcome unknown."""
         if self.outcome == "unknown" and error is None:
             self.ok()
-        elif self.outcome == "unknown" and isinstance(error, vsync.Refused):  # only this loads the node
+        elif self.outcome == "unknown" and isinstance(error, Refused):
             self.fail()
         _SIMULATIONS.pop(self, None)
 

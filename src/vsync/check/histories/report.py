@@ -9,12 +9,12 @@ from typing import Any
 import attrs
 import msgspec
 
+from vsync.check.histories.contradiction import smallest_contradiction
+from vsync.check.histories.history import Operation
+from vsync.check.histories.linearizability import check_linearizable, with_recorded_initial
+from vsync.check.histories.models import MODELS, Model, reading_actions
+from vsync.check.histories.verdict import Verdict, evidence_optional, lack_of_success
 from vsync.errors import InputError
-from vsync.testing.histories.contradiction import smallest_contradiction
-from vsync.testing.histories.history import Operation
-from vsync.testing.histories.linearizability import check_linearizable, with_recorded_initial
-from vsync.testing.histories.models import MODELS, Model, reading_actions
-from vsync.testing.histories.verdict import Verdict, evidence_optional, lack_of_success
 
 MISFITS = (ValueError, TypeError, LookupError, RecursionError)
 """What a model or a checker raises for values that it cannot work with."""

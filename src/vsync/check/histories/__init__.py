@@ -28,17 +28,17 @@ a second later, and another client then reads 1. If the timeout were recorded as
 to return a value that nobody wrote. So such an operation is *unknown*: it may take effect at any time after its start,
 or never. Only an operation that certainly had no effect is *failed*.
 
-``vsync.testing.campaign.histories`` uses this package. Traces of multicasts and views are checked by ``vsync.check``.
+``vsync.testing.campaign.histories`` uses this package. ``vsync.testing`` exports the public names.
 """
 
-from vsync.testing.histories.durability import check_durable
-from vsync.testing.histories.exclusion import check_mutual_exclusion
-from vsync.testing.histories.history import History, Operation, Outcome
-from vsync.testing.histories.linearizability import check_linearizable
-from vsync.testing.histories.models import COUNTER, KEY_VALUE, REGISTER, Model
-from vsync.testing.histories.order import check_order
-from vsync.testing.histories.serializability import check_serializable
-from vsync.testing.histories.verdict import HistoryViolation, Undecided, Verdict
+from vsync.check.histories.durability import check_durable
+from vsync.check.histories.exclusion import check_mutual_exclusion
+from vsync.check.histories.history import History, Operation, Outcome
+from vsync.check.histories.linearizability import check_linearizable
+from vsync.check.histories.models import COUNTER, KEY_VALUE, REGISTER, Model
+from vsync.check.histories.order import check_order
+from vsync.check.histories.serializability import check_serializable
+from vsync.check.histories.verdict import HistoryViolation, Undecided, Verdict
 
 __all__ = [
     "COUNTER",
