@@ -292,8 +292,8 @@ class Expression:
 def load(root: str, folders: Sequence[str]) -> Any:
     """Parses the module `root` with its configuration in the first folder, and returns TLC's evaluator for it."""
     JClass("tlc2.util.FP64").Init(0)
-    resolver = JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders))
     JClass("util.ToolIO").setUserDir(folders[0])  # in place of the working directory, which it would search first
+    resolver = JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders))
     return JClass("tlc2.tool.impl.FastTool")(root, root, resolver)
 
 
