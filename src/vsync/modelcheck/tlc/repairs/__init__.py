@@ -16,7 +16,7 @@ The ordinary models beside them must get the same verdict and states from both.
 - `enabled` repairs ENABLED within an instance.
 - `workers` repairs the races between workers.
 - `constants` repairs the definitions that TLC evaluates before its search.
-- `randomness` repairs the random values within a step, and the errors of random runs.
+- `randomness` repairs the random values within a step, and the formulas and errors of random runs.
 - `overrides` repairs how a configuration replaces a definition, and refuses a replacement that would go wrong.
 - `temporal` repairs the check of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.

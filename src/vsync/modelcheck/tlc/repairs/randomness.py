@@ -1,4 +1,4 @@
-"""Repairs the random values within a step, and the errors of random runs. For random constants, see `constants`."""
+"""Repairs the random values within a step, and the random runs. For random constants, see `constants`."""
 
 from typing import Final
 
@@ -83,6 +83,31 @@ class Tool:
         return next
 """
 
+# A variable such as `f = [p \in S \X S |-> e]` stays a formula until TLC takes the fingerprint of its state, and a
+# random run takes none. A random e thus had another value at each use, and one that reads the earlier f twice took
+# exponential time. The formulas in each state of a run are now evaluated, and so are those in the initial states, which
+# vsync checks before without a fingerprint. One that cannot be evaluated, such as a function over Nat, stays as it is.
+FORMULA_IN_A_RANDOM_RUN: Final = """
+class TLCStateMut:
+    def evaluateFormulas(self) -> None:
+        index = 0
+        while index < len(self.values):
+            value = cast(Value, self.values[index])
+            if value is not None and not value.isComputed():
+                try:
+                    value.hashCode()  # takes its fingerprint
+                except:
+                    pass
+            index = index + 1
+
+class Tool:
+    @override
+    def isGoodState(self, state):  # TLC asks that first of each new state
+        if isinstance(Thread.currentThread(), SimulationWorker) or IdThread.getCurrentState() is None:
+            cast(TLCStateMut, state).evaluateFormulas()
+        return original(state)
+"""
+
 # If a step of a random run could not be evaluated, TLC printed "Error code not found" in place of the reason. Most
 # errors of an evaluation have no code of their own, and now get the general one, as in a full search. The failed step
 # is also evaluated again, by the tool that records the nested expressions, so that the message has its line.
@@ -142,4 +167,4 @@ class Simulator:
             MP.printError(EC.TLC_NESTED_EXPRESSION, recording.toString())
 """
 
-REPAIRS: Final = (RANDOM_LET, ERROR_IN_A_RANDOM_RUN)
+REPAIRS: Final = (RANDOM_LET, FORMULA_IN_A_RANDOM_RUN, ERROR_IN_A_RANDOM_RUN)

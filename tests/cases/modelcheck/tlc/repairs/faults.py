@@ -777,6 +777,19 @@ FAULTS = {
         right=HOLDS,
         wrong=VIOLATED,
     ),
+    "functions over a product in a random run": Fault(  # as a formula, the last grid would take 2^60 steps
+        repair=randomness.FORMULA_IN_A_RANDOM_RUN,
+        model=r"""
+            VARIABLES dice, grid
+            Cells == {1, 2} \X {1, 2}
+            Thrown(highest) == [cell \in Cells |-> RandomElement(1..highest)]
+            Init == dice = Thrown(9999) /\ grid = [cell \in Cells |-> 1]
+            Next == dice' = Thrown(9999) /\ grid' = [cell \in Cells |-> (grid[cell] + grid[cell[2], cell[1]]) % 3]
+            Inv == dice[1, 1] = dice[1, 1] /\ grid[1, 1] > 0""",
+        random=RandomRuns(runs=1, steps=60, seed=1),
+        right=HOLDS,
+        wrong=VIOLATED,
+    ),
     "a step of a random run without a value": Fault(
         repair=randomness.ERROR_IN_A_RANDOM_RUN,
         model="\nVARIABLE box\nInit == box = <<>>\nNext == box.size = 0 /\\ UNCHANGED box\nInv == box = <<>>",
