@@ -233,7 +233,8 @@ class Run:
         __tracebackhide__ = True
         matching = self._session.ask("matching", self._states, variables, about="the variables")
         if not matching:
-            reason = self._session.ask("why_different", self._states, variables) if self._explains else []
+            question = "why_different", self._states, variables, bool(self._latest)
+            reason = self._session.ask(*question) if self._explains else []
             when = f"after the step {call_text(*self._latest)}" if self._latest else "at the start"
             raise _failure(f"The code differs from {self._session.name} {when}.", reason)
         self._states, reached = matching, set(matching)

@@ -209,3 +209,43 @@ def test_constants_that_would_be_misunderstood_are_refused(folder, tmp_path, con
     (tmp_path / "Other.cfg").write_text(configuration)
     with pytest.raises(InputError, match=words):
         Specification(folder / "Bank.tla", config=tmp_path / "Other.cfg", constants=constants).start()
+
+
+@pytest.fixture(scope="module")
+def ring(tmp_path_factory):
+    path = tmp_path_factory.mktemp("ring") / "Ring.tla"
+    path.write_text(r"""---- MODULE Ring ----
+EXTENDS Naturals
+VARIABLES busy, colour
+Init == busy = [i \in 0..1 |-> TRUE] /\ colour = "white"
+Pass(i) == (~ busy[i] \/ colour = "grey" \/ colour = "black") /\ UNCHANGED <<busy, colour>>
+Paint == UNCHANGED busy /\ ((colour = "grey" /\ colour' = "black") \/ (~ busy[0] /\ colour' = "grey"))
+Rest == UNCHANGED busy /\ ((colour = "white" /\ ~ busy[1] /\ colour' = "grey") \/ (colour = "grey" /\ colour' = "red"))
+Idle == \A i \in 0..1 : ~ busy[i]
+End == (colour = "red" \/ (colour = "white" /\ Idle)) /\ UNCHANGED <<busy, colour>>
+Next == End \/ Paint \/ Rest \/ \E i \in 0..1 : Pass(i)
+====""")
+    ring = Specification(path)
+    yield ring
+    ring._close()
+
+
+@pytest.mark.parametrize(
+    ("step", "told"),
+    [
+        (("Pass", {"i": 1}), [r'~ busy[i] \/ colour = "grey" \/ colour = "black"', "busy[i] is TRUE", 'is "white"']),
+        (("Paint",), [r'(colour = "grey" /\ ', r"\/ (~ busy[0]", "busy[0] is TRUE", 'colour is "white"']),
+        (("Rest",), ["line 7):\n    ~ busy[1]\n"]),
+        (("End",), [r'colour = "red" \/ (colour = "white" /\ Idle)', "Ring!Idle (Ring.tla, line 8):\n    ~ busy[i]"]),
+    ],
+)
+def test_a_false_disjunction_is_told_whole_unless_one_of_its_actions_comes_further(ring, step, told):
+    with pytest.raises(AssertionError) as caught:
+        ring.start().step(*step)
+    assert [each for each in told if each not in str(caught.value)] == []
+    assert str(caught.value).count("This is false") == 1 + (step == ("End",))
+
+
+def test_a_list_for_a_function_from_zero_is_told_at_the_start_with_its_remedy(ring):
+    with pytest.raises(AssertionError, match=r"at the start\.\nThe variable busy differs:\n.*\n.*\n.* use a dict"):
+        ring.start({"busy": [True, True]})

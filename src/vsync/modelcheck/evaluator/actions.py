@@ -118,10 +118,10 @@ class Actions:
                 list(_Walk(self.model, self._branches.relation, branch, state, given, explanation).ways())
         return explanation.false_conditions()
 
-    def why_different(self, states: States, variables: Named) -> list[str]:
+    def why_different(self, states: States, variables: Named, has_stepped: bool) -> list[str]:
         """Says why `matching` has returned no state."""
         differences = [self._differences(self._states[each], variables) for each in states]
-        return Explanation(self.model).nearest_state(differences, "the code")
+        return Explanation(self.model).nearest_state(differences, "the code", " after the step" * has_stepped)
 
     def why_broken(self, state: State) -> tuple[str, list[str]]:
         """Returns the invariant that is false in a state, and says why."""

@@ -21,12 +21,13 @@ from vsync.modelcheck.evaluator.messages import GENERATED
 from vsync.modelcheck.evaluator.model import Formula, Model
 from vsync.modelcheck.evaluator.values import Packed
 from vsync.modelcheck.tla.values import on_one_line
-from vsync.modelcheck.tlc.expressions import STATE_LEVEL, Expression
+from vsync.modelcheck.tlc.expressions import AND, OR, STATE_LEVEL, Expression
 from vsync.modelcheck.tlc.facts import Obstacle, Term, TraceNames
 from vsync.modelcheck.tlc.nearest import nearest
 from vsync.modelcheck.tlc.obstacles import Search, Way
 
 T = TypeVar("T")
+_Path = tuple[Expression, ...]
 
 SEARCHED_MAX: Final = 200
 """From how many of the possible states the false condition is looked for."""
@@ -95,13 +96,15 @@ class Explanation:
 
     # -- Other reasons
 
-    def nearest_state(self, differences: Sequence[Sequence[tuple[str, Any, Any]]], who: str) -> list[str]:
+    def nearest_state(self, differences: Sequence[Sequence[tuple[str, Any, Any]]], who: str, when: str) -> list[str]:
         """Tells the state with the fewest differences, each of which is a name, the right value and the given one."""
         self._states = len(differences)
         lines = []
         for name, right, given in min(differences, key=len)[: wording.SHOWN_MAX]:
-            lines.append(f"The variable {name} differs after the step:")
+            lines.append(f"The variable {name} differs{when}:")
             lines += wording.compared("the specification", _text(right), who, _text(given))
+            if who == "the code" and _text(right).startswith("(") and _text(given).startswith("<<"):
+                lines.append("  A list is a function on 1..n. For another domain, use a dict.")
         return self._finished(lines, "nearest")
 
     def changes(self, before: Any, after: Any) -> list[str]:
@@ -139,12 +142,14 @@ class Explanation:
 
     def _searched(self) -> list[Obstacle]:
         """Returns what the search has found, with the line since which each value is so."""
-        obstacles = [each for each in self._search.obstacles() if each.module not in GENERATED]
-        for obstacle in obstacles if self._best_history else ():
-            parts = {each.source: each for each in self._search.path[-1].subexpressions() if each.level == STATE_LEVEL}
-            for terms in (obstacle.sides, obstacle.terms):
+        obstacles = []
+        for path in _worth_telling(self._search.path) if self._search.path else ():
+            [obstacle] = attrs.evolve(self._search, path=path).obstacles()
+            parts = {each.source: each for each in path[-1].subexpressions() if each.level == STATE_LEVEL}
+            for terms in (obstacle.sides, obstacle.terms) if self._best_history else ():
                 terms[:] = [msgspec.structs.replace(each, since=self._since(parts.get(each.text))) for each in terms]
-        return obstacles
+            obstacles.append(obstacle)
+        return [each for each in obstacles if each.module not in GENERATED]
 
     def _since(self, part: Expression | None) -> int | None:
         """Returns the line that has given an expression its value; None if no remembered one has."""
@@ -175,6 +180,23 @@ class Explanation:
                 "The mistake may be in an earlier step, which left a choice."
             )
         return [self._model.alphabet.restored(line) for line in lines]
+
+
+def _worth_telling(path: _Path) -> list[_Path]:
+    """Returns the paths to the whole disjunction that a false condition is part of, and to that if it says more.
+
+    Among actions, the one with a name or the one that has passed a condition was meant, so no others are told.
+    """
+    end, says_more, is_specific = len(path), False, False
+    for index in reversed(range(len(path) - 1)):
+        formula = path[index]
+        is_later_conjunct = formula.operator in AND and not formula.operands[0].node.equals(path[index + 1].node)
+        is_specific = is_specific or is_later_conjunct or bool(formula.defined_as)
+        if is_specific and formula.level > STATE_LEVEL:
+            break
+        if formula.operator in OR:
+            end, says_more = index + 1, is_specific
+    return [path[:end], path] if says_more else [path[:end]]
 
 
 def _text(value: Any) -> str:

@@ -241,7 +241,7 @@ class Logs:
             heading = f"Step allows it, but the next-state relation {self._relation_name} does not."
             return [heading, *explanation.outside(self._relation.formula, *forbidden[0])]
         if differing:
-            return explanation.nearest_state(differing, "the trace")
+            return explanation.nearest_state(differing, "the trace", " after the step")
         step = self.model.applied(self.model.definition("Vsync_UncountedStep"), line.record)
         # Of the ways that come equally far, the last one is told. That should be the one without unrecorded steps.
         for position in reversed(explanation.some_of(positions)):
