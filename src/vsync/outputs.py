@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import InputError
+from vsync.files.whole_files import is_replaceable, write_files
 from vsync.traces.files import has_node_steps, is_misnamed_trace, is_trace
 from vsync.traces.headers import JOINED
-from vsync.whole_files import is_replaceable, write_files
 
 IsOurs = Callable[[Path], bool]
 """Says whether vsync has written an existing file, for the purpose for which it would now replace it."""

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from vsync.locate import PACKAGE
+from vsync.files.locate import PACKAGE
 
 
 def checkout_tests() -> Path:

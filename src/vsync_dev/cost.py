@@ -16,7 +16,7 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from vsync.locate import model_module
+from vsync.files.locate import model_module
 from vsync.protocols.failure_detector import Pace
 from vsync.sim.environment import moves
 from vsync.types import Address

@@ -23,7 +23,7 @@ import attrs
 from attrs import frozen
 
 from vsync.actions import ACTIONS
-from vsync.locate import model_module, traces_directory
+from vsync.files.locate import model_module, traces_directory
 from vsync.messages import DirectReply
 from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replaying.replay import replay

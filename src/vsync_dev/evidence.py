@@ -15,7 +15,7 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.proofs.language import Proof

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.locate import parts_of
+from vsync.files.locate import parts_of
 from vsync.modelcheck.tlc.tlc_output import Evaluated
 
 _DEFINITION: Final = re.compile(r"^(\w+)(?:\([^)]*\))? *==")

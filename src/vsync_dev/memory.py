@@ -14,7 +14,7 @@ from typing import Any, Final, TypeAlias
 
 from attrs import asdict, frozen
 
-from vsync.locate import model_module
+from vsync.files.locate import model_module
 from vsync.types import Address, Group
 
 DrivenSites: TypeAlias = Any

@@ -16,7 +16,7 @@ from typing import Any, Final
 from attrs import frozen
 
 from vsync.errors import EngineError
-from vsync.locate import PACKAGE, how_to_install
+from vsync.files.locate import PACKAGE, how_to_install
 
 PACKAGES: Final = ("protocols", "site")
 """Every module of these packages of vsync is measured."""

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.actions import Actions
 from vsync.modelcheck.tla.tla_source import Definition, modules_used

@@ -14,11 +14,11 @@ from support.command_line import HEADER, unwrapped
 from support.full_disk import contents_of, files_limited_to
 from vsync import tools
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
+from vsync.files.whole_files import write_whole
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.sim.campaign import kept_trace
 from vsync.testing import simulate
-from vsync.whole_files import write_whole
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="needs the modes of Unix")
 

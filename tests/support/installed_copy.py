@@ -4,7 +4,7 @@
 is fine: `.ci/run` tests one, since that is what users get. VSYNC_TEST_INSTALLED=1 turns the check off.
 
 The check is made on import, and this is the first plugin, because an outdated copy may lack what the others import.
-For the same reason it does not use `vsync.locate`, which finds the specification, and compares the Python for
+For the same reason it does not use `vsync.files.locate`, which finds the specification, and compares the Python for
 `vsync verify`.
 """
 

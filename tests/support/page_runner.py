@@ -50,7 +50,7 @@ import yaml
 from support.pages import Block, Example
 from support.paths import ROOT
 from vsync.cli.parser import load_command
-from vsync.locate import examples_directory
+from vsync.files.locate import examples_directory
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 from vsync.node.host.environment import settings_of
 from vsync.node.host.metrics import http_response

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from support.json_keys import MAPS, OF_OTHER_FORMATS
 from vsync.cli import main
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.testing import History
 from vsync.testing.local import LocalCluster
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import attrs
 
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.campaign import configuration_for
 from vsync.traces.format import Header, Moved, ServiceEvent, Stepped, TraceReader, open_trace
 from vsync.traces.merge import merge

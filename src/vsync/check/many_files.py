@@ -22,7 +22,8 @@ from vsync.check.results import CheckResult
 from vsync.check.runs import LogFile, Run, doubts_of, folder_of, name_of, runs_among, surveyed
 from vsync.check.wording import listed
 from vsync.errors import InputError
-from vsync.folders import files_below, matching
+from vsync.files.folders import files_below, matching
+from vsync.files.whole_files import is_private, whole_file
 from vsync.outputs import check_merged_trace
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
@@ -37,7 +38,6 @@ from vsync.traces.files import (
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader
 from vsync.traces.jepsen_store import histories_in
 from vsync.traces.joined import join
-from vsync.whole_files import is_private, whole_file
 
 UNREAD_MAX: Final = 2
 """How many of the files that were not read a report names."""

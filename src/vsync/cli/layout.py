@@ -9,7 +9,7 @@ from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.text import Text
 
-from vsync.shell import command as command
+from vsync.files.shell import command as command
 
 ROWS_MAX = 22
 """The height limit of a summary: with the command and the next prompt, it fills a terminal of 24 rows."""

@@ -15,9 +15,9 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.parser import asks_for_json, load_command
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, VsyncError
+from vsync.files.locate import how_to_install
+from vsync.files.whole_files import NO_ROOM
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.locate import how_to_install
-from vsync.whole_files import NO_ROOM
 
 OPTIONAL_PACKAGES = {
     "z3": "z3-solver",

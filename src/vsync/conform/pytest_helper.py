@@ -15,7 +15,7 @@ from vsync.conform.levels import Settings
 from vsync.conform.repeatability import RUNS_VARY
 from vsync.conform.search import OUT_OF_BUDGET, ProgramTest, Report
 from vsync.errors import InputError
-from vsync.shell import command as shell_command
+from vsync.files.shell import command as shell_command
 
 
 def assert_conforms(

@@ -17,8 +17,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from vsync.errors import EngineError, InputError
+from vsync.files.locate import how_to_install, source_files
 from vsync.jobs.workers import BACKLOG, WorkersLost, until
-from vsync.locate import how_to_install, source_files
 
 if TYPE_CHECKING:
     from distributed import Client

@@ -15,10 +15,10 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import EngineTimeout, InputError
+from vsync.files.locate import module_folders, spec_directory
 from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
-from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import described_steps
 from vsync.modelcheck.catalog.models import Model, load_models, select

@@ -23,6 +23,7 @@ from vsync.check.show.legend import legend
 from vsync.check.show.page import ASSETS, viewer_style
 from vsync.check.show.svg import as_file
 from vsync.errors import InputError
+from vsync.files.locate import spec_text
 from vsync.learn.counterexamples import with_playback
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
@@ -33,7 +34,6 @@ from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
 from vsync.learn.pictures import model_of, step_with
 from vsync.learn.rules import RECORDED, Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
-from vsync.locate import spec_text
 from vsync.modelcheck.tla.pruned import definitions_in
 
 PAGE: Final = Path(__file__).parent / "page"

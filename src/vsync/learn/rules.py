@@ -14,8 +14,8 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import InputError
+from vsync.files.locate import spec_directory
 from vsync.learn.lesson import ARROW, Section, errors_at
-from vsync.locate import spec_directory
 from vsync.modelcheck.tla.pruned import definitions_in
 
 RECORDED: Final = "recorded.json"

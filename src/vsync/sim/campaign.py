@@ -42,6 +42,7 @@ from attrs import define, field, frozen
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.check.simulated import as_complete
+from vsync.files.whole_files import write_files
 from vsync.jobs.runner import run_seeds
 from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.configuration import Configuration
@@ -51,7 +52,6 @@ from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace
 from vsync.traces.writer import TraceWriter
-from vsync.whole_files import write_files
 
 SOURCE = "vsync simulate"
 KIND = "run with "

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import EngineError
-from vsync.locate import PACKAGE, source_files, traces_directory
+from vsync.files.locate import PACKAGE, source_files, traces_directory
 
 MANIFEST: Final = ".generated.json"
 """The file in `traces/` that lists the generated traces, with a digest of the code that made them."""

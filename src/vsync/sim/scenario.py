@@ -19,7 +19,7 @@ from typing import Any, Final, get_args
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.locate import remedy_for, traces_directory
+from vsync.files.locate import remedy_for, traces_directory
 from vsync.messages import FlushPacket, Heartbeat, Packet, SiteMessage, TransferPacket, Unheard
 from vsync.sim.scenario_steps import (
     EVERYTHING,

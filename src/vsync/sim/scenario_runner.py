@@ -19,6 +19,7 @@ from attrs import evolve, field, frozen
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.errors import VsyncError
+from vsync.files.whole_files import folders_for
 from vsync.sim import scenario_steps as steps
 from vsync.sim.configuration import limits_of
 from vsync.sim.environment import moves
@@ -33,7 +34,6 @@ from vsync.sim.world import Line, Sent, World
 from vsync.traces.format import NAMES, PROMISED, SETUP_MOVES, Header
 from vsync.traces.writer import TraceWriter
 from vsync.types import Address, Kind
-from vsync.whole_files import folders_for
 
 SOURCE = "vsync scenario"
 

@@ -27,9 +27,10 @@ from attrs import evolve, field, frozen
 from vsync.check.narration.steps import ToldStep
 from vsync.check.show.applications import as_stored
 from vsync.errors import InputError
+from vsync.files.shell import command as quoted
+from vsync.files.whole_files import write_files, write_whole
 from vsync.jobs.progress import SearchProgress
 from vsync.node.client.journal_format import Entry
-from vsync.shell import command as quoted
 from vsync.testing.divergence.telling import divergence_of
 from vsync.testing.failures import (
     SECONDS_MAX,
@@ -46,7 +47,6 @@ from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, faults_of, short_lines, steps_of
 from vsync.traces.format import FAILURE, NAMES, SHUT_DOWN, TIMELINE, Divergence, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
-from vsync.whole_files import write_files, write_whole
 
 S = TypeVar("S")
 

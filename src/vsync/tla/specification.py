@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from vsync.check.histories.verdict import Undecided
 from vsync.errors import InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.client import Evaluator
 from vsync.modelcheck.evaluator.messages import CannotEvaluate, Edge, Lineage, ModelSource, State, TooSlow
 from vsync.modelcheck.evaluator.values import NULL, Named

@@ -17,7 +17,7 @@ from importlib import import_module
 from typing import Any, BinaryIO, Final
 
 from vsync.errors import InputError
-from vsync.text_files import UTF_8, encoding_of
+from vsync.files.text_files import UTF_8, encoding_of
 from vsync.traces.limits import EXPANSION_FREE_BYTES, EXPANSION_MAX, MIB
 
 PROBED_BYTES: Final = 64 * MIB

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
-from vsync.folders import files_below
-from vsync.text_files import utf8_text
+from vsync.files.folders import files_below
+from vsync.files.text_files import utf8_text
 from vsync.traces.decoding import as_utf8, unreadable
 from vsync.traces.limits import LINE_BYTES_MAX
 

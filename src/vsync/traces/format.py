@@ -35,7 +35,7 @@ import attrs
 import msgspec
 
 from vsync.errors import InputError
-from vsync.locate import remedy_for
+from vsync.files.locate import remedy_for
 from vsync.traces.decoding import as_utf8
 from vsync.traces.files import meant_by, mistyped, plain
 from vsync.traces.json_lines import IMPORT_IT, SHOWN_MAX, JsonLines, quoted

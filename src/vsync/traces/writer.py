@@ -14,9 +14,9 @@ from typing import Any, BinaryIO, NoReturn, Self
 import attrs
 
 from vsync.errors import InputError
+from vsync.files.whole_files import cannot_write, is_replaceable, open_stream, replacing
 from vsync.traces.ends import end_mark
 from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Installed, Moved, Stepped
-from vsync.whole_files import cannot_write, is_replaceable, open_stream, replacing
 
 
 class TraceWriter:

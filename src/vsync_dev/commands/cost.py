@@ -19,7 +19,7 @@ from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.whole_files import write_whole
+from vsync.files.whole_files import write_whole
 from vsync_dev.bench.chart import Panel, chart
 from vsync_dev.cost import Growth, PrimitiveCost, growth, primitives
 from vsync_dev.tools.table1 import table1

@@ -26,7 +26,7 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError
-from vsync.locate import model_module
+from vsync.files.locate import model_module
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.sim.campaign import configuration_for, written_run
 from vsync_dev.coverage import RunCoverage, all_actions, gaps_of_traces, write_traces_for_tlc

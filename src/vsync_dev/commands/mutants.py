@@ -42,13 +42,13 @@ from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
+from vsync.files.whole_files import write_whole
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.runner import run_seeds
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.sim.mutants.planting import Mutant
-from vsync.whole_files import write_whole
 from vsync_dev.commands import mutants_by_rule
 from vsync_dev.mutants import only_killers
 from vsync_dev.mutants.catalogue import CODE, chosen

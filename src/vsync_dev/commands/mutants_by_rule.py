@@ -22,7 +22,7 @@ from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
-from vsync.locate import how_to_install, spec_directory
+from vsync.files.locate import how_to_install, spec_directory
 from vsync_dev.mutants.by_rule import results
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 

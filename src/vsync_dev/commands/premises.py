@@ -14,7 +14,7 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError
-from vsync.locate import how_to_install, module_folders
+from vsync.files.locate import how_to_install, module_folders
 from vsync.modelcheck.catalog.digests import premise_digests
 from vsync.modelcheck.catalog.results import PREMISES, find_results, update_results
 from vsync.modelcheck.tlc.tlc import find_jar, find_java

@@ -22,7 +22,7 @@ from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import model_module, traces_directory
+from vsync.files.locate import model_module, traces_directory
 
 DESCRIPTION = (
     "Regenerate the recorded traces of this package, and compare them with the files. All traces are made, or those "

@@ -15,10 +15,10 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
+from vsync.files.whole_files import write_whole
 from vsync.node.storage import database, disk_space
 from vsync.node.storage.disk_space import DiskSpace, SimulatedDisk
 from vsync.testing.virtual_disk import disk_full_error
-from vsync.whole_files import write_whole
 
 FULL, HEALTHY = "full", "0"
 HUNG: Final = str(math.inf)

@@ -5,8 +5,8 @@ import sys
 from pathlib import Path
 
 from vsync.errors import InputError
-from vsync.locate import docs_directory
-from vsync.whole_files import whole_file
+from vsync.files.locate import docs_directory
+from vsync.files.whole_files import whole_file
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
 

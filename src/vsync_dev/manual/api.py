@@ -14,7 +14,7 @@ from pkgutil import resolve_name
 
 import vsync
 from vsync import tools
-from vsync.locate import PACKAGE
+from vsync.files.locate import PACKAGE
 from vsync_dev.manual.markdown import first_paragraph, table
 from vsync_dev.manual.public import PUBLIC, public_names
 from vsync_dev.manual.signatures import attributes, methods, signature

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from vsync.locate import docs_directory
+from vsync.files.locate import docs_directory
 from vsync_dev.manual.markdown import table
 
 

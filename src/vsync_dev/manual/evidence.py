@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from vsync.cli.layout import counted
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync_dev.evidence import Evidence
 from vsync_dev.manual.markdown import table
 

@@ -5,7 +5,7 @@
 
 from collections import Counter, defaultdict
 
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
 from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.by_rule.results import Outcome, Store

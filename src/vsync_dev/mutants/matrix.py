@@ -18,7 +18,7 @@ from pathlib import Path
 import msgspec
 
 from vsync.errors import InputError
-from vsync.whole_files import write_whole
+from vsync.files.whole_files import write_whole
 from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.catalogue import CODE
 from vsync_dev.mutants.search import (

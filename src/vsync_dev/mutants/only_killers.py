@@ -17,7 +17,7 @@ from rich.text import Text
 
 from vsync.check.checker import check_file
 from vsync.check.guarantees.properties import GUARANTEES
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync_dev.mutants.matrix import Row
 
 NOT_IN_CODE: Final[dict[str, str]] = {

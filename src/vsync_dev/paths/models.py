@@ -14,7 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from vsync.errors import EngineError
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.values import Value
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.protocols.abcast import AbcastMachine

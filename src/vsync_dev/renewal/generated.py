@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import docs_directory, model_module, traces_directory
+from vsync.files.locate import docs_directory, model_module, traces_directory
 from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario

@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.files.locate import spec_directory
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.model_checking import digests_of, recording_of
 from vsync.learn.rules import RECORDED, Rule, recorded_in
-from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync_dev.renewal.schedule import Finding, Work, store
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import results
 from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
 from vsync.modelcheck.catalog.digests import differing_parts, premise_digests

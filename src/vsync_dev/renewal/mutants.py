@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
 from vsync_dev.mutants import kills
 from vsync_dev.mutants.by_rule.results import Store

@@ -11,7 +11,7 @@ import attrs
 
 from vsync.cli.layout import counted
 from vsync.errors import EngineError, InputError
-from vsync.whole_files import whole_file
+from vsync.files.whole_files import whole_file
 
 NAMES_MAX: Final = 4
 

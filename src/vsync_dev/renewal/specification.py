@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from vsync.cli.modelcheck.apalache_models import all_models
+from vsync.files.locate import spec_directory, spec_file
 from vsync.jobs.interrupts import deferred_signals
-from vsync.locate import spec_directory, spec_file
 from vsync.modelcheck.apalache import listing
 from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write

@@ -14,7 +14,7 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import text_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc

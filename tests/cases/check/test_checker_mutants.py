@@ -33,7 +33,7 @@ from vsync.check.guarantees import (
 )
 from vsync.check.guarantees.past import Delivery, Multicast
 from vsync.check.trace_checker import checker_for
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces import groups
 from vsync.traces.format import Multicasted, ServiceEvent
 from vsync.traces.merge import merge

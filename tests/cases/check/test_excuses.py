@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from vsync.check import CheckResult, check_file, file_check
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.rotated import RESTATES
 
 ANY_LOSS = {"allow": ["gaps", "missing-logs"], "ends_early": True}

@@ -16,7 +16,7 @@ from vsync.check import CheckResult, check_file
 from vsync.check.guarantees import GUARANTEES
 from vsync.check.profiles import PROFILES
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.traces.format import Marked, ServiceEvent
 from vsync.traces.record import record_of

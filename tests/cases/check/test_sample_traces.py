@@ -12,7 +12,7 @@ from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.check.statuses import Status
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.validation.service import check_files_with_tlc, check_with_tlc
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, View, open_trace
 from vsync.traces.merge import merge

@@ -16,7 +16,7 @@ from vsync import __version__
 from vsync.cli import main
 from vsync.cli.commands import COMMANDS, DEV, GROUPS
 from vsync.cli.parser import all_commands, load_command
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 TRACES = traces_directory()
 

@@ -8,7 +8,7 @@ import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, as_process, written
 from vsync.cli import terminal
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 TRACES = traces_directory()
 

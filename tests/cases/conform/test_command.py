@@ -19,7 +19,7 @@ from vsync.conform.moves import Crash, Drop, Multicast
 from vsync.conform.starters import STARTERS
 from vsync.conform.worker_search import WorkerSearch
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 TRACE = "conform-failure/run.jsonl"
 NO_RESET = ('features=["reset"]', "features=[]")

@@ -25,7 +25,7 @@ from vsync.conform.moves import (
 )
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import play
-from vsync.locate import PACKAGE, docs_directory
+from vsync.files.locate import PACKAGE, docs_directory
 
 SCHEMA = json.loads((PACKAGE / "conform" / "schema.json").read_text())
 PAGE = "".join((docs_directory() / "reference" / f"conform-{name}.md").read_text() for name in ("protocol", "log"))

@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 from models.runs.explanations import Explanation, load_explained
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.modelcheck.tlc.tlc_output import Evaluated
 from vsync_dev.coverage import RunCoverage, gaps_of_traces
 from vsync_dev.exercised import Exercised, Expression

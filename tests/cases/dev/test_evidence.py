@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from vsync.errors import InputError
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.twins import StoredTwins
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tla.tla_source import without_comments

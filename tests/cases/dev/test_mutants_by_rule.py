@@ -13,7 +13,7 @@ from support.effort import sample
 from support.paths import DATA
 from support.releases import for_a_release
 from vsync.errors import InputError
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed

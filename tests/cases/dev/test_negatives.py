@@ -14,7 +14,7 @@ import pytest
 from vsync.check.checker import check_file
 from vsync.check.guarantees import membership, multicasts, no_loss, properties, total_order
 from vsync.cli import main
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.record import record_of
 from vsync_dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, applied, check_negatives, negatives_of, spread
 

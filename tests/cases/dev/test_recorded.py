@@ -12,7 +12,7 @@ from models.runs.recorded.recipes import RUNS, state_of, write, written
 from support.paths import DATA
 from vsync.cli import main
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync_dev.renewal import RENEW
 

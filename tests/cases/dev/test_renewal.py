@@ -8,8 +8,8 @@ import pytest
 
 from support.releases import for_a_release
 from vsync.errors import InputError
+from vsync.files.locate import spec_directory
 from vsync.learn.lesson import LESSONS
-from vsync.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.selection import Selection

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from support.lessons import ALL, LABS, SOLUTIONS
 from support.student import UNREADABLE, served_lessons, student_at
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
 

@@ -13,11 +13,11 @@ from support.paths import DATA
 from support.pictures import all_words
 from support.student import served_lessons
 from vsync.errors import InputError
+from vsync.files.locate import spec_directory
 from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
 from vsync.learn.model_checking import _without_its_bug, model_checked, recording_of
 from vsync.learn.rules import Rule, recorded_in
-from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.configurations import Configuration
 from vsync_dev.renewal import RENEW

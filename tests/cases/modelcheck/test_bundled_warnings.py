@@ -3,7 +3,7 @@
 import pytest
 
 from support.effort import sample
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tlc.tlc import sany
 

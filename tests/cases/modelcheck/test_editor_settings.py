@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.paths import ROOT
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 
 SETTINGS = ROOT / ".vscode" / "settings.json"
 OTHERS = re.compile(r"(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)")

@@ -11,7 +11,7 @@ import pytest
 
 from support.effort import sample
 from support.paths import ROOT
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import write
 from vsync.modelcheck.proofs.wrappers import proof_models

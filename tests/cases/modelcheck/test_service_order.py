@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from support.effort import sample
 from vsync.check.guarantees import GUARANTEES
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.files.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
 from vsync.modelcheck.tlc.tlc import find_jar, find_java

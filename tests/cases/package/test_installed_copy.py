@@ -102,7 +102,7 @@ def test_an_editable_installation_reads_the_folders_of_the_checkout(tmp_path: Pa
     """pip also puts the wheel's copies of them into `site-packages`, which comes first on the path. Those get stale."""
     for name in ("spec", "traces", "docs"):
         (tmp_path / "vsync" / "_data" / name).mkdir(parents=True)
-    code = "from vsync.locate import *; print(spec_directory(), traces_directory(), docs_directory(), sep='\\n')"
+    code = "from vsync.files.locate import *; print(spec_directory(), traces_directory(), docs_directory(), sep='\\n')"
     environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(tmp_path), str(ROOT / "src")])}
     found = subprocess.check_output([sys.executable, "-P", "-c", code], env=environment, text=True)
     assert found.splitlines() == [str(ROOT.resolve() / name) for name in ("spec", "traces", "docs")]

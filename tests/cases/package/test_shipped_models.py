@@ -10,12 +10,12 @@ from types import ModuleType
 import pytest
 
 from support.paths import ROOT
-from vsync import locate
 from vsync.errors import EngineError
+from vsync.files import locate
 
 NAMES_OF_THE_TOOLS = {
     "vsync/cli/commands.py": ["vsync_dev.commands."],  # `vsync dev`
-    "vsync/locate.py": ["vsync_dev"],  # a folder whose files are compared
+    "vsync/files/locate.py": ["vsync_dev"],  # a folder whose files are compared
     "vsync/sim/replaying/replay.py": ["vsync_dev.recorded.one_group"],  # the `source` of stored traces
 }
 
@@ -57,7 +57,7 @@ def test_no_string_but_that_of_vsync_dev_leads_to_the_developers_tools():
 
 def test_a_module_named_models_in_the_working_directory_is_not_taken_for_ours(tmp_path):
     (tmp_path / "models.py").write_text("raise SystemExit('the wrong one')")
-    program = "from vsync.locate import model_module; model_module('models.runs.recorded')"
+    program = "from vsync.files.locate import model_module; model_module('models.runs.recorded')"
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
 
 

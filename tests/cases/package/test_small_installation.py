@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 ROOT = Path(__file__).resolve().parents[3]
 SMALL = ROOT / "src" / "small"

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 
 TEXTS = {path.stem: path for path in spec_directory().rglob("*.tla")}
 

@@ -12,7 +12,7 @@ import pytest
 
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
-from vsync.locate import spec_text
+from vsync.files.locate import spec_text
 from vsync.modelcheck.validation.protocol import WRITERS, check_protocol_with_tlc
 from vsync.node.durability import list_changes, machine  # noqa: F401  (they register actions)
 from vsync.node.lifecycle import machine as lifecycle  # noqa: F401  (it registers actions)

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 import vsync.protocols.groups.directory
 from models.runs.explanations import load_explained
 from support import effort
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.messages import Close, Flush
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.protocols.cbcast_lists import CbcastListsMachine

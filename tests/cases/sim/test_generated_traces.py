@@ -31,7 +31,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (package / "__init__.py").write_text("")
     (package / "__main__.py").write_text(GENERATOR.format(name="first.jsonl"))
     monkeypatch.setattr(generated_traces, "PACKAGE", package)
-    monkeypatch.setattr("vsync.locate.PACKAGE", package)
+    monkeypatch.setattr("vsync.files.locate.PACKAGE", package)
     monkeypatch.setattr(generated_traces, "traces_directory", lambda: tmp_path / "traces")
     return tmp_path
 

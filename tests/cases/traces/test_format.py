@@ -20,7 +20,7 @@ from support import effort
 from support.random_histories import disordered, noise
 from vsync.check.checker import check_file
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.format import (
     Crashed,
     Delivered,

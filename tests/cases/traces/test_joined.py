@@ -17,7 +17,7 @@ from support.short_logs import trace
 from vsync.check.checker import check_file
 from vsync.check.statuses import Status
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.format import open_trace
 from vsync.traces.joined import join
 

@@ -132,7 +132,7 @@ def test_a_file_for_standard_output_keeps_what_its_log_has(stream: str) -> None:
 import pathlib, sys
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
-from vsync.whole_files import write_whole
+from vsync.files.whole_files import write_whole
 write_whole(pathlib.Path("/dev/{stream}"), "report ")
 with TraceWriter("/dev/{stream}", Header()):
     pass

@@ -11,7 +11,7 @@ import msgspec
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.testing.campaign.configuration import NodeConfiguration
 
 

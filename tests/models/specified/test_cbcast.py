@@ -7,7 +7,7 @@ import pytest
 from models.specified.searches import find, search
 from vsync.actions import ActionTaken
 from vsync.effects import Send
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.protocols.cbcast import ACKNOWLEDGE, CbcastMachine
 from vsync.tla import Specification, SpecificationMachine
 from vsync.tla.values import Record

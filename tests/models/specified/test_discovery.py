@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from models.specified.searches import find, search
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.node.lifecycle.discovery import DiscoveryMachine
 from vsync.tla import Specification, SpecificationMachine
 from vsync.types import ListedNode, NodeList, SiteView

@@ -3,7 +3,7 @@
 from models.specified.test_cbcast import DrivenCbcast
 from models.specified.test_discovery import DrivenDiscovery
 from models.specified.test_view_checks import DrivenViewChecks
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync_dev.evidence import Evidence
 
 MACHINES = {each.__name__: each for each in (DrivenCbcast, DrivenDiscovery, DrivenViewChecks)}

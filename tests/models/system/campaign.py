@@ -11,7 +11,7 @@ from models.system import loop
 from models.system.saved_runs import described
 from models.system.situations import Situation
 from vsync.check.checker import check_file
-from vsync.shell import command
+from vsync.files.shell import command
 from vsync.sim import campaign
 from vsync.sim.configuration import Configuration
 from vsync.sim.environment.moves import move_name

@@ -36,8 +36,8 @@ from models.system.situations import AT_THREE_SITES, Situation
 from models.system.workload import SECRET
 from vsync.conform.isolation import without_local_constants
 from vsync.errors import VsyncError
+from vsync.files.shell import command
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
-from vsync.shell import command
 from vsync.sim.environment import moves
 from vsync.sim.replaying.move_words import describe_move
 

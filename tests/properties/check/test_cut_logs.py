@@ -14,7 +14,7 @@ import pytest
 from support import effort
 from support.lost_lines import Logs, correct_run, cut, trimmed, write
 from vsync.check import CheckResult, check_file, file_check
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 SEEDS = effort.seeds(80, 2000)
 

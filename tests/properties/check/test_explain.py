@@ -31,7 +31,7 @@ from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.statuses import MISSING_EVENTS, Status
 from vsync.check.trace_checker import checker_for
 from vsync.cli import main
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.format import ABCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
 from vsync.traces.groups import Groups
 from vsync.traces.merge import merge

@@ -26,7 +26,7 @@ from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, disagreement, lacking
 from vsync.check.statuses import Status
 from vsync.check.trace_checker import checker_for
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.modelcheck.validation.service import check_with_tlc
 from vsync.traces.format import Delivered, ServiceEvent
 from vsync.traces.merge import merge

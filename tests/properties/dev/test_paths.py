@@ -15,7 +15,7 @@ import pytest
 
 from support import effort
 from vsync.errors import EngineError, InputError
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.values import Function, as_text, function, read_value, record
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.protocols.flush import FlushMachine

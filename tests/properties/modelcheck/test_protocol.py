@@ -15,7 +15,7 @@ from support.effort import seeds
 from support.rejections import assert_accepted
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.validation.agreement import _missing_argument, check_by_spec
 from vsync.modelcheck.validation.protocol import ProtocolResult, check_protocol_with_tlc
 from vsync.modelcheck.validation.recorded.groups import GroupNames

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from support.effort import seeds
 from support.tool_inputs import machines, nodes, sessions
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.node import Refused
 from vsync.node.lifecycle import giving_way
 from vsync.node.operations import kept_directories

@@ -17,7 +17,7 @@ from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.text_files import read_text
+from vsync.files.text_files import read_text
 from vsync.tools.durability.backups import Contents, backup_through
 from vsync.tools.logs.streams import STDOUT
 

@@ -44,9 +44,9 @@ from vsync.conform.levels import ALL_LEVELS, FAULTS, LOG, Settings
 from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report
 from vsync.conform.starters import LOG_STARTERS, STARTERS, write_log_starter, write_starter
 from vsync.errors import InputError, VsyncError
+from vsync.files.whole_files import write_whole
 from vsync.outputs import check_report
 from vsync.traces.format import PRIMITIVES
-from vsync.whole_files import write_whole
 
 if TYPE_CHECKING:
     from vsync.conform.validation import Validation

@@ -30,9 +30,9 @@ from vsync.cli.modelcheck.model_report import files_read, models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.folders import files_below
+from vsync.files.folders import files_below
+from vsync.files.locate import spec_directory
 from vsync.jobs.interrupts import deferred_signals
-from vsync.locate import spec_directory
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 from vsync.modelcheck.apalache.listing import listed_models
 from vsync.modelcheck.apalache.symbolic_models import (

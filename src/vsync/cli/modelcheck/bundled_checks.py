@@ -6,7 +6,7 @@ TLC cannot check such a module by itself, since it has no bounds. Its models add
 from pathlib import Path
 
 from vsync.cli.layout import command, counted
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.unread import smallest_readers
 from vsync.modelcheck.tla.sources import Sources, bundled_modules

@@ -16,7 +16,7 @@ from vsync.cli.modelcheck import exported_models, model_changes, own_models
 from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.running import ModelEvent, ModelProgressed, ModelResult, run_models
 from vsync.modelcheck.catalog.twins import fixed, including_twins

@@ -12,7 +12,7 @@ from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted, suggested, visible
 from vsync.cli.terminal import Terminal
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog import findings
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.stories.conclusion import Conclusion

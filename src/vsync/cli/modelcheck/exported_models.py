@@ -13,7 +13,7 @@ from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.export import files_of, tlc_command
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.outputs import nothing, write_unnamed

@@ -9,7 +9,7 @@ from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted, visible
 from vsync.cli.modelcheck import tlc_cache
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.deadlocks import runs_end_by_design
 from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.catalog.running import ModelResult, own_among

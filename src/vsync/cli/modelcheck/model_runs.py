@@ -7,8 +7,8 @@ from vsync.cli.layout import command, counted
 from vsync.cli.modelcheck import model_report
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import EngineError
+from vsync.files.locate import module_folders
 from vsync.jobs.cores import usable_cores
-from vsync.locate import module_folders
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.ranking import Ranking
 from vsync.modelcheck.catalog.remote import run_on_cluster

@@ -55,7 +55,7 @@ from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels, convert_checked_toml, forget_removed
 from vsync.modelcheck.catalog.models import TWIN, Model, load_models, select
 from vsync.modelcheck.catalog.pins import as_pinned

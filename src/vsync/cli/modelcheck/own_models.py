@@ -31,8 +31,8 @@ from vsync.cli.modelcheck import (
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
+from vsync.files.locate import module_folders
 from vsync.jobs.cores import usable_cores
-from vsync.locate import module_folders
 from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.deadlocks import checks_deadlock
 from vsync.modelcheck.catalog.models import Model, random_runs, table_beside

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from vsync.cli.layout import command
-from vsync.locate import edited_source
+from vsync.files.locate import edited_source
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.unread import (
     edited_checkout,

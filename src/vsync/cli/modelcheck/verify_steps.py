@@ -21,8 +21,8 @@ from vsync.cli.layout import command, counted
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.files.locate import model_module
 from vsync.jobs.time_limit import TimedOut, time_limit
-from vsync.locate import model_module
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import ProtocolResult, check_protocol_with_tlc

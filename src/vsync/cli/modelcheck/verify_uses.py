@@ -20,12 +20,12 @@ from vsync.check.checker import check_file
 from vsync.cli.terminal import Terminal
 from vsync.conform.starters import write_starter
 from vsync.errors import EngineError
+from vsync.files.locate import traces_directory
+from vsync.files.shell import command
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.workers import results_of
 from vsync.learn.checking import faults_of
 from vsync.learn.lesson import Lesson, lessons_in
-from vsync.locate import traces_directory
-from vsync.shell import command
 from vsync.sim.replaying.replay import Replay, ReplayResult, describe_error
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario

@@ -16,11 +16,11 @@ from vsync.cli.options import at_least, positive
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
 from vsync.errors import VsyncError
+from vsync.files.whole_files import write_files
 from vsync.jobs.cores import usable_cores
 from vsync.jobs.interrupts import stop_on_ctrl_c
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.sim.campaign import KIND, MakeRun, Report, Run, kept_trace, run_campaign
-from vsync.whole_files import write_files
 
 KEEP = Path("vsync-failures")
 

@@ -10,12 +10,12 @@ from rich.text import Text
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_navigation import Target, nothing_has
 from vsync.cli.terminal import Terminal
+from vsync.files.whole_files import write_whole
 from vsync.sim.campaign import Run
 from vsync.sim.replaying.replay import ReplayResult, is_from_this_version
 from vsync.testing.campaign.configuration import node_configuration_for
 from vsync.testing.campaign.seeds import replay_trace, run_seed
 from vsync.traces.format import STANDARD_STREAM, TraceReader
-from vsync.whole_files import write_whole
 
 
 def simulate_nodes(seed: int, *, all_steps: bool, mutant: str, workload: str, fault: str, output: str) -> Run:

@@ -17,12 +17,12 @@ from vsync.check.show.selection import as_it_ends, stops_in
 from vsync.cli.simulation.replay_navigation import narrowed
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.files.whole_files import is_private, write_whole
 from vsync.outputs import check_report
 from vsync.sim.replaying.replay import NoMoves
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.traces.format import STANDARD_STREAM, Failure, Moved, Stepped, open_trace
 from vsync.traces.record import Record
-from vsync.whole_files import is_private, write_whole
 
 
 def check_name_of_page(page: str | None) -> None:

@@ -23,6 +23,7 @@ from vsync.cli.simulation.replay_steps import ActionFormatter, text_of
 from vsync.cli.simulation.replay_summary import SiteSpans
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.files.whole_files import whole_file
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
 from vsync.outputs import check_derived_trace
@@ -32,7 +33,6 @@ from vsync.traces.ends import end_mark, listing
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
 from vsync.traces.writer import encoded, header_fields
 from vsync.version import __version__
-from vsync.whole_files import whole_file
 
 WriteLines = Callable[[list[dict[str, Any]]], None]
 

@@ -79,7 +79,7 @@ def _known_values(command: str, argument: str) -> Iterable[str] | None:
 
         return sorted({word for name in select_scenarios(()) for word in (name, name.partition("/")[0])})
     if (command, argument) == ("vsync models", "name"):
-        from vsync.locate import spec_directory
+        from vsync.files.locate import spec_directory
         from vsync.modelcheck.catalog.models import load_models
 
         return sorted({word for model in load_models(spec_directory()) for word in (model.name, model.checks)})

@@ -24,12 +24,12 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.start import demo_applications
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
-from vsync.locate import examples_directory
+from vsync.files.locate import examples_directory
+from vsync.files.whole_files import write_whole
 from vsync.node.net.keys import write_key
 from vsync.testing.local import LocalCluster
 from vsync.traces.format import STANDARD_STREAM
 from vsync.traces.joined import join
-from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Start a three-node cluster on this host that replicates a list of sold cars. The demo kills one node with "

@@ -19,7 +19,7 @@ from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.starters import PYTHON_STARTER
-from vsync.locate import docs_directory, examples_directory
+from vsync.files.locate import docs_directory, examples_directory
 from vsync.outputs import nothing, write_unnamed
 from vsync.sim.generated_traces import update_generated_traces
 

@@ -20,6 +20,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.start.examples import without_dangling_links
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.files.locate import docs_directory
 from vsync.learn.checking import faults_of
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.export import exported, is_export
@@ -28,7 +29,6 @@ from vsync.learn.pages import answers_of, slides_of, steps_of
 from vsync.learn.rules import RECORDED
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.learn.student_work import StudentWork
-from vsync.locate import docs_directory
 from vsync.outputs import IsOurs, is_picture, nothing, write_unnamed
 from vsync.traces.adapters.lines import lines_of
 

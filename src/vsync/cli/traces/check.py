@@ -85,15 +85,15 @@ from vsync.cli.traces.partial_logs import with_spec
 from vsync.cli.traces.spec_coverage import StepProgress, coverage
 from vsync.cli.traces.unused import add_allow
 from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.folders import files_below
-from vsync.locate import modules_from
+from vsync.files.folders import files_below
+from vsync.files.locate import modules_from
+from vsync.files.whole_files import write_whole
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.own.trace_module import TraceModule, refuse_unread, trace_module_in
 from vsync.modelcheck.validation.parts import parts_of
 from vsync.outputs import check_report
 from vsync.traces.files import has_node_steps, without_copies
 from vsync.traces.jepsen_store import is_of_jepsen
-from vsync.whole_files import write_whole
 
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "

@@ -41,11 +41,11 @@ from vsync.cli.terminal import Meter, Terminal
 from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
+from vsync.files.whole_files import is_private
 from vsync.outputs import check_derived_trace
 from vsync.traces.files import rereadable
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Failure, Header, failure_of
 from vsync.traces.record import Record
-from vsync.whole_files import is_private
 
 DESCRIPTION = (
     "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. "

@@ -13,7 +13,7 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.spec_coverage import StepProgress
 from vsync.errors import EngineStopped, InputError
-from vsync.folders import files_below
+from vsync.files.folders import files_below
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.validation.own import steps
 from vsync.modelcheck.validation.own.steps import Counts

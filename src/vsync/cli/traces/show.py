@@ -68,12 +68,12 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.explain import explanations_of_a_log
 from vsync.errors import InputError
+from vsync.files.whole_files import is_private, whole_file
 from vsync.outputs import beginning_with, check_report, check_unnamed, is_page, trace_of
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.limits import DRAWN_EVENTS_MAX
 from vsync.traces.record import Record
-from vsync.whole_files import is_private, whole_file
 
 DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "

@@ -18,8 +18,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from vsync.files.whole_files import write_files
 from vsync.outputs import check_unnamed, nothing
-from vsync.whole_files import write_files
 
 
 class Starter(NamedTuple):

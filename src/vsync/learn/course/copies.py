@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from vsync.errors import EngineError
-from vsync.whole_files import NO_ROOM
+from vsync.files.whole_files import NO_ROOM
 
 BYTES_MAX: Final = 100 << 20
 FILES_MAX: Final = 5_000

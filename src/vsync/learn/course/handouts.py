@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Final
 
 from vsync.conform.starters import STARTERS
+from vsync.files.locate import docs_directory
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stage_table import stage_table
 from vsync.learn.course.stages import Assignment
 from vsync.learn.course.submissions import STORE_FILE
-from vsync.locate import docs_directory
 
 LANGUAGES: Final = tuple(STARTERS)
 _LINK: Final = re.compile(r"\[([^\[\]]+)\]\((?!https?:|#)([^)#\s]+)(#[^)\s]*)?\)")

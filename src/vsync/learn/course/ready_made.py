@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any, Final
 
 import vsync
+from vsync.files.text_files import read_text
 from vsync.sim.mutants.planting import Planting
-from vsync.text_files import read_text
 
 PROTOCOLS: Final = ("vsync.protocols", "vsync.site", "vsync.conform.reference")
 """The modules that would solve the assignments on multicasts."""

@@ -29,8 +29,8 @@ from typing import Final
 import attrs
 
 from vsync.errors import EngineError
-from vsync.locate import PACKAGE
-from vsync.whole_files import write_files
+from vsync.files.locate import PACKAGE
+from vsync.files.whole_files import write_files
 
 SYSTEM: Final = (
     *("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"),

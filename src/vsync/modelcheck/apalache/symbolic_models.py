@@ -41,7 +41,7 @@ from rich.markup import escape
 from rich.table import Table
 
 from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.apalache.apalache import (
     ApalacheResult,
     ApalacheVerdict,

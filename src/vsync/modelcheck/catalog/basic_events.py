@@ -11,7 +11,7 @@ import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.actions import Actions
 from vsync.modelcheck.tla.tla_source import Module, modules_used

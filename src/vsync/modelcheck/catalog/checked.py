@@ -18,14 +18,14 @@ import attrs
 import msgspec
 
 from vsync.errors import InputError
-from vsync.folders import files_below
+from vsync.files.folders import files_below
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog import results
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.text_files import read_text
 
 FILE: Final = "checked.toml"
 """The record of earlier releases."""

@@ -24,8 +24,8 @@ from typing import Final
 import msgspec
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.modelcheck.tlc.reached import Premise
-from vsync.text_files import read_text
 
 FILE: Final = "steps.toml"
 

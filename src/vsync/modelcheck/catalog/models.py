@@ -58,8 +58,8 @@ from typing import Any
 import attrs
 
 from vsync.errors import InputError
-from vsync.folders import files_below, is_environment
-from vsync.locate import module_folders, spec_directory
+from vsync.files.folders import files_below, is_environment
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.deadlocks import checks_deadlock

@@ -21,10 +21,10 @@ from typing import Final
 import msgspec
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.tla.configurations import Listed
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, Premise
-from vsync.text_files import read_text
 
 FILE: Final = "premises.toml"
 _DEFAULT: Final = "default"

@@ -28,13 +28,13 @@ from typing import Final
 import msgspec
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.models import TWIN, Model
 from vsync.modelcheck.catalog.results import find_results
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import replace_file
 from vsync.modelcheck.catalog.twins import SUFFIX
 from vsync.modelcheck.tlc.tlc import TlcVerdict
-from vsync.text_files import read_text
 
 FILE: Final = "ranking.toml"
 FORMAT: Final = "vsync-model-ranking"

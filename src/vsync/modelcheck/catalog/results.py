@@ -33,8 +33,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.toml_files import replace_file
-from vsync.text_files import read_text
 
 FILE: Final = "results.toml"
 FORMAT: Final = "vsync-model-results"

@@ -13,8 +13,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
-from vsync.folders import files_below
-from vsync.locate import module_folders, spec_directory
+from vsync.files.folders import files_below
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import ranking, results
 from vsync.modelcheck.catalog.digests import differing_parts, edited_since
 from vsync.modelcheck.catalog.models import Model, models_to_verify, select

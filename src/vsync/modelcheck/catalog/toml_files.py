@@ -9,8 +9,8 @@ import tomlkit
 from tomlkit.items import Comment, Table, Whitespace
 
 from vsync.errors import InputError
-from vsync.text_files import read_text
-from vsync.whole_files import cannot_write, replacing
+from vsync.files.text_files import read_text
+from vsync.files.whole_files import cannot_write, replacing
 
 
 def tables_in(path: Path) -> dict[str, dict[str, Any]]:

@@ -13,8 +13,9 @@ from functools import cache
 from pathlib import Path
 
 from vsync.errors import EngineError, InputError
-from vsync.folders import environments_below, files_below
-from vsync.locate import PACKAGE, module_folders, spec_directory
+from vsync.files.folders import environments_below, files_below
+from vsync.files.locate import PACKAGE, module_folders, spec_directory
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.export import exported_config
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import modules_of
@@ -26,7 +27,6 @@ from vsync.modelcheck.tla.tla_source import read_module, reading_once
 from vsync.modelcheck.tlc.pluscal import stale_translations
 from vsync.modelcheck.tlc.reached import watched_modules
 from vsync.modelcheck.tlc.tlc import sany
-from vsync.text_files import read_text
 
 
 def edited_checkout(start: Path) -> Path | None:

@@ -18,7 +18,7 @@ from typing import Final
 
 from vsync import protocols
 from vsync.actions import ACTIONS
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.tla.comments import sentence_for_step
 from vsync.modelcheck.tla.configurations import names_a_module
 from vsync.modelcheck.tla.sources import bundled_modules

@@ -21,8 +21,8 @@ from typing import Final, Self
 import attrs
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.modelcheck.tla.tla_source import without_comments
-from vsync.text_files import read_text
 
 CONSTANTS: Final = "CONSTANTS"
 _PLURALS: Final = (CONSTANTS, "CONSTRAINTS", "ACTION_CONSTRAINTS", "INVARIANTS")

@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import InputError
+from vsync.files.text_files import read_text, utf8_text
 from vsync.modelcheck.tla.tla_source import Module, outline
-from vsync.text_files import read_text, utf8_text
 
 SETTING: Final = "VSYNC_TLA_LIBRARY"
 NEWER_TLC: Final = (

@@ -19,7 +19,7 @@ from typing import Final
 
 import msgspec
 
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import files_named, modules_used, reading_once
 

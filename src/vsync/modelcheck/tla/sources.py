@@ -19,10 +19,10 @@ from typing import Final, Self
 import attrs
 
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
+from vsync.files.text_files import read_text
 from vsync.modelcheck.tla.library import library_folders, original_of
 from vsync.modelcheck.tla.tla_source import Module, files_named, modules_used, read_module
-from vsync.text_files import read_text
 
 _DEPTH_MAX: Final = 3
 """How far below the top of the specification a folder can be."""

@@ -14,7 +14,7 @@ from typing import Final
 
 import attrs
 
-from vsync.text_files import read_text
+from vsync.files.text_files import read_text
 
 UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
 """A theorem that nothing can refer to, and that no model checker evaluates."""

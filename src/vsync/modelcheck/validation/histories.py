@@ -20,7 +20,7 @@ from typing import Any, Final, Literal, Protocol
 import attrs
 
 from vsync.errors import EngineError, InputError
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.modelcheck.validation.remarks import warnings_of, with_warnings
 from vsync.modelcheck.validation.replacements import edited, unread_edits

@@ -20,7 +20,7 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tla.values import STRING, on_one_line, read_value
 from vsync.modelcheck.validation.by_value import OPERATORS, with_arguments_bound

@@ -20,7 +20,7 @@ from typing import Final
 from attrs import evolve, frozen
 
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.tlc.engine_process import disk_needed, scratch_directory
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc

@@ -28,7 +28,7 @@ import attrs
 import msgspec
 
 from vsync.errors import EngineError, EngineStopped
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.evaluator.wording import SHOWN_MAX, compared, false_condition, other_terms
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.engine_process import scratch_directory

@@ -12,7 +12,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.older_copies import digest_of
 from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
 from vsync.modelcheck.validation.pruning import reached

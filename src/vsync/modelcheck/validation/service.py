@@ -26,7 +26,7 @@ from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import Ending, TlcCheckResult, lacking, selected
 from vsync.errors import EngineError
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 from vsync.modelcheck.validation.parts import Parts, whole_of
 from vsync.modelcheck.validation.remarks import warnings_of, with_warnings

@@ -16,7 +16,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from vsync.folders import OF_THE_VOLUME
+from vsync.files.folders import OF_THE_VOLUME
 from vsync.node.storage.database import RESTORING, StorageError, make_directories, sync_directory
 from vsync.node.storage.file_locks import InUseError, directory_lock
 

@@ -18,8 +18,8 @@ from attrs import frozen
 from vsync.check.checker import check_events
 from vsync.check.guarantees.properties import Violation
 from vsync.errors import InputError
+from vsync.files.locate import traces_directory
 from vsync.jobs.runner import first_failure
-from vsync.locate import traces_directory
 from vsync.sim.campaign import written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.mutants import abcast, cbcast_lists, groups  # noqa: F401 (they register their mutants)

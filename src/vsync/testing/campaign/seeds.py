@@ -10,13 +10,13 @@ import attrs
 import msgspec
 
 from vsync.errors import InputError
+from vsync.files.whole_files import write_files, write_whole
 from vsync.sim.campaign import Run, kept_trace
 from vsync.sim.replaying.replay import Difference
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.run import Recorded, run_nodes
 from vsync.traces.format import TraceReader
-from vsync.whole_files import write_files, write_whole
 
 
 def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:

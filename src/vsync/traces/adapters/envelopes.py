@@ -18,7 +18,7 @@ from itertools import chain, islice, takewhile
 from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
-from vsync.text_files import utf8_text
+from vsync.files.text_files import utf8_text
 from vsync.traces.adapters import journald
 from vsync.traces.adapters.lines import raw_lines_of
 from vsync.traces.adapters.rotation import LogFile

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.text_files import utf8_text
+from vsync.files.text_files import utf8_text
 from vsync.traces.limits import LINE_BYTES_MAX
 
 Lines = Iterator[tuple[str, bytes]]

@@ -8,7 +8,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.text_files import utf8_text
+from vsync.files.text_files import utf8_text
 from vsync.traces.decoding import as_utf8, unreadable
 from vsync.traces.files import limited_lines
 from vsync.traces.format import STANDARD_STREAM

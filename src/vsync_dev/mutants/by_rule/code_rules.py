@@ -23,7 +23,7 @@ from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
-from vsync.locate import PACKAGE
+from vsync.files.locate import PACKAGE
 from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 

@@ -31,7 +31,7 @@ from typing import Any, Final
 import msgspec
 
 from vsync.errors import EngineError
-from vsync.whole_files import write_whole
+from vsync.files.whole_files import write_whole
 from vsync_dev.mutants.by_rule.code_checks import SYSTEM, Check
 from vsync_dev.mutants.by_rule.code_rules import PROTOCOLS, Probes, probed
 from vsync_dev.mutants.by_rule.code_targets import TARGETS

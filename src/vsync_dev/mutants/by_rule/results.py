@@ -24,7 +24,7 @@ import msgspec
 from msgspec import Struct
 
 from vsync.errors import InputError
-from vsync.whole_files import write_whole
+from vsync.files.whole_files import write_whole
 from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from vsync.errors import InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_checks import Check, is_for, with_checks
 from vsync_dev.mutants.by_rule.code_targets import TARGETS

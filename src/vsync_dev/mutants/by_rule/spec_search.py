@@ -26,7 +26,7 @@ from random import Random
 from typing import Final
 
 from vsync.errors import EngineError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread

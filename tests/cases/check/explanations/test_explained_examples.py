@@ -7,7 +7,7 @@ from vsync.check.checker import check_events
 from vsync.check.explanations.explain import explanation
 from vsync.check.explanations.minimise import ViolationTest
 from vsync.cli.traces.explain import explanation_lines
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.mutants.examples import EVENTS_MIN, LONG, SMALL, long_example
 from vsync.traces.record import record_of
 

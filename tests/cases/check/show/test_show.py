@@ -33,7 +33,7 @@ from vsync.check.show.parts.outline import Outline
 from vsync.check.show.playback import CHUNK_STEPS, playback_of
 from vsync.check.show.svg import as_file
 from vsync.cli import main
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.replaying.trace_steps import TraceSteps
 from vsync.traces.format import (
     Crashed,

@@ -12,7 +12,7 @@ from support.command_line import CommandLine
 from support.effort import sample
 from vsync.cli.modelcheck import verify, verify_steps
 from vsync.cli.simulation import campaigns
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import ranking, running
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.running import run_models

@@ -8,7 +8,7 @@ import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, needs_proc, stop_in_the_middle, written
 from vsync.cli.modelcheck.model_report import models_as_expected
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 
 

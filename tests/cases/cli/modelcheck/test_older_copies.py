@@ -9,7 +9,7 @@ from support import released_modules
 from support.previous_release import release_commits, spec_of_previous_release
 from vsync import __version__
 from vsync.cli.modelcheck import verify, verify_steps
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import unread
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.selection import Selection

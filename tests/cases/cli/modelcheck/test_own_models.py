@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
-from vsync.locate import spec_directory, spec_file
+from vsync.files.locate import spec_directory, spec_file
 
 SMALL = """
 ---- MODULE Small ----

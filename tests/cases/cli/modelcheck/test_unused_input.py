@@ -12,7 +12,7 @@ import pytest
 from support.command_line import CommandLine
 from vsync.cli.modelcheck import verify
 from vsync.errors import InputError
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models, refuse_unknown_constants, select
 from vsync.modelcheck.catalog.premises import Premises

@@ -11,7 +11,7 @@ from vsync import Trace, tools
 from vsync.check.explanations.explain import Explanation
 from vsync.check.narration import Names
 from vsync.check.show.naming import named
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.scenario import bundled_scenarios
 from vsync.testing import failed_runs, search, simulate
 

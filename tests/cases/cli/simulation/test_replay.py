@@ -13,7 +13,7 @@ import pytest
 
 from support.command_line import CommandLine, as_process, unwrapped
 from vsync.cli.simulation.replay_steps import ActionFormatter
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.environment.moves import MOVES, move_from_json
 from vsync.sim.replaying.move_words import describe_move, shown
 from vsync.sim.scenario import bundled_scenarios, read_scenario

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.protocols.flush import FlushMachine
 from vsync.sim.scenario import bundled_scenarios
 

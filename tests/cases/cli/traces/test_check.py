@@ -20,7 +20,7 @@ from support.command_line import (
 )
 from vsync.check.checker import check_file
 from vsync.check.statuses import MISSING_EVENTS, NOT_EXERCISED
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.writer import encoded
 
 TRACES = traces_directory()

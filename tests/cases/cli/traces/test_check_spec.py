@@ -13,7 +13,7 @@ import vsync
 from vsync import tools
 from vsync.check.many_files import open_files
 from vsync.cli import main
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.validation import pieces
 from vsync.modelcheck.validation.node_steps import as_one_run, may_depend_on
 from vsync.modelcheck.validation.recorded.writing import site_of_line

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, ROWS, VIEW, CommandLine, rows, unwrapped, written
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 
 
 def test_explanations_are_limited_to_a_screen(screen: CommandLine, tmp_path: Path) -> None:

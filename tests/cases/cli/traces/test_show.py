@@ -11,7 +11,7 @@ from vsync import Trace
 from vsync.check import check_file
 from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.apalache.itf import with_formula
 from vsync.traces.format import FAILURE, Header
 from vsync.traces.record import record_of

@@ -12,7 +12,7 @@ import urllib.request
 import pytest
 
 from vsync.cli import main
-from vsync.locate import examples_directory
+from vsync.files.locate import examples_directory
 
 
 @pytest.mark.parametrize(("question", "answers"), [

@@ -17,7 +17,7 @@ from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.cli.modelcheck import apalache_models
 from vsync.errors import EngineError, InputError
-from vsync.locate import spec_directory, spec_file
+from vsync.files.locate import spec_directory, spec_file
 from vsync.modelcheck.apalache import listing
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 from vsync.modelcheck.apalache.itf import NESTING_MAX, read_itf

@@ -7,7 +7,7 @@ import pytest
 
 import vsync.protocols
 from vsync.cli.modelcheck.verify import CORE
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.selection import Selection
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import Model, load_models, refuse_unknown_constants
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.tla.configurations import Configuration

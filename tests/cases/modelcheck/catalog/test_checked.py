@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.releases import for_a_release
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels
 from vsync.modelcheck.catalog.digests import edited_since
 from vsync.modelcheck.catalog.models import load_models

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.deadlocks import names_of_bundled_models
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.sources import bundled_modules

@@ -14,7 +14,7 @@ from rich.console import Console
 from support.effort import sample
 from vsync.cli.modelcheck.model_report import new_counts
 from vsync.errors import EngineError, InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import story_of
 from vsync.modelcheck.catalog.models import load_models, models_to_verify, select

@@ -9,7 +9,7 @@ import pytest
 
 from support.command_line import CommandLine
 from support.plain_tlc import another_jar
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tlc.steps import evaluated

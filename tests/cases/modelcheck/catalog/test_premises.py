@@ -9,7 +9,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.results import DEFERRED, FILE, read_results

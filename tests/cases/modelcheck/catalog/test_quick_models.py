@@ -10,7 +10,7 @@ import pytest
 from support.command_line import CommandLine
 from vsync.cli.modelcheck.verify import CORE
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.files.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog import ranking
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.running import run_models

@@ -8,7 +8,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.errors import InputError
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.apalache.symbolic_models import load_symbolic_models
 from vsync.modelcheck.catalog.checked import CheckedModels, convert_checked_toml, forget_removed
 from vsync.modelcheck.catalog.digests import edited_since

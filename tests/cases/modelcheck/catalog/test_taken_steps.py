@@ -9,7 +9,7 @@ import pytest
 from support.command_line import CommandLine
 from vsync.check.guarantees import GUARANTEES
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.tla_source import modules_used, resolve

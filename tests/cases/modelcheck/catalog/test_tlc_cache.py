@@ -5,7 +5,7 @@ import tomllib
 import pytest
 
 from support.plain_tlc import another_jar
-from vsync.locate import docs_directory, spec_directory
+from vsync.files.locate import docs_directory, spec_directory
 from vsync.modelcheck.catalog import remote
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tlc.tlc import NO_CACHE, run_tlc

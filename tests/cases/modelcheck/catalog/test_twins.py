@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from vsync.errors import InputError
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import run_models

@@ -7,7 +7,7 @@ import pytest
 
 from support.effort import sample
 from vsync.cli import main
-from vsync.locate import spec_file, spec_text
+from vsync.files.locate import spec_file, spec_text
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import GROUPS, MULTICASTS, PROOFS

@@ -3,7 +3,7 @@
 import attrs
 import pytest
 
-from vsync.locate import spec_directory
+from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof
 from vsync.modelcheck.proofs.multicasts.system import SYSTEM

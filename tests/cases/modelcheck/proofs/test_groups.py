@@ -7,7 +7,7 @@ import attrs
 import pytest
 
 from support.effort import sample
-from vsync.locate import module_folders, spec_directory, spec_text
+from vsync.files.locate import module_folders, spec_directory, spec_text
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.groups import clauses
 from vsync.modelcheck.proofs.groups.state import E, G, M, P, S

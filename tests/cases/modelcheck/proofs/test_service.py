@@ -7,7 +7,7 @@ import attrs
 import pytest
 
 from support.effort import sample
-from vsync.locate import module_folders, spec_text
+from vsync.files.locate import module_folders, spec_text
 from vsync.modelcheck.proofs.induction import refute
 from vsync.modelcheck.proofs.language import symbols
 from vsync.modelcheck.proofs.multicasts.service import FACTS, PROOF

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from support.effort import sample
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.files.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tlc.reached import reached_in

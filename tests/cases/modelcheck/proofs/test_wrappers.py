@@ -10,7 +10,7 @@ import pytest
 from support.command_line import CommandLine
 from support.effort import sample
 from support.paths import ROOT
-from vsync.locate import spec_directory, spec_file
+from vsync.files.locate import spec_directory, spec_file
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.proofs.wrappers import proof_models

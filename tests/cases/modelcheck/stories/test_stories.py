@@ -8,7 +8,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.check.narration import Names
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.stories.argument import FormulaArgument
 from vsync.modelcheck.stories.sentences import StepTeller

@@ -10,7 +10,7 @@ import pytest
 from support.command_line import CommandLine
 from support.plain_tlc import another_jar
 from vsync.errors import InputError
-from vsync.locate import module_folders
+from vsync.files.locate import module_folders
 from vsync.modelcheck.tla.library import SETTING, library_jars, missing_module, original_of
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.installation import find_jar

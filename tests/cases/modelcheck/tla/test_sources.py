@@ -7,7 +7,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.files.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.apalache.apalache_input import input_for
 from vsync.modelcheck.catalog.checked import CheckedModels
 from vsync.modelcheck.catalog.models import load_models

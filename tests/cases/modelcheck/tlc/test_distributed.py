@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 from vsync.errors import EngineError
-from vsync.locate import module_folders, spec_directory
+from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.tlc import distributed

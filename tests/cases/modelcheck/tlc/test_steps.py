@@ -7,7 +7,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.actions import ACTIONS
-from vsync.locate import module_folders, spec_file
+from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.actions import Actions, implemented_actions
 from vsync.modelcheck.tla.tla_source import modules_used, resolve, without_comments
 

@@ -16,8 +16,8 @@ from typing import Any
 import psutil
 import pytest
 
-from vsync import locate
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
+from vsync.files import locate
 from vsync.modelcheck.tlc import tlc, tlc_output
 from vsync.modelcheck.tlc.distributed import can_be_distributed
 from vsync.modelcheck.tlc.tlc import (

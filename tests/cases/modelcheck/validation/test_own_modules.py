@@ -9,7 +9,7 @@ import pytest
 
 from support.command_line import unwrapped
 from support.pages import DOCS, Page
-from vsync.locate import spec_file
+from vsync.files.locate import spec_file
 from vsync.modelcheck.catalog.unread import unlisted_configurations, unused_modules
 from vsync.modelcheck.evaluator import client, messages
 from vsync.modelcheck.validation.own import validator

@@ -16,7 +16,7 @@ import attrs
 import pytest
 
 from vsync import Node
-from vsync.locate import spec_file, traces_directory
+from vsync.files.locate import spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import outline, read_module
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import find_jar

@@ -13,7 +13,7 @@ import pytest
 from cases.modelcheck.validation import test_boundary, test_contents
 from vsync.actions import ACTIONS
 from vsync.check.narration import Names
-from vsync.locate import module_folders, spec_file, traces_directory
+from vsync.files.locate import module_folders, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.facts import Obstacle, Term
 from vsync.modelcheck.validation import protocol

@@ -13,7 +13,7 @@ from cases.modelcheck.validation.test_boundary import accepted_among, two_member
 from properties.modelcheck.test_store_histories import sequential
 from support.command_line import unwrapped
 from support.paths import ROOT
-from vsync.locate import module_folders, modules_from, spec_file, traces_directory
+from vsync.files.locate import module_folders, modules_from, spec_file, traces_directory
 from vsync.modelcheck.tla.tla_source import read_module
 from vsync.modelcheck.validation.histories import NARROWED, REPLACED
 from vsync.modelcheck.validation.protocol import WRITERS

@@ -9,7 +9,7 @@ import pytest
 
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.modelcheck.tla.values import read_value
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.validation import parts, protocol, scope

@@ -15,7 +15,7 @@ from msgspec.msgpack import decode, encode
 import vsync
 from support.node_clusters import Live, Member, cluster_test, until
 from vsync.errors import InputError
-from vsync.locate import examples_directory
+from vsync.files.locate import examples_directory
 from vsync.node.client.attached import SocketLine
 from vsync.node.values.frames import framed
 from vsync.testing.local import PYTHON, LocalCluster

@@ -7,7 +7,7 @@ from pathlib import Path
 import attrs
 import pytest
 
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.replaying.golden import golden_difference, service_events
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario

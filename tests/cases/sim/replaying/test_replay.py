@@ -13,7 +13,7 @@ import pytest
 from support import effort
 from support.short_logs import add_conflict
 from vsync.errors import InputError
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.sim.campaign import configuration_for, written_run
 from vsync.sim.environment import moves
 from vsync.sim.initial_world import world_of

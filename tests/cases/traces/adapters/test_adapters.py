@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from vsync.check.checker import check_file
-from vsync.locate import traces_directory
+from vsync.files.locate import traces_directory
 from vsync.traces.adapters.notes import events_of
 
 RECORDINGS = Path(os.environ.get("VSYNC_RECORDINGS") or traces_directory() / "foreign")

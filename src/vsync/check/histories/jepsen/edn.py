@@ -18,7 +18,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from vsync.check.histories.values import SET, hashable, named, shorten
-from vsync.text_files import KEPT_BYTES
+from vsync.files.text_files import KEPT_BYTES
 from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX
 
 DEPTH_MAX: Final = 100

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple, TextIO, cast
 from vsync.check.histories.jepsen.edn import CutOff, Parser, keyword
 from vsync.check.histories.values import shorten
 from vsync.errors import InputError
-from vsync.text_files import text_stream
+from vsync.files.text_files import text_stream
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import opened
 from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, TOO_DEEP, is_too_deep

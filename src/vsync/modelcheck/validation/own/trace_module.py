@@ -8,8 +8,8 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.folders import files_below
-from vsync.locate import module_folders
+from vsync.files.folders import files_below
+from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.messages import ModelSource
 from vsync.modelcheck.evaluator.values import Packed
 from vsync.modelcheck.tla.configurations import Configuration, constants_of, refuse_ignored

@@ -16,12 +16,12 @@ from types import ModuleType
 from typing import Final
 
 from vsync.errors import EngineError
-from vsync.folders import files_below
-from vsync.shell import command
+from vsync.files.folders import files_below
+from vsync.files.shell import command
 
 DISTRIBUTION: Final = "virtual-synchrony"
 
-PACKAGE = Path(__file__).resolve().parent
+PACKAGE = Path(__file__).resolve().parents[1]
 
 MODELS: Final = "tests/models"
 SHIPPED_MODELS: Final = ("protocols", "runs", "search", "system")
@@ -114,7 +114,7 @@ def model_module(name: str) -> ModuleType:
 
 
 def source_files() -> dict[str, Path]:
-    """Return the Python files that commands run, by names such as `vsync/locate.py` and `models/system/loop.py`.
+    """Return the Python files that commands run, by names such as `vsync/errors.py` and `models/system/loop.py`.
 
     A wheel and its checkout give the same names, in the same order.
     """
@@ -127,7 +127,7 @@ def edited_source(start: Path) -> tuple[Path, Path] | None:
     That happens after `pip install .`, which installs a copy.
     """
     folders = (start, *start.parents)
-    checkout = next((each for each in folders if os.path.isfile(each / "src" / "vsync" / "locate.py")), None)
+    checkout = next((each for each in folders if os.path.isfile(each / "src" / "vsync" / "version.py")), None)
     if checkout is None or (checkout / "src").resolve() == PACKAGE.parent:
         return None
     if _lines_of(_package_files(checkout / "src")) != _lines_of(_package_files(PACKAGE.parent)):

@@ -3,9 +3,9 @@
 import pytest
 
 from vsync.check.histories.jepsen.entries import entries_in
+from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import text_of
-from vsync.text_files import read_text
 from vsync.traces.adapters.lines import lines_of
 
 ENCODINGS = ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"]

@@ -9,8 +9,8 @@ import pytest
 from vsync.check import check_file
 from vsync.check.many_files import open_files
 from vsync.errors import InputError
-from vsync.folders import files_below
-from vsync.locate import module_folders
+from vsync.files.folders import files_below
+from vsync.files.locate import module_folders
 
 
 def _create(top: Path, *names: str) -> None:

@@ -5,7 +5,7 @@ import stat
 import pytest
 
 from vsync.errors import InputError
-from vsync.whole_files import whole_file, write_whole
+from vsync.files.whole_files import whole_file, write_whole
 
 
 def test_a_failure_leaves_the_old_file_and_nothing_else(tmp_path):
