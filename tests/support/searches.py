@@ -4,9 +4,9 @@ from vsync.conform import Scenario
 from vsync.conform.batches import each_draw
 from vsync.conform.log.episodes import LogAdversary
 from vsync.conform.moves import Commit, Multicast
-from vsync.conform.novelty import Knowledge
 from vsync.conform.results import play
 from vsync.conform.strategies import Adversary
+from vsync.conform.strategies.novelty import Knowledge
 
 
 def searched_runs(nodes, settings, count):

@@ -10,12 +10,12 @@ import attrs
 
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
-from vsync.conform.novelty import Knowledge
 from vsync.conform.processes import Processes
 from vsync.conform.results import play
 from vsync.conform.run import Run
 from vsync.conform.search import check_program
 from vsync.conform.strategies import Adversary, Draw
+from vsync.conform.strategies.novelty import Knowledge
 from vsync.errors import EngineError
 
 

@@ -10,10 +10,10 @@ from vsync.conform import Extent, Scenario, Settings, protocol
 from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import FAULT_OF, Burst, Crash, Delay, Lose, Multicast, Partition, Restart, Until, Wait
-from vsync.conform.novelty import Knowledge, Observations
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play
 from vsync.conform.strategies import Adversary
+from vsync.conform.strategies.novelty import Knowledge, Observations
 
 FIFO = Settings(level="fifo")
 

@@ -27,9 +27,9 @@ from vsync.conform.moves import (
     Wait,
     node_names,
 )
-from vsync.conform.novelty import TO_SEVERAL, Knowledge, Signature, signature_of
 from vsync.conform.protocol import Apply, Ok, Packet
 from vsync.conform.run import Step
+from vsync.conform.strategies.novelty import TO_SEVERAL, Knowledge, Signature, signature_of
 from vsync.conform.strategies.turns import Sees, Turns
 from vsync.conform.strategies.watching import SHORT_MS, Draw
 

@@ -13,9 +13,9 @@ from vsync.conform.levels import Settings
 from vsync.conform.log.actions import STEPS_ENOUGH, LogActions
 from vsync.conform.log.run import LogRun
 from vsync.conform.moves import ANY, Crash, Delay, Propose, Restart, Settle, Wait
-from vsync.conform.novelty import Knowledge
 from vsync.conform.run import Step
 from vsync.conform.strategies import Draw
+from vsync.conform.strategies.novelty import Knowledge
 
 SIZES: Final = (3, 3, 3, 3, 3, 3, 3, 4, 5, 5)
 TURN_COUNTS: Final = (1, 1, 2, 2, 3, 3, 3, 3, 4, 5)

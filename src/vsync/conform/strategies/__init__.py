@@ -2,7 +2,7 @@
 
 Begin with `turns`, which is the same for logs and groups. It is built on `faults`, the single faults; on `watching`,
 which knows the nodes and notes what is new; and on `choices`, which draws at random. What the search knows of earlier
-runs is in `vsync.conform.novelty`. `floods` tells when it has made a run too long.
+runs is in `novelty`. `floods` tells when it has made a run too long.
 
 The other modules are for groups. In `episodes`, the `Adversary` composes a run from a draw of Hypothesis. `group_turns`
 says what a turn means for a group, and `sustained` keeps one under many small faults. `actions` has the requests and

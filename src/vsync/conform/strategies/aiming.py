@@ -18,9 +18,9 @@ from vsync.conform.moves import (
     Settle,
     Wait,
 )
-from vsync.conform.novelty import TO_SEVERAL, Knowledge, Signature, is_request, signature_of
 from vsync.conform.run import Run, Step
 from vsync.conform.strategies.faults import Faults
+from vsync.conform.strategies.novelty import TO_SEVERAL, Knowledge, Signature, is_request, signature_of
 from vsync.conform.strategies.watching import Draw
 
 T = TypeVar("T")

@@ -29,8 +29,8 @@ from vsync.conform.moves import (
     Suspect,
     Wait,
 )
-from vsync.conform.novelty import Knowledge
 from vsync.conform.run import Run, Step
+from vsync.conform.strategies.novelty import Knowledge
 from vsync.conform.strategies.sustained import Sustained
 from vsync.conform.strategies.watching import SHORT_MS, Draw
 

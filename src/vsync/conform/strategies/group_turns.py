@@ -6,10 +6,10 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from vsync.conform.moves import ANY, Crash, Delay, Flush, Join, Leave, Partition, Settle, Suspect, Wait
-from vsync.conform.novelty import TO_SEVERAL, Signature, signature_of
 from vsync.conform.protocol import HARNESS
 from vsync.conform.run import Step
 from vsync.conform.strategies.actions import Actions
+from vsync.conform.strategies.novelty import TO_SEVERAL, Signature, signature_of
 from vsync.conform.strategies.turns import Rates, Sees, Turns
 from vsync.conform.strategies.watching import SHORT_MS
 

@@ -25,10 +25,10 @@ from vsync.conform.moves import (
     Suspect,
     Wait,
 )
-from vsync.conform.novelty import Signature, signature_of
 from vsync.conform.protocol import HARNESS, Packet
 from vsync.conform.run import Step
 from vsync.conform.strategies.group_turns import DETECTION_MS, GroupTurns
+from vsync.conform.strategies.novelty import Signature, signature_of
 
 LENGTHS: Final = (0.5, 1, 1, 2)
 """The steps of an episode, in multiples of those of the first run."""

@@ -22,9 +22,9 @@ from typing import Final, Literal
 import attrs
 
 from vsync.conform.moves import ANY
-from vsync.conform.novelty import TO_SEVERAL, Signature
 from vsync.conform.run import Step
 from vsync.conform.strategies.faults import Faults
+from vsync.conform.strategies.novelty import TO_SEVERAL, Signature
 from vsync.conform.strategies.watching import SHORT_MS
 
 Point = Literal["round", "takeover", "decision", "any step", "none"]

@@ -13,10 +13,10 @@ from typing import Final
 
 from vsync.conform.levels import Settings
 from vsync.conform.moves import MS_MAX, SEED_MAX, Move, Scenario, Wait
-from vsync.conform.novelty import Knowledge, Observations, Signature
 from vsync.conform.protocol import Packet
 from vsync.conform.run import Engine, Step
 from vsync.conform.strategies.choices import Choices
+from vsync.conform.strategies.novelty import Knowledge, Observations, Signature
 
 Draw = tuple[bytes, ...]
 """What Hypothesis draws: a block of bytes for the run, and one for each of its episodes. They seed all choices."""
