@@ -96,6 +96,17 @@ def _whole(spans: list[Span], restates_views: bool) -> Iterator[Span]:
             yield _only(span, None, gap)
 
 
+def in_alternate_views(spans: Sequence[Span]) -> Iterator[list[Span]]:
+    """Yields the spans of every other view, and then those of the rest.
+
+    A log that has all of views 5 and 7 also has the line of view 6 in their excerpt. If it has a gap there, that hides
+    the messages of view 6 again. No log has that line in an excerpt without view 5.
+    """
+    numbers = sorted({span.view.id for span in spans} - {0})
+    for half in filter(None, ({*numbers[::2]}, {*numbers[1::2]})):
+        yield [span for span in spans if span.view.id in half]
+
+
 def excerpt(
     compact: CompactTrace, spans: Sequence[Span], *, left_out: Collection[int], uncounted: Container[str] = ()
 ) -> CompactTrace:

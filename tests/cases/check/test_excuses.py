@@ -83,6 +83,14 @@ CASES = {
         "VirtualSynchrony",
         "a 6:abc !a1 a1 7:abc | b 6:abc gap 7:abc | c 6:abc gap 7:abc",
     ),
+    "a third log has a gap between views that other gaps affect": (
+        "a 5:abcd !a1 a1 6:abcd !a2 a2 7:abcd !a3 a3 8:abcd | b 5:abcd a1 6:abcd 7:abcd a3 8:abcd"
+        "| c 5:abcd a1 6:abcd gap 7:abcd a3 8:abcd | d 5:abcd gap 6:abcd a2 7:abcd gap 8:abcd",
+        ANY_LOSS,
+        "VirtualSynchrony",
+        "a 5:abcd !a1 a1 6:abcd !a2 a2 7:abcd !a3 a3 8:abcd | b 5:abcd a1 6:abcd gap 7:abcd a3 8:abcd"
+        "| c 5:abcd a1 6:abcd gap 7:abcd a3 8:abcd | d 5:abcd gap 6:abcd a2 7:abcd gap 8:abcd",
+    ),
     "multicast before the view": ("a !a1 7:ab | b 7:ab a1", ANY_LOSS, "SendingViewDelivery", "a !a1 7:ab | b 6:ab a1"),
     "skipped in the last view": ("a 1:ab !a1 !a2 | b 1:ab a2", ANY_LOSS, "ReliableFIFO", "a 1:ab !a1 !a2 | b 1:ab a1"),
     "skipped before a crash": (
