@@ -14,7 +14,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.files.locate import module_folders
-from vsync.modelcheck.catalog.export import files_of, tlc_command
+from vsync.modelcheck.catalog.export import files_of, missing_from, tlc_command
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.outputs import nothing, write_unnamed
 
@@ -26,6 +26,8 @@ def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Te
     for model in models:
         if model.changed_constants:
             refuse_unknown_constants(model, model.sources.search_path(library))
+        if missing := missing_from(model, library):  # no refusal, since the tool that checks it may have that module
+            terminal.say(f"Warning: {missing}")
         for name, text in files_of(model, library).items():
             if files.setdefault(name, text) != text:
                 raise InputError(f"{model.name} needs its own version of {name}. Export it by itself.")

@@ -7,14 +7,25 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.tla.library import may_lack_one, missing_module
 from vsync.modelcheck.tlc.newer_features import for_tlc
-from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java
+from vsync.modelcheck.tlc.repairs.class_path import plain_class_path
+from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java, sany
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
     """Returns the texts of the configuration and the modules of a model, by the names of their files."""
     modules = {f"{name}.tla": module.text for name, module in model.sources.modules(model.module, library).items()}
     return {f"{model.name}.cfg": exported_config(model), **modules}
+
+
+def missing_from(model: Model, library: Sequence[Path]) -> str:
+    """Returns which module an export of this model lacks, and where to get it; or an empty string."""
+    modules = model.sources.modules(model.module, library)
+    if not may_lack_one(modules):
+        return ""
+    parsed = sany(model.module, library=model.sources.search_path(library))
+    return missing_module(parsed.output, model.module.stem, modules.values())
 
 
 def exported_config(model: Model) -> str:
@@ -25,6 +36,6 @@ def exported_config(model: Model) -> str:
 def tlc_command(model: Model) -> tuple[str, ...]:
     """Returns the command that checks an exported model in its folder. The module `tlc` explains the options."""
     cache = () if model.tlc_cache else (NO_CACHE,)
-    java = (str(find_java()), "-Xss8m", *cache, "-cp", str(find_jar()))
+    java = (str(find_java()), "-Xss8m", *cache, "-cp", plain_class_path(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
     return (*java, "tlc2.TLC", *options, "-config", f"{model.name}.cfg", model.module.stem)

@@ -14,7 +14,7 @@ import os
 import re
 import tempfile
 import zipfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -85,6 +85,16 @@ def library_folders() -> tuple[Path, ...]:
 def library_jars() -> list[Path]:
     """Returns the jars among the libraries, whose Java a newer TLC can run. Errors: as for `library_folders`."""
     return [place for place in _places(*_settings()) if place.is_file()]
+
+
+def is_library(folder: Path) -> bool:
+    """Whether the setting names this folder."""
+    return any(place.resolve() == folder.resolve() for place in _settings()[0])
+
+
+def may_lack_one(modules: Mapping[str, Module]) -> bool:
+    """Whether these modules use a further one that not every TLC has. Only the parser knows if it is missing."""
+    return not {name for module in modules.values() for name in module.uses} <= {*modules, *_STANDARD.split()}
 
 
 def original_of(path: Path) -> Path:

@@ -3,6 +3,7 @@
 An author who has edited a module must never get a verdict on another file of the same name. So:
 
 - The author's folders come before the bundled specification, and the libraries of `library` come last.
+  A library that lies within the author's folder is still a library.
 - A copy of the specification is used alone, and a module that it lacks is an error. A directory is a copy if it has one
   of the specification's modules in its usual folder, such as `node/Lease.tla`. Naming a part of a copy is enough.
 - If two files with different text could be meant, the model is not checked.
@@ -13,6 +14,7 @@ TLC, Apalache, the digests and the export all take their search path from here.
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
+from itertools import filterfalse
 from pathlib import Path
 from typing import Final, Self
 
@@ -21,7 +23,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.files.locate import module_folders, spec_directory
 from vsync.files.text_files import read_text
-from vsync.modelcheck.tla.library import library_folders, original_of
+from vsync.modelcheck.tla.library import is_library, library_folders, original_of
 from vsync.modelcheck.tla.tla_source import Module, files_named, modules_used, read_module
 
 _DEPTH_MAX: Final = 3
@@ -59,7 +61,8 @@ class Sources:
             more = [copy, *(each for layer in _layers() for each in module_folders(copy / layer) if each.is_dir())]
         elif top.name in ("models", "bugs"):  # one folder of the specification, under any name
             more = [top.parent, top.with_name("models"), top.with_name("bugs")]
-        return cls(folders=tuple(dict.fromkeys((*folders, *more))), copy=copy, nearby=(top.parent, *nearby))
+        own = dict.fromkeys((top, *filterfalse(is_library, folders), *more))
+        return cls(folders=tuple(own), copy=copy, nearby=tuple(filterfalse(is_library, (top.parent, *nearby))))
 
     def search_path(self, library: Sequence[Path] = ()) -> tuple[Path, ...]:
         """Returns the folders to search: the author's, those of `library` in their order, and that of the libraries.

@@ -146,3 +146,39 @@ def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_p
     config.write_text("INIT Init NEXT Next INVARIANT Empty")
     assert vsync("models", config) == 2
     assert "cannot be evaluated: CSVRecords of the module CSV is written in Java" in " ".join(vsync.err.split())
+
+
+@pytest.mark.parametrize("is_whole_folder", [False, True])
+def test_a_library_within_the_authors_folder_is_still_a_library(tmp_path: Path, monkeypatch, is_whole_folder) -> None:
+    """As the author's own, its placeholder would give a verdict, and its FiniteSets would displace TLC's."""
+    root = folder(tmp_path / "my", Mine="EXTENDS CSV, FiniteSets, Folds", Folds="") / "Mine.tla"
+    folder(root.parent / "lib", CSV=CSV, FiniteSets="", Folds="a == 1")
+    monkeypatch.chdir(root.parent)
+    monkeypatch.setenv(SETTING, "../my/lib")
+    sources = Sources.below(root.parent) if is_whole_folder else Sources.beside(root)
+    modules = sources.modules(root, module_folders())
+    assert "only a placeholder" in modules["CSV"].text
+    assert "FiniteSets" not in modules
+    assert modules["Folds"].path == root.with_name("Folds.tla")
+
+
+@pytest.mark.java
+def test_an_export_tells_of_a_missing_module(vsync: CommandLine, tmp_path: Path) -> None:
+    """It is still written, since the Toolbox and VS Code bring the CommunityModules."""
+    config = folder(tmp_path / "my", Climb=f"EXTENDS Naturals, SequencesExt\n{CLIMB}") / "Climb.cfg"
+    config.write_text("INIT Init NEXT Next")
+    assert vsync("models", config, "--export", tmp_path / "exported") == 0
+    assert "cannot find the module SequencesExt, which Climb uses. It is one of" in " ".join(vsync.err.split())
+
+
+@pytest.mark.java
+def test_the_command_of_an_export_gives_another_tlc_the_java(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    """The exported placeholders would fail without it."""
+    library = jar(tmp_path / "library.jar", Bounds=BOUNDS)
+    other = another_jar(folder(tmp_path / "tools"))
+    monkeypatch.setenv(SETTING, str(library))
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", other)
+    config = folder(tmp_path / "my", Climb=f"EXTENDS Bounds\n{CLIMB}") / "Climb.cfg"
+    config.write_text("INIT Init NEXT Next")
+    assert vsync("models", config, "--export", tmp_path / "exported", "--json") == 0
+    assert f"{other}{os.pathsep}{library}" in vsync.json["commands"][0]

@@ -52,12 +52,11 @@ REPAIRED_JAR: Final = hashlib.sha256("".join((BUNDLED_JAR, *REPAIRS)).encode()).
 def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
     """Returns the class path for TLC from this jar. For the bundled one, it first writes the repairs into `scratch`.
 
-    That one gets no library: today's CommunityModules need a newer TLC, and would fail its start.
     `distributed` is for the server and the workers of the distributed mode. Raises EngineError if the repairs cannot be
     written, or if Java would not find them.
     """
     if not is_repaired(jar):
-        return os.pathsep.join(map(str, (jar, *library_jars())))
+        return plain_class_path(jar)
     if os.pathsep in str(scratch):
         raise EngineError(f"Java cannot use {scratch}, with {os.pathsep!r} in its name: set TMPDIR to another place")
     repairs = scratch / "repairs.jar"
@@ -66,6 +65,11 @@ def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
         if jar.resolve().with_name("CommunityModules.jar").exists():  # its manifest names that neighbour
             jar = shutil.copyfile(jar, scratch / "tla2tools.jar")
     return f"{repairs}{os.pathsep}{jar}"
+
+
+def plain_class_path(jar: Path) -> str:
+    """Returns the class path without repairs. The bundled jar gets no library, whose Java would fail its start."""
+    return os.pathsep.join(map(str, (jar, *(() if is_repaired(jar) else library_jars()))))
 
 
 def is_repaired(jar: Path) -> bool:
