@@ -130,6 +130,25 @@ async def test_a_release_while_the_service_is_down_takes_effect_when_it_is_back(
     assert not await world.is_taken()
 
 
+@pytest.mark.parametrize("is_down_first", [True, False], ids=["it is down", "it goes down"])
+def test_the_call_after_such_a_release_fails_without_members_as_any_other_does(is_down_first):
+    world = World()
+
+    async def release_and_ask_again(locks):
+        locks = tools.Semaphores(tools.Client(locks.service.node, "s"))  # this one waits for no members
+        await locks.acquire("x")
+        await world.fail()
+        await asyncio.sleep(3 if is_down_first else 0)
+        locks.release("x")
+        with pytest.raises(tools.Unanswered):
+            async with asyncio.timeout(10):
+                await locks.acquire("x")
+        await world.start()
+        await entered(locks.hold("x"))
+
+    world.run(lambda: world.at(HOLDER, release_and_ask_again))
+
+
 @scenario
 async def test_a_release_that_the_restart_has_lost_is_repeated(world):
     await world.at(HOLDER, lambda locks: locks.acquire("x"))
