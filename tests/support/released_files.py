@@ -1,4 +1,4 @@
-"""The runs whose files are stored for each release: traces with steps, recordings, journals and a student's work.
+"""The runs whose files are stored for each release: traces, recordings, journals, a log and a student's work.
 
 `python released_files.py FOLDER` writes them with the vsync that it imports. The folder gets a copy of this file as
 `program.py`, so the journals keep their program when this one changes.
@@ -130,6 +130,24 @@ def record(folder, program, faults, daemons):
     (folder / "results.json").write_text(json.dumps(results))
 
 
+def record_log_of_locks(folder):
+    """Write the log of the service `vault`. Of its locks, only `released` is not taken."""
+
+    async def main(node):
+        for name in ("in the checkpoint", "in a change"):
+            locks = tools.Semaphores(service := tools.Service(node, "vault"))
+            tools.Recovery(service, running)
+            async with service:
+                await locks.acquire("released")
+                locks.release("released")
+                await locks.acquire(name)
+                # A copy, since the member writes a checkpoint when it stops.
+                shutil.copytree(running, folder, dirs_exist_ok=True)
+
+    with tempfile.TemporaryDirectory() as running:
+        simulate(main, nodes=1)
+
+
 STUDENT_WORK = {
     "won 01-groups": True,
     "solved 03-fifo": True,
@@ -158,5 +176,6 @@ if __name__ == "__main__":
     tempfile.tempdir = "."  # the files name the data directories
     for name, run in RUNS.items():
         record(Path(name), *run)
+    record_log_of_locks(Path("vault"))
     record_student_work(Path("lessons.sqlite"))
     sys.exit(command(["simulate", "--seed", "3", "--additions", "1", "--kills", "1", "-o", "simulated.jsonl"]))

@@ -4,8 +4,12 @@ import asyncio
 import contextlib
 
 import pytest
+from packaging.version import Version
 
 import vsync
+from support.paths import of_each_release
+from support.released_files import record_log_of_locks
+from support.releases import unpack_files
 from support.services import without_level
 from vsync import tools
 from vsync.testing import simulate
@@ -271,6 +275,36 @@ def test_the_first_format_is_read_and_written():
     data.restore(chunks)
     assert data.taken == {7: Taken(7, "x", 2, vsync.Address.parse("4.1.1"))}
     assert list(data.checkpoint()) == chunks
+
+
+RELEASES = [release for release in of_each_release("{}.tar.xz") if Version(release) > Version("0.13.0")]
+"""The earlier ones logged no lock."""
+
+
+@pytest.mark.parametrize("release", [*RELEASES, "next"])
+def test_the_locks_in_the_log_of_a_release_are_still_taken(release, tmp_path):
+    if release == "next":
+        record_log_of_locks(tmp_path / "vault")
+    else:
+        unpack_files(release, tmp_path)
+    with contextlib.closing(LogFile(tmp_path / "vault" / "vault.log.sqlite")) as file:
+        log = file.read()
+    assert b"in the checkpoint" in b"".join(log.checkpoint[KEPT])
+    assert [name for name, _ in log.changes] == [KEPT] * 3
+
+    async def main(node):
+        locks = tools.Semaphores(service := tools.Service(node, "vault"))
+        tools.Recovery(service, tmp_path / "vault")
+        async with service:
+            await entered(locks.hold("released"))
+            for name in ("in the checkpoint", "in a change"):
+                with pytest.raises(tools.Abandoned):
+                    await entered(locks.hold(name))
+                locks.free(name)
+                await entered(locks.hold(name))
+        return "checked"
+
+    assert simulate(main, nodes=1).results == {1: "checked"}
 
 
 def test_a_later_format_is_refused():
