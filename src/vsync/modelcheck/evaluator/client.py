@@ -19,10 +19,9 @@ from typing import Any, Final
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import deferred_signals
 from vsync.modelcheck.evaluator.messages import TooSlow
-from vsync.modelcheck.tla.library import library_jars
 from vsync.modelcheck.tlc.engine_process import OWN_GROUP, disk_needed, engine_environment
 from vsync.modelcheck.tlc.installation import find_jar, find_java
-from vsync.modelcheck.tlc.repairs.class_path import class_path, is_repaired
+from vsync.modelcheck.tlc.repairs.class_path import is_repaired
 from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding
 
 SECONDS_MAX: Final = 60
@@ -108,18 +107,16 @@ def _command(module: Path, scratch: Path) -> list[str]:
     run = TlcRun(
         module=module, config=None, options=(), heap_mb=HEAP_MB, deadline=None, library=(), stop=None, brief=True
     )
-    library, _, *options = embedding(run, scratch)
+    library, classes, *options = embedding(run, scratch, jar)
     if not library:
         raise EngineError(
             f"{find_java()} has no JVM library beside it: set VSYNC_JAVA to a JDK's bin/java, or unset it"
         )
-    classes = [class_path(jar, scratch)]
     options.append(f"-Djava.io.tmpdir={scratch}")
-    if not is_repaired(jar):  # the Java of today's libraries does not run on the bundled TLC
-        classes += map(str, library_jars())
+    if not is_repaired(jar):
         options.append(NO_CACHE)
     process = [sys.executable, "-P", "-m", "vsync.modelcheck.evaluator.process"]
-    return [*process, str(scratch), library, os.pathsep.join(classes), *options]
+    return [*process, str(scratch), library, classes, *options]
 
 
 def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen[bytes]":
