@@ -90,7 +90,6 @@ def test_the_bounds_and_guards_around_an_action_apply(bank):
     run = bank.start()
     run.step("Pay", {"n": 10**6})
     assert "n \\in Nat\n  n is -1" in rejection(run, "Pay", {"n": -1})
-    assert "n \\in Nat" in rejection(run, "Pay", {"n": "one"})
     assert "code = 2 * k" in rejection(run, "Lock", {"code": 7})
     run.step("Lock", {"code": 14})
     assert "~ locked" in rejection(run, "Pay", {"n": 1})
@@ -144,6 +143,7 @@ def test_python_values_are_those_that_the_manual_lists(bank):
         (("Pay", {"m": 1}), r"neither a parameter nor a choice \\E called m"),
         (("Pay", {"n": 1}, {"balanse": 1}), "balanse is neither a variable nor a definition"),
         (("Pay",), "cannot try each n in Nat"),
+        (("Pay", {"n": "one"}), 'cannot tell whether n = "one" is in its set'),
         (("Pair",), "cannot be taken apart"),
         (("Faulty",), r"TLC cannot evaluate the step Faulty: .*Head.* \(Bank.tla, line 16\)"),
         (("Pay", {"n": 0.5}), "has nothing like 0.5"),
@@ -249,3 +249,52 @@ def test_a_false_disjunction_is_told_whole_unless_one_of_its_actions_comes_furth
 def test_a_list_for_a_function_from_zero_is_told_at_the_start_with_its_remedy(ring):
     with pytest.raises(AssertionError, match=r"at the start\.\nThe variable busy differs:\n.*\n.*\n.* use a dict"):
         ring.start({"busy": [True, True]})
+
+
+@pytest.fixture(scope="module")
+def lamp(tmp_path_factory):
+    """Its SPECIFICATION has the `Next` of an instance, in which a conjunct with names of its own comes first."""
+    folder = tmp_path_factory.mktemp("lamp")
+    (folder / "Dimmer.tla").write_text(r"""---- MODULE Dimmer ----
+EXTENDS Naturals
+VARIABLES level, time
+Day == time = 0 /\ time' = 1
+Night == time = 1 /\ time' = 0
+Never == time = 2 /\ time' = 0
+Up == level < 1 /\ level' = level + 1
+Order(m) == level' = level
+Next == /\ Day \/ Night \/ Never
+        /\ \/ Up
+           \/ \E m \in [at : 1..2, type : {"dim"}] \cup [at : {"dusk"}, type : {"off"}] : Order(m)
+====""")
+    (folder / "Lamp.tla").write_text(r"""---- MODULE Lamp ----
+EXTENDS Naturals
+VARIABLES level, time
+D == INSTANCE Dimmer
+Up == level' = level + 1 /\ UNCHANGED time
+Next == Up
+Spec == level = 0 /\ time = 0 /\ [][D!Next]_<<level, time>>
+====""")
+    (folder / "Lamp.cfg").write_text("SPECIFICATION Spec")
+    lamp = Specification(folder / "Lamp.tla")
+    yield lamp
+    lamp._close()
+
+
+def test_the_relation_is_that_of_the_specification_and_not_another_of_its_name(lamp):
+    run = lamp.start()
+    run.step("Up")
+    assert "level < 1" in rejection(run, "Up")
+
+
+def test_an_action_beside_another_choice_can_be_named(lamp):
+    run = lamp.start()
+    run.step("Up", {}, {"time": 1})
+    run.step("Night", {}, {"time": 0})
+
+
+def test_an_argument_is_not_rejected_because_tlc_cannot_compare_it(lamp):
+    run = lamp.start()
+    run.step("Order", {"m": {"at": "dusk", "type": "off"}})
+    run.step("Order", {"m": {"at": 2, "type": "dim"}})
+    assert "does not allow" in rejection(run, "Order", {"m": {"at": "dawn", "type": "off"}})

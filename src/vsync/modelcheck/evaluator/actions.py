@@ -7,6 +7,7 @@ answer depends on the calls before it, so the caller may cache them all.
 
 import difflib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -283,14 +284,18 @@ class _Walk:
 
     def _candidates(self, move: Move, name: str, elements: Any) -> list[Any]:
         """Returns the elements to try. A given one need only be in the set, which may then be infinite."""
-        if name in self._given:
-            try:
-                return [self._given[name]] if elements.member(self._given[name]) else []
-            except JException:  # a string is no element of Nat
-                return []
+        given = self._given.get(name)
+        if given is not None:
+            with suppress(JException):  # it has met an element of another kind, but a later one may be equal
+                return [given] if elements.member(given) else []
         try:
-            return list(elements_of(elements))
+            return [each for each in elements_of(elements) if given is None or are_equal(each, given)]
         except (JException, AttributeError):
+            if given is not None:
+                raise InputError(
+                    f"TLC cannot tell whether {name} = {given} is in its set, which has values of another kind or "
+                    "cannot be computed: correct the argument, or the set"
+                ) from None
             raise InputError(
                 f"TLC cannot try each {move.symbol.getName()} in {elements}: let a rule of the test choose it, and "
                 "tell it with `step`, or replace the set through `constants`"
@@ -325,8 +330,11 @@ def _relation_of(model: Model, name: str) -> tuple[Formula, str]:
         if action is None:
             raise InputError("the SPECIFICATION has no part [][Next]_vars: configure INIT and NEXT instead")
         name = operator(action.pred)
-        if not name or action.pred.getArgs() or not is_definition(model.definition(name)):
+        # Under that name, the module may have another definition than the one of an instance.
+        defined = model.tool.lookup(action.pred.getOperator(), action.con, False) if name else None
+        if not is_definition(defined) or defined.getArity():
             return Formula(action.pred, action.con), "the next-state relation"
+        return Formula(defined.getBody(), action.con), name
     defined = model.definition(name)
     if not is_definition(defined) or defined.getArity():
         raise InputError(f"there is no next-state relation {name}: define it, or name another with NEXT in a .cfg")

@@ -148,8 +148,9 @@ class Branches:
 
     def _through_one(self, node: Any, branch: Branch, place: _Place) -> Iterator[Branch]:
         branch = branch._replace(has_chosen=True)
+        takes_any = branch.has_action or place.action not in self._actions_in(node)  # it may be in a later conjunct
         for condition, part in _alternatives(node):
-            if branch.has_action or place.action in self._actions_in(part):
+            if takes_any or place.action in self._actions_in(part):
                 start = branch if condition is None else branch.plus(Move("guard", condition, place.slot))
                 yield from self._down(part, start, place)
             if condition is not None:  # TLC takes the first arm that applies
@@ -199,14 +200,20 @@ class Branches:
         return any(self._leads_to_name(each, has_chosen, is_top) for each in self._parts(node))
 
     def _counted_conjunct(self, node: Any, has_chosen: bool, is_top: bool) -> int | None:
-        """Returns the index of the conjunct that leads to a name. Below the top, no other may have an effect."""
+        """Returns the index of the conjunct that leads to a name. Below the top, no other may have an effect.
+
+        In `Tick /\\ (Send \\/ Receive)`, that is the one with the most actions.
+        """
         parts = enumerate(node.getArgs())
         effects = {
             index: part for index, part in parts if part.getLevel() == STEP_LEVEL and operator(part) != "UNCHANGED"
         }
         if len(effects) > 1 and not is_top:
             return None
-        return next((index for index, part in effects.items() if self._leads_to_name(part, has_chosen, is_top)), None)
+        leading = [index for index, part in effects.items() if self._leads_to_name(part, has_chosen, is_top)]
+        if len(leading) > 1:
+            leading.sort(key=lambda index: -len(self._actions_in(effects[index])))
+        return leading[0] if leading else None
 
     def _find_actions(self, node: Any) -> frozenset[str]:
         own = {operator(node)} if node.getLevel() == STEP_LEVEL and self._definition(node) else set()
