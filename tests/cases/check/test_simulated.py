@@ -13,11 +13,19 @@ from vsync.traces.record import record_of
 
 
 @pytest.mark.parametrize(
-    ("logs", "guarantee"), [(CROSSED, "WeakTotalOrder"), ("a 1:ab 2:ab | b 2:ab", "AgreementOnSuccessors")]
+    ("logs", "guarantee", "doubt"),
+    [
+        (CROSSED, "WeakTotalOrder", "WeakTotalOrder"),
+        (
+            "a 1:ab 2:ab | b 2:ab",
+            "AgreementOnSuccessors",
+            "correct only if the log of b is cut at the start; --allow gaps accepts that",
+        ),
+    ],
 )
-def test_the_logs_of_simulated_nodes_are_complete(tmp_path, logs: str, guarantee: str) -> None:
+def test_the_logs_of_simulated_nodes_are_complete(tmp_path, logs: str, guarantee: str, doubt: str) -> None:
     path = trace(logs, str(tmp_path / "t.jsonl"))
-    assert check_file(path).verdict == f"undecided: {guarantee}"
+    assert check_file(path).verdict == f"undecided: {doubt}"
     assert check_simulated(path).verdict == f"violated: {guarantee}"
 
 

@@ -52,7 +52,7 @@ def test_holds_means_exit_code_0(vsync, logs, more, options, code) -> None:
         (["p 1:p", "q 1:q"], 0, "holds"),
         (["p 1:p", "q 1:qr"], 2, "undecided"),
         (["p 1:p", "q 1:q !a a a"], 1, "violated"),
-        (["p 1:pr", "q 1:q !a a a"], 2, "violated"),
+        (["p 1:pr", "q 1:q !a a a"], 1, "violated"),
     ],
 )
 def test_several_traces_hold_if_each_does(vsync, traces, code, verdict) -> None:
