@@ -87,7 +87,7 @@ def without_place(trace: NormalizedTrace, unshown: Unshown) -> set[int]:
         if not view:
             continue
         for span in places.ended(view):
-            if lacking := messages.difference(span.delivered):
+            if lacking := places.lacking(span, messages, view):
                 impossible |= _needed_by(span, lacking, view, trace)
     return impossible
 
@@ -168,6 +168,18 @@ class _Places:
             if span.first_gap is None and not may_be_restated and (span.next or (span.end and not may_end_early)):
                 yield span
 
+    def lacking(self, span: Span, messages: set[int], view: _InView) -> set[int]:
+        """Returns the messages that an ended span lacks, except where that violates VirtualSynchrony by itself.
+
+        Then the fault is the missed delivery, and no multicast is blamed for it.
+        """
+        found = messages.difference(span.delivered)
+        if found and span.next and span.next.view.id and "VirtualSynchrony" not in self._trace.ending.unpromised:
+            for other in self.ended(view):
+                if other.next and other.next.view == span.next.view:
+                    found.difference_update(other.delivered)
+        return found
+
     def _earliest(self, log: Log, view: _InView | None, late: Collection[str], early: Collection[str]) -> float | None:
         """Returns the first place of a log in a view, if some logs begin `late` or end `early`; None if it has none."""
         first, last = self._time_in(log, view) if view else (-1, inf)
@@ -197,7 +209,7 @@ class _Places:
         causes = delivered.intersection(own.delivered).union({*log.sent.between(own.first, place)} & {*own.sent})
         routes, route = self._trace.compact.routes, self._trace.compact.route
         for span in self.ended(view) if "ReliableCausal" not in self._trace.ending.unpromised else ():
-            if any(routes[route[m]].to is None for m in causes.difference(span.delivered)):
+            if any(routes[route[m]].to is None for m in self.lacking(span, causes, view)):
                 found |= messages.intersection(span.delivered)
         return found
 

@@ -91,6 +91,18 @@ CASES = {
         "a 5:abcd !a1 a1 6:abcd !a2 a2 7:abcd !a3 a3 8:abcd | b 5:abcd a1 6:abcd gap 7:abcd a3 8:abcd"
         "| c 5:abcd a1 6:abcd gap 7:abcd a3 8:abcd | d 5:abcd gap 6:abcd a2 7:abcd gap 8:abcd",
     ),
+    "a missed delivery is not blamed on a lost multicast": (
+        "a 1:abc c1 !a1 a1 2:ab | b 1:abc a1 2:ab",
+        ANY_LOSS,
+        "VirtualSynchrony",
+        "a 1:abc c1 !a1 a1 2:ab | b 1:abc c1 a1 2:ab",
+    ),
+    "nor is a missed cause": (
+        "a 1:abc c1 c2 2:ab | b 1:abc c2 2:ab | c 1:abc !c1",
+        ANY_LOSS,
+        "VirtualSynchrony",
+        "a 1:abc c1 c2 2:ab | b 1:abc c1 c2 2:ab | c 1:abc !c1",
+    ),
     "multicast before the view": ("a !a1 7:ab | b 7:ab a1", ANY_LOSS, "SendingViewDelivery", "a !a1 7:ab | b 6:ab a1"),
     "skipped in the last view": ("a 1:ab !a1 !a2 | b 1:ab a2", ANY_LOSS, "ReliableFIFO", "a 1:ab !a1 !a2 | b 1:ab a1"),
     "skipped before a crash": (
