@@ -210,7 +210,8 @@ class PageRunner:
             self._patch(block)
         elif block.title:
             used = any(Path(block.title).stem in each.text for each in later)
-            assert used, f"no later block uses {block.title}"
+            # A released example has lost the output of its commands, which may be what names the file.
+            assert used or self.example.name.startswith("released/"), f"no later block uses {block.title}"
             self._write(block)
         elif block.language == "python":
             self._run_python(block)
