@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import pytest
 
 from vsync.errors import EngineError, InputError
-from vsync.modelcheck.evaluator import client
+from vsync.modelcheck.evaluator import client, wording
 from vsync.testing import Undecided
 from vsync.tla import Specification, specification
 
@@ -298,3 +298,11 @@ def test_an_argument_is_not_rejected_because_tlc_cannot_compare_it(lamp):
     run.step("Order", {"m": {"at": "dusk", "type": "off"}})
     run.step("Order", {"m": {"at": 2, "type": "dim"}})
     assert "does not allow" in rejection(run, "Order", {"m": {"at": "dawn", "type": "off"}})
+
+
+def test_the_difference_of_long_values_keeps_its_quotes_and_omits_what_is_empty():
+    common = ", ".join(f'[kind |-> "c", n |-> {n}]' for n in range(9))
+    one, other = f'("b" :> {{{common}}})', f'[b |-> {{{common}, [kind |-> "m", n |-> ann]}}]'
+    assert list(wording.compared("one", one, "the other", other)) == [
+        '  at [b], only the other has {[kind |-> "m", n |-> ann]}'
+    ]

@@ -51,7 +51,7 @@ def other_terms(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[s
 def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
     """Yields two values, each with who has it; or where they differ, if they are long."""
     try:
-        found = list(islice(differences(read_value(one), read_value(other)), SHOWN_MAX))
+        found = list(islice(differences(_with_quotes(one), _with_quotes(other)), SHOWN_MAX))
     except InputError:
         found = []
     if not found or max(len(one), len(other)) <= WHOLE_LENGTH_MAX:
@@ -60,8 +60,10 @@ def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
     for path, left, right in found:
         at = f"at {''.join(f'[{as_text(key)}]' for key in path)}, " if path else ""
         if isinstance(left, frozenset) and isinstance(right, frozenset):
-            at, left, right = f"{at}only ", left - right, right - left
-        yield from (f"  {at}{first} has {_text(left)}", f"  {at}{second} has {_text(right)}")
+            extras = (first, left - right), (second, right - left)
+            yield from (f"  {at}only {who} has {_text(extra)}" for who, extra in extras if extra)
+        else:
+            yield from (f"  {at}{first} has {_text(left)}", f"  {at}{second} has {_text(right)}")
 
 
 def reason_in(message: str, stack: str = "") -> str:
@@ -76,6 +78,15 @@ def reason_in(message: str, stack: str = "") -> str:
 def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
     """Returns the beginning of a long text. It does not end within a number, which would then look smaller."""
     return text if len(text) <= length else f"{text[:length].rstrip(digits)}..."
+
+
+def _with_quotes(text: str) -> Any:
+    """Reads a value whose strings keep their quotes, unlike model values. Keys are read like the fields of records."""
+    return read_value(re.sub(rf"({STRING})( :>)?", lambda found: found[0] if found[2] else _quoted(found[1]), text))
+
+
+def _quoted(string: str) -> str:
+    return f'"\\{string[:-1]}\\""'
 
 
 def _values(terms: Iterable[Term]) -> Iterator[str]:
