@@ -331,7 +331,7 @@ def _relation_of(model: Model, name: str) -> tuple[Formula, str]:
             raise InputError("the SPECIFICATION has no part [][Next]_vars: configure INIT and NEXT instead")
         name = operator(action.pred)
         # Under that name, the module may have another definition than the one of an instance.
-        defined = model.tool.lookup(action.pred.getOperator(), action.con, False) if name else None
+        defined: Any = model.tool.lookup(action.pred.getOperator(), action.con, False) if name else None
         if not is_definition(defined) or defined.getArity():
             return Formula(action.pred, action.con), "the next-state relation"
         return Formula(defined.getBody(), action.con), name

@@ -18,8 +18,9 @@ from typing import Any, Final
 
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import deferred_signals
+from vsync.jobs.process_tree import OWN_GROUP
 from vsync.modelcheck.evaluator.messages import TooSlow
-from vsync.modelcheck.tlc.engine_process import OWN_GROUP, disk_needed, engine_environment
+from vsync.modelcheck.tlc.engine_process import disk_needed, engine_environment
 from vsync.modelcheck.tlc.installation import find_jar, find_java
 from vsync.modelcheck.tlc.repairs.class_path import is_repaired
 from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding

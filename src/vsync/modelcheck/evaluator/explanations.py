@@ -52,7 +52,7 @@ class Explanation:
         self._noted_passed = -1
         self._states = 1
         self.history: Sequence[tuple[int, Any]] = ()
-        self._best_history = self.history
+        self._best_history: Sequence[tuple[int, Any]] = ()
 
     # -- Looking for the false condition. The definitions in `entered` and `passed` true conditions lead to it.
 
