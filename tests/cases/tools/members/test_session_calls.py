@@ -65,16 +65,6 @@ async def member(live: Live, make=build, **named) -> tools.Service:
     return service
 
 
-def without_results(service: tools.Service) -> tools.Item:
-    """A member without the memory."""
-    item, own = build(service), service._member
-    for entry in (results.OPEN, results.WRITE, results.CHECK, results.FORGET, results.COMPARE):
-        del own.entries.required[entry]
-    del own.states.transient[results.RESULTS]
-    own.states.optional.clear()
-    return item
-
-
 @pytest.mark.guarantee("AtMostOnceInv")
 @one_node
 async def test_a_write_whose_reply_is_lost_is_applied_once(live: Live) -> None:
@@ -271,33 +261,18 @@ async def test_a_refusal_is_an_outcome_and_a_full_disk_refuses_no_repetition(liv
 
 
 @one_node
-async def test_beside_an_older_member_a_write_is_refused_and_the_session_continues(live: Live) -> None:
-    """It is not sent without its number, since it could then not be repeated."""
+async def test_a_session_is_lost_if_its_service_restarts_without_the_item(live: Live) -> None:
+    """Such a member lacks the entries of sessions. Beside it, one that has them can never confirm the view."""
     (a,), client = await services(live, build, 1)
-    item = build(client)
-    async with tools.Session(client.node):
-        assert await item.update(1) == 1
-        old = await member(live, without_results)
-        with pytest.raises(vsync.Refused, match="upgrade or stop that member"):
-            await item.update(1)
-        assert a.tool.data.value == 1
-        old.stop()
-        await asyncio.sleep(0.1)
-        assert await item.update(1) == 2
-
-
-@one_node
-async def test_a_write_in_doubt_is_not_repeated_if_an_older_member_has_joined(live: Live) -> None:
-    (a,), client = await services(live, build, 1)
-    async with tools.Session(client.node):
-        await build(client).update(1)
-        live.patch.setattr(a._member.replies, "send", lambda held: None)
-        writing = asyncio.create_task(build(client).update(1))
-        old = await member(live, without_results)
-        a.node.abort()
-        with pytest.raises(tools.Unanswered):
-            await writing
-    assert old.tool.data.value == 2
+    async with asyncio.timeout(3 * session_calls.CHECK_SECONDS):
+        with pytest.raises(tools.LockLost, match="has lost its state"):  # noqa: PT012
+            async with tools.Session(client.node):
+                await build(client).update(1)
+                a.stop()
+                await a.task
+                await member(live, lambda service: None)
+                await member(live)
+                await asyncio.Event().wait()
 
 
 @one_node
