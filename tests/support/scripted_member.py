@@ -175,7 +175,7 @@ class World:
         """Enter the service, as far as that goes at once. The first call makes the ``recovery``."""
 
         async def serve() -> None:
-            async with self.member.hooks.enter():
+            async with self.member.recovery.serving():
                 self.is_serving = True
                 await self._stopped.wait()
 

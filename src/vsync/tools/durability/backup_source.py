@@ -100,7 +100,7 @@ class BackupSource:
         service = self._service
         if not self._is_serving:
             raise Refused("this member is still joining")
-        is_admitted = service._member.hooks.is_admitted(request.sender)
+        is_admitted = service._member.is_admitted(request.sender)
         check_credentials(service.credentials, request.body.credentials, is_admitted=is_admitted)
         if not passes_filters(service._member.entries.filters, request):
             raise Refused("a filter of the service refused the request")

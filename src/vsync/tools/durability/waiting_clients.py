@@ -13,9 +13,7 @@ during a probation. So the clients at a node need not wait once one of them has 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import math
-from collections.abc import Iterator
 
 from vsync.node.durability.sickness import SicknessMachine
 from vsync.tools.members.interface import MemberInterface
@@ -31,17 +29,9 @@ class WaitingClients:
         self._waiting: dict[str, list[Request]] = {}  # by the address of the node
         self._up_since: dict[str, tuple[int, float]] = {}  # by node: its latest incarnation, and when that was heard
 
-    @contextlib.contextmanager
-    def delaying(self) -> Iterator[None]:
-        """Let clients wait during the block. Afterwards this member leaves."""
-        before, self._member.hooks.delay_client = self._member.hooks.delay_client, self._delay
-        self._member.hooks.on_renewals.append(self._note_renewal)
-        try:
-            yield
-        finally:
-            self._member.hooks.on_renewals.remove(self._note_renewal)
-            self._member.hooks.delay_client = before
-            self._waiting.clear()
+    def clear(self) -> None:
+        """Drop the questions, since this member leaves."""
+        self._waiting.clear()
 
     def heard_from(self, sender: Address) -> str:
         """Note that the site of this process is up, and return the address of its node."""
@@ -64,10 +54,12 @@ class WaitingClients:
         record, (_, since) = self._machine.record_of(now, node), self._up_since[node]
         return record.is_out and record.cause == "flapping" and now - since < record.probation_seconds
 
-    def _note_renewal(self, sender: Address) -> None:
+    def note_renewal(self, sender: Address) -> None:
+        """Let the clients at the site of this process pass, since it continues a session."""
         self._up_since[self._member.service.node.address_of(sender)] = sender.incarnation, -math.inf
 
-    def _delay(self, request: Request) -> bool:
+    def delay(self, request: Request) -> bool:
+        """Keep a question if its client has to wait, and return whether it does."""
         if not self._must_wait(node := self.heard_from(request.sender)):
             return False
         # The clients of an earlier incarnation are dead. An endless crash loop would pile up their questions.

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from vsync.node import Excluded, Refused
@@ -126,7 +127,11 @@ class Departure:
         if not (member.is_logged and member.status.is_open) or member.status.is_excluded:
             return False
         members = member.group.view.members
-        return len(members) > 1 and member.hooks.are_enough(members) and member.process.has_majority
+        return len(members) > 1 and self._are_enough(members) and member.process.has_majority
+
+    def _are_enough(self, members: Iterable[Address]) -> bool:
+        recovery = self._member.recovery
+        return recovery is None or recovery.are_enough(members)
 
     async def _ask_until_not_needed(self) -> None:
         """Spec: LoggedStop (Ask, MayLeave)."""
@@ -138,7 +143,7 @@ class Departure:
                     replies = await member.caller.ask(member.watch, STAYS, DRAINED, "cbcast", ALL)
                 serving = [sender for stays, sender in replies if stays]
                 may_yet_stop = bool(serving) and clock() < began + TOGETHER_SECONDS
-                if member.hooks.are_enough(serving) or not (False in replies.bodies or may_yet_stop):
+                if self._are_enough(serving) or not (False in replies.bodies or may_yet_stop):
                     return
                 _STAYING.add(member)
                 await asyncio.sleep(RETRY_SECONDS)

@@ -248,7 +248,7 @@ async def test_a_migration_that_is_given_up_is_undone(live: Live, has_joined: bo
     if has_joined:
         migration.service._member.hooks.warm_ups.append(give_up)
     else:
-        migration.service._member.hooks.get_admitted = give_up
+        migration.service._member.join = give_up
     with pytest.raises(TimeoutError):
         await migration.replacing(old.me).__aenter__()
     migration = with_locks(Service(client.node, "s"))

@@ -229,7 +229,7 @@ async def test_a_member_vouches_against_a_hung_process_only_if_it_is_far_ahead_a
         await world.settle(1)
     hung = A if case == "itself" else C
     sender = B if case == "other daemon" else hung
-    world.member.hooks.on_hangs[0](Hang(hung, 2), sender)
+    world.member.recovery.hang_reported(Hang(hung, 2), sender)
     await world.settle(1)
     assert world.calls["post to"] == [(((C,), "cbcast"), Vouch("s", NODES))] * (case == "well")
 
@@ -239,7 +239,7 @@ async def test_a_member_does_not_answer_a_daemon_that_has_asked_during_its_join(
     """The answer would count for a later question, about a hang of another length."""
     world.hold("join")
     await world.start()
-    world.member.hooks.on_hangs[0](Hang(C, 2), C)
+    world.member.recovery.hang_reported(Hang(C, 2), C)
     await world.release("join")
     await world.settle(1)
     assert (world.is_serving, world.calls["post to"]) == (True, [])
@@ -248,8 +248,8 @@ async def test_a_member_does_not_answer_a_daemon_that_has_asked_during_its_join(
 @scripted
 async def test_a_process_that_its_daemon_has_excluded_is_shown_as_hung(world):
     await world.start()
-    world.member.hooks.on_hangs[0](Hang(B, 2), B)
-    world.member.hooks.on_hangs[0](Hang(C, 2, is_excluded=True), C)
+    world.member.recovery.hang_reported(Hang(B, 2), B)
+    world.member.recovery.hang_reported(Hang(C, 2, is_excluded=True), C)
     world.install(A)
     await world.settle()
     assert [each for each in world.shown if "hung" in each] == [shown("c", "hung")]
@@ -437,7 +437,7 @@ def first_call(world, site: Address) -> Request:
     """A site is in the view, and a client there asks for the entries."""
     world.status["sites"] = {str(site): world.node.address_of(site)}
     request = Request(sender=site)
-    assert world.member.hooks.delay_client(request) == request.is_deferred
+    assert world.member.recovery.delay_client(request) == request.is_deferred
     return request
 
 
@@ -486,13 +486,12 @@ async def test_clients_do_not_wait_at_a_site_at_which_a_session_is_renewed(world
     await world.start()
     let_c_flap(world)
     early = first_call(world, Address(3, 5))
-    (note_renewal,) = world.member.hooks.on_renewals
-    note_renewal(Address(3, 5, 1))
+    world.member.recovery.session_renewed(Address(3, 5, 1))
     await world.settle(0.3)
     assert (early.answers, first_call(world, Address(3, 5)).is_deferred) == ([{}], False)
     assert first_call(world, Address(3, 6)).is_deferred
     await world.stop()
-    assert not world.member.hooks.on_renewals
+    assert not first_call(world, Address(3, 7)).is_deferred
 
 
 @scripted

@@ -44,7 +44,7 @@ async def test_a_configuration_survives_from_the_updates_and_from_the_checkpoint
 async def test_a_change_of_a_configuration_returns_only_when_all_members_have_logged_it(live: Live) -> None:
     """One disk is slow."""
     (a, _, c), client = await logged_services(live, switch)
-    writer, may_write = c._member.hooks.reply_when_logged.__self__, asyncio.Event()
+    writer, may_write = c._member.recovery._writer, asyncio.Event()
     write = writer._write
 
     async def late(*given) -> None:

@@ -462,19 +462,19 @@ async def test_calls_that_fail_now_and_then_are_no_wait(live: Live) -> None:
     assert not warnings
 
 
-@one_node
+@cluster_test(2, worlds=("virtual",), remember=True, seconds=60)
 async def test_each_member_hears_which_process_continues_a_session(live: Live) -> None:
     """A session that has just begun shows nothing: its program may be in a crash loop."""
-    (oldest,), client = await services(live, build, 1)
+    members, client = await logged_services(live, build)
     heard = []
-    for each in (oldest, await member(live)):
-        each._member.hooks.on_renewals += [heard.append] * 2
+    for each in members:
+        each._member.recovery._health.session_renewed = heard.append
     async with tools.Session(client.node):
         await build(client).update(1)
         assert not heard
         exclude(client.node)
         await build(client).update(1)
-        assert heard == [client.node._process.address] * 4
+        assert heard == [client.node._process.address] * 2
 
 
 @one_node
