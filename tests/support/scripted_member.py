@@ -62,8 +62,10 @@ def failing(error: Exception, times: int = 1, then=None):
 class Request(SimpleNamespace):
     """A request to an entry. ``answers`` has what a deferred one was finished with."""
 
+    _answers_at_any_rank = False
+
     def __init__(self, body=None, sender: Address = B) -> None:
-        super().__init__(body=body, sender=sender, rank=None, is_answered=False, is_deferred=False, answers=[])
+        super().__init__(body=body, sender=sender, is_answered=False, is_deferred=False, answers=[])
 
     def defer(self) -> None:
         self.is_deferred = True

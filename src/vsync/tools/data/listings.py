@@ -79,7 +79,7 @@ class Listings:
         listing, request.entry, request.body = self._tools[query.tool]
         if not passes_filters(member.entries.filters, request) or query.member != member.group.me:
             return None
-        request.rank = 0  # a successor that has no rank yet has the tools, too
+        request._answers_at_any_rank = True  # a successor has the tools, too
         member.gate.hold(request, max((each.changed_at for each in member.states.replicas.values()), default=0))
         if query.part is None:
             return Page(counts=listing.counts())

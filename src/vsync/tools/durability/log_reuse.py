@@ -173,6 +173,6 @@ class LogReuse:
         if asked != self._member.group.me:
             return None
         check_is_member(request.sender, self._member.group.view.members)
-        request.rank = 0  # a successor that has no rank yet has a log, too
+        request._answers_at_any_rank = True  # a successor has a log, too
         page = await self.file.run("read log tail", lambda: self.file.tail(first, 0).page(PAGE_BYTES), Tail())
         return page, self.is_source

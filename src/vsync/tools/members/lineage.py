@@ -26,7 +26,7 @@ def tell_lineage(member: MemberInterface) -> None:
     """Add the entry by which a member names its state."""
 
     def asked(request: Request[None]) -> str:
-        request.rank = 0  # a successor that has no rank yet has the state, too
+        request._answers_at_any_rank = True  # a successor has the state, too
         return member.group._membership.lineage
 
     member.add_entry(LINEAGE, Entry(handler=asked, body=None), None)

@@ -40,6 +40,7 @@ class Request(Generic[T]):
 
     body: T
     _instead_of: Address | None = None  # the member from which a migration has passed it on
+    _answers_at_any_rank = False  # set by a handler whose reply counts even from a successor that has no rank yet
     _stands_by = False  # whether this member is a cohort, which answers only if it takes over
     _sends_result = True  # whether what the handler returns is the reply
     _cohorts: tuple[Address, ...] = ()  # those that stand by after this member
@@ -83,7 +84,8 @@ class Request(Generic[T]):
         cc = validated_route(tuple(cc), "cbcast")[0]
         if not (self.wants_replies or self._copies or cc):
             raise Refused(f"{self.sender} wants no reply: check request.wants_replies first")
-        if self.rank < min(self._quorum or len(self.members), len(self.members)):
+        rank = 0 if self._answers_at_any_rank else self.rank
+        if rank < min(self._quorum or len(self.members), len(self.members)):
             self._answer("reply", body, cc)
         self.skip()
 
@@ -111,6 +113,10 @@ class Request(Generic[T]):
     def _speak_for(self, group: Address) -> None:
         """Make this member's answer that of the whole group, which gets a copy."""
         self._copies, self._is_last = (group,), True
+
+    def _inherit(self, predecessor: Address, rank: int) -> None:
+        """Answer in the name and with the rank of the member that has passed this request on in a migration."""
+        self._instead_of, self.rank = predecessor, rank
 
     def _decline(self) -> None:
         """Tell the caller and any cohorts that this member has not begun the request, and never will.

@@ -255,7 +255,7 @@ async def test_a_member_says_that_it_has_logged_a_view_after_the_write_and_only_
     world.entries[LOGGED](again := Request(body, sender))
     await world.settle()
     assert (request.answers, again.answers) == (answers, answers)
-    assert not answers or (request.is_deferred, request.rank) == (True, 0)
+    assert not answers or (request.is_deferred, request._answers_at_any_rank) == (True, True)
 
 
 @pytest.mark.parametrize("step", ["drained", "disk"])

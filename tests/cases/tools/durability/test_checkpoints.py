@@ -533,7 +533,7 @@ async def test_only_the_member_that_is_asked_hands_out_its_log_and_only_to_a_mem
     assert await world.entries[FETCH](Request((B, 0))) is None
     page = Tail(world.log().mark, 2, [("x", b"3")]), False
     assert await world.entries[FETCH](request := Request((A, 0))) == page
-    assert request.rank == 0
+    assert request._answers_at_any_rank
     world.install(A, C)
     with pytest.raises(Refused):
         await world.entries[FETCH](Request((A, 0)))
