@@ -17,9 +17,9 @@ from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.tools.locking.lowering import Lowering
 from vsync.tools.members import results, session_calls
 from vsync.tools.members.presence import name_of
-from vsync.tools.members.results import Refusal
 from vsync.tools.rpc.envelopes import raw
-from vsync.tools.rpc.replies import ALL, EntryFailed
+from vsync.tools.rpc.refusal_codes import Code
+from vsync.tools.rpc.replies import ALL, EntryFailed, codes_of
 
 PENDING, UNKNOWN, REFUSED, WITHDRAWN = 0, -1, -2, -3
 WINDOW = 3
@@ -103,22 +103,22 @@ class _Session:
         return _writes(applied={"writes": [*self.writes], **known})
 
     async def ask(self, entry: str, body):
-        """Return the reply, or the text of the error."""
+        """Return the reply, or the code of the error."""
         member = self.service._member
         try:
             replies = await member.caller.ask(member.watch, entry, body, "abcast", ALL)
         except EntryFailed as error:
-            (reason,) = error.replies.errors.values()
-            return await self.ask(entry, body) if reason == Refusal.UNCONFIRMED.value else reason
+            (code,) = codes_of(error.replies).values()
+            return await self.ask(entry, body) if code is Code.RESULTS_UNCONFIRMED else code
         return replies[0].body if replies else None
 
     async def write(self, number: int, floor: int, withdraws: bool):
         before = self.state() | {"attempts": [{"number": number, "floor": floor, "withdraws": withdraws}]}
         entry = results.NO_ENTRY if withdraws else "update counter"
         answer = await self.ask(results.WRITE, results.Write(self.name, number, floor, entry, raw(number), True))
-        if answer == Refusal.OUT_OF_ORDER.value:
+        if answer is Code.OUT_OF_ORDER:
             return "SessionWrites!TurnAway", {}, before, self.state()
-        result = {Refusal.FORGOTTEN.value: REFUSED, results.WITHDRAWN: WITHDRAWN}.get(answer, answer)
+        result = {Code.FORGOTTEN: REFUSED, Code.WITHDRAWN: WITHDRAWN}.get(answer, answer)
         return "SessionWrites!Deliver", {}, before, self.state() | {"answers": [{"number": number, "result": result}]}
 
     async def step(self, kind: str, floor: int, random: Random):

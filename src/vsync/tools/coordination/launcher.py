@@ -32,7 +32,8 @@ from vsync.tools.rpc.enclosing import inside, until_next_loss
 from vsync.tools.rpc.entries import SECONDS
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.lost_errors import REPORTING_ASSERTIONS
-from vsync.tools.rpc.replies import EntryFailed
+from vsync.tools.rpc.refusal_codes import Code, refused
+from vsync.tools.rpc.replies import EntryFailed, codes_of
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -43,9 +44,6 @@ ENDED_MAX: Final = 1000
 """How many exit statuses a launcher remembers."""
 STOPPING_LOAD: Final = 1 << 30
 """What a stopping launcher adds to its load, so that callers try it last."""
-FULL: Final = "the launcher has reached its limit"
-STOPPING: Final = "the launcher is stopping"
-"""After an error that begins with one of these two, the program has not started, so another launcher can be tried."""
 
 
 @define
@@ -155,9 +153,9 @@ class Launcher(Service):
 
     async def _launch(self, name: str, arguments: list[str], request: Request, on_start: Callable[[], None]) -> None:
         if self._is_stopped and not (request.sender == self.me and self._member.life.accepts(request)):
-            raise Refused(f"{STOPPING}: start the program at another node")
+            raise refused(Code.LAUNCHER_STOPPING, ": start the program at another node")
         if self._launched >= self._limit:
-            raise Refused(f"{FULL} of {self._limit} programs")
+            raise refused(Code.LAUNCHER_FULL, f" of {self._limit} programs")
         self._launched += 1
         self._runs[request.id] = run = _Run(is_detached=request.entry == "start")
         try:
@@ -335,7 +333,9 @@ async def _at_least_loaded(node: Node, program: str, at: str, start: Callable[[A
         try:
             return await start(member)
         except EntryFailed as error:
-            if not loads or not error.replies.errors.get(member, "").startswith((FULL, STOPPING)):
+            # After these two refusals, the program has not started, so another launcher can be tried.
+            code = codes_of(error.replies).get(member)
+            if not loads or code not in (Code.LAUNCHER_FULL, Code.LAUNCHER_STOPPING):
                 raise
         finally:
             starting[member] -= 1

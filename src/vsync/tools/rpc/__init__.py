@@ -32,9 +32,10 @@ The serving side, which ``members.member`` feeds with the events of the group:
 - ``access``: what counts as a yes of a filter or of an access check.
 - ``request``: the ``Request`` that a handler gets, and its ways to answer: reply, skip, refuse or defer.
 
-Both sides use ``envelopes``, the wire format of requests and answers. ``background`` has the tasks that tools run
-beside a block, or detached from it, ``block_owners`` knows which task their errors interrupt, and ``interruptions``
-tells that from a cancellation. ``turns`` lets tasks send in a given order.
+Both sides use ``envelopes``, the wire format of requests and answers, and ``refusal_codes``, by which a tool tells why
+a member has refused. ``background`` has the tasks that tools run beside a block, or detached from it, ``block_owners``
+knows which task their errors interrupt, and ``interruptions`` tells that from a cancellation. ``turns`` lets tasks send
+in a given order.
 
 Null replies are what lets a call end. Suppose that a caller wants one reply from a and b, that only a has the answer,
 and that a fails. If b had stayed silent, the caller would wait for it forever. So a handler that returns None sends a

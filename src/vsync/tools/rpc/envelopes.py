@@ -43,6 +43,15 @@ class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True
     is_gated: bool = False
 
 
+class ErrorAnswer(Answer, frozen=True, tag=OWN + "answer"):
+    """An ``Answer`` that is an error, followed by its code; see ``refusal_codes``. That is empty from 0.13.0.
+
+    It has the same tag, so whoever decodes it as an ``Answer`` skips the code.
+    """
+
+    code: str = ""
+
+
 Envelope = Ask | Answer | Hang
 
 

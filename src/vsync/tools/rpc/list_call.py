@@ -16,7 +16,7 @@ from vsync.tools.rpc.envelopes import Answer
 from vsync.tools.rpc.filter_chain import FilterChain
 from vsync.tools.rpc.group_watches import GroupWatch, WatchedDestinations
 from vsync.tools.rpc.pending_call import PendingCall
-from vsync.tools.rpc.replies import ALL, QUORUM, CallFailed, CallMachine, Replies, Wants, checked_replies
+from vsync.tools.rpc.replies import ALL, QUORUM, CallFailed, CallMachine, Replies, Wants, checked_replies, codes_of
 from vsync.types import Address
 
 
@@ -72,6 +72,7 @@ class ListCall:
             replies.skipped += own.skipped
             replies.failed += own.failed
             replies.errors = own.errors | replies.errors
+            replies._codes = codes_of(own) | replies._codes
         if self._wants == QUORUM:
             try:
                 for part in self._parts.values():

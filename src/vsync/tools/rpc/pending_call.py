@@ -13,11 +13,11 @@ import asyncio
 
 from msgspec.structs import replace
 
-from vsync.tools.rpc.entries import requirement
 from vsync.tools.rpc.envelopes import OWN, Answer, raw
 from vsync.tools.rpc.filter_chain import FilterChain
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import CallMachine, Replies
+from vsync.tools.rpc.refusal_codes import Code
+from vsync.tools.rpc.replies import CallMachine, Replies, codes_of
 from vsync.types import Address
 
 
@@ -64,7 +64,7 @@ class PendingCall:
                 self.machine.gone(member)
         else:
             self.machine.answered(member, self._filtered(self._filters, sender, answer) if self._filters else answer)
-        if answer.what == "error" and self.machine.replies.errors.get(member, "").startswith(requirement(self.entry)):
+        if answer.what == "error" and codes_of(self.machine.replies).get(member) is Code.WRONG_MULTICAST:
             self.to.entries.pop(self.entry, None)  # a new version of the service has changed it, so look it up again
         if self.machine.is_over:
             self.done.set()

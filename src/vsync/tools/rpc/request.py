@@ -15,7 +15,8 @@ from vsync.errors import Refused
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, validated_route
 from vsync.node.values.events import T
-from vsync.tools.rpc.envelopes import Answer, Ask, raw
+from vsync.tools.rpc.envelopes import Answer, Ask, ErrorAnswer, raw
+from vsync.tools.rpc.refusal_codes import Code
 from vsync.types import Address
 
 NOBODY: Final = Address(0, 1)
@@ -99,7 +100,7 @@ class Request(Generic[T]):
         Args:
             reason: The message; it is cut to 1,000 characters.
         """
-        self._answer("error", reason[:1000].encode(errors="replace").decode())
+        self._refuse(reason, Code.OTHER)
 
     def defer(self) -> None:
         """Do not answer when the entry returns. The caller waits until ``reply``, ``skip`` or ``refuse`` is called."""
@@ -117,6 +118,10 @@ class Request(Generic[T]):
     def _inherit(self, predecessor: Address, rank: int) -> None:
         """Answer in the name and with the rank of the member that has passed this request on in a migration."""
         self._instead_of, self.rank = predecessor, rank
+
+    def _refuse(self, reason: str, code: Code) -> None:
+        """Answer with an error that a tool of the caller may act on."""
+        self._answer("error", reason[:1000].encode(errors="replace").decode(), code=code)
 
     def _decline(self) -> None:
         """Tell the caller and any cohorts that this member has not begun the request, and never will.
@@ -139,12 +144,12 @@ class Request(Generic[T]):
         body: object,
         cc: tuple[Address, ...] = (),
         heir: Address | None = None,
+        code: Code | None = None,
     ) -> None:
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered and not self._is_void():
             number, quorum, instead_of = self._ask.number, self._quorum, self._instead_of
-            answer = Answer(
-                self.sender, number, what, raw(body), quorum, self._is_last, heir, instead_of, self._service
-            )
+            fields = self.sender, number, what, raw(body), quorum, self._is_last, heir, instead_of, self._service
+            answer = Answer(*fields) if code is None else ErrorAnswer(*fields, code.value)
             self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True

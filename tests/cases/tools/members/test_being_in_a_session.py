@@ -16,6 +16,8 @@ from vsync.node.values.bodies import encoded
 from vsync.testing import simulate
 from vsync.tools.members import results
 from vsync.tools.members.space_alarm import Report, SpaceAlarm
+from vsync.tools.rpc.refusal_codes import Code
+from vsync.tools.rpc.replies import codes_of
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=60)
 three_nodes = cluster_test(worlds=("virtual",), seconds=60)
@@ -258,9 +260,9 @@ async def test_members_turn_away_a_write_that_would_overtake_another(live: Live)
         try:
             return bool(await client.ask(results.WRITE, write, by="abcast"))
         except tools.EntryFailed as error:
-            refusal = results.refusal_in(error)
-        assert refusal in (results.Refusal.OUT_OF_ORDER, results.Refusal.UNCONFIRMED)
-        return refusal is results.Refusal.UNCONFIRMED and await is_served(number, floor)
+            (code,) = codes_of(error.replies).values()
+        assert code in (Code.OUT_OF_ORDER, Code.RESULTS_UNCONFIRMED)
+        return code is Code.RESULTS_UNCONFIRMED and await is_served(number, floor)
 
     async with tools.Session(client.node) as session:
         await Kit(client).counter.add()
@@ -277,7 +279,7 @@ async def test_a_late_attempt_of_a_withdrawn_write_is_not_applied(live: Live) ->
         await Kit(client).counter.add()
         for entry in (results.NO_ENTRY, "update counter c"):
             write = results.Write(session._keeper.name, 2, 2, entry, Raw(encoded((None, 1))))
-            with pytest.raises(tools.EntryFailed, match=results.WITHDRAWN):
+            with pytest.raises(tools.EntryFailed, match="the session has withdrawn this write"):
                 await client.ask(results.WRITE, write, by="abcast")
     assert await a.tool.counter.get() == 1
 
