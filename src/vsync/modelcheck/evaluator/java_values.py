@@ -13,6 +13,7 @@ from vsync.modelcheck.tlc.expressions import is_a
 
 _KINDS: Final = ("", "Int", "Bool", "String", "Model", "SetEnum", "Tuple", "Record", "FcnRcd")
 _CACHED_MAX: Final = 50_000
+_SHAPES_MAX: Final = 256
 
 
 class JavaValues:
@@ -26,9 +27,8 @@ class JavaValues:
         self._alphabet, self._model_values = alphabet, model_values
         self._class = {kind: JClass(f"tlc2.value.impl.{kind}Value") for kind in _KINDS}
         self._array = self._class[""][:]
-        self._names = JClass("util.UniqueString")[:]
         self.of = lru_cache(maxsize=_CACHED_MAX)(self._made)
-        self._name = lru_cache(maxsize=_CACHED_MAX)(JClass("util.UniqueString").uniqueStringOf)
+        self._fields = lru_cache(maxsize=_SHAPES_MAX)(self._sorted_fields)
 
     def packed(self, value: Any) -> Packed:
         """Returns the packed form of one of TLC's objects."""
@@ -65,11 +65,24 @@ class JavaValues:
             return self._class["Tuple"](self._many(content))
         if tag == "set":
             return self._class["SetEnum"](self._many(sorted(content, key=values.rank)), False)
-        keys, items = zip(*values.sorted_pairs(content), strict=True)
-        if all(isinstance(key, str) and key not in self._model_values for key in keys):
-            names = self._names([self._name(self._alphabet.in_value(key)) for key in keys])
-            return self._class["Record"](names, self._many(items), False)
-        return self._class["FcnRcd"](self._many(keys), self._many(items), False)
+        pairs = dict(content)
+        if fields := self._fields(frozenset(pairs)):
+            keys, names = fields
+            return self._class["Record"](names, self._many([pairs[key] for key in keys]), True)
+        keys = sorted(pairs, key=values.rank)
+        return self._class["FcnRcd"](self._many(keys), self._many([pairs[key] for key in keys]), False)
+
+    def _sorted_fields(self, keys: frozenset[Packed]) -> tuple[list[Packed], Any] | None:
+        """Returns the keys of a record in TLC's order, and its array of their names; None if they are no record's.
+
+        All records with these keys share that array, which TLC would sort in place if it were in another order.
+        """
+        if not all(isinstance(key, str) and key not in self._model_values for key in keys):
+            return None
+        unique = JClass("util.UniqueString")
+        names = {key: unique.uniqueStringOf(self._alphabet.in_value(key)) for key in sorted(keys)}
+        ordered = sorted(names, key=lambda key: names[key].getTok())
+        return ordered, unique[:]([names[key] for key in ordered])
 
     def _many(self, items: Any) -> Any:
         return self._array([self.of(each) for each in items])
