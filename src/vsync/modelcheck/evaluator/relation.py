@@ -1,24 +1,32 @@
-"""Checks whether a step from one state to another is one of the next-state relation.
+r"""Checks whether a step from one state to another is one of the next-state relation.
 
 Evaluating the whole relation would try action after action, and end at the first that TLC cannot evaluate, though a
 later one may fit. So it is split into its alternatives. Steps of one kind mostly fit the same few alternatives, so
 those are tried first, and then the others, the quickest first. The order changes no result.
+
+An alternative such as `\E m \in msgs : Receive(m)` has the same problem within: TLC tries one message after another,
+and most are old. So the newest elements that no step has used yet are tried first.
 """
 
 import time
 from collections.abc import Hashable, Iterator
+from contextlib import suppress
 from functools import cached_property
 from itertools import islice
 from typing import Any, Final
 
 from jpype import JClass, JException
 
-from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
+from vsync.modelcheck.evaluator.java_values import elements_of
+from vsync.modelcheck.evaluator.model import Model, is_definition
 from vsync.modelcheck.tlc.expressions import OR, STEP_LEVEL, Expression, is_a
 
 ELEMENTS_MAX: Final = 64
 """A quantifier with more choices stays in one piece."""
 KINDS_MAX: Final = 10_000
+UNUSED_MAX: Final = 1_000
+TRIED_MAX: Final = 64
+"""How many unused elements of a set are remembered, and how many of those are tried before TLC goes through all."""
 
 
 class Relation:
@@ -39,13 +47,15 @@ class Relation:
         for index in self._candidates(fitted):
             began = time.perf_counter()
             try:
-                if self._model.tool.isValid(self._alternatives[index], before, after):
+                if self._alternatives[index].allows(before, after):
                     self._fitted[kind] = [index, *(each for each in fitted if each != index)]
                     return True
             except JException:
                 failing = index if failing is None else min(failing, index)
             self._seconds[index] = time.perf_counter() - began
-        return failing is not None and bool(self._model.call("isValid", self._alternatives[failing], before, after))
+        if failing is None:
+            return False
+        return bool(self._model.call("isValid", self._alternatives[failing].action, before, after))
 
     def _candidates(self, fitted: list[int]) -> Iterator[int]:
         """Yields the indexes of all alternatives, in the order in which to try them."""
@@ -54,21 +64,81 @@ class Relation:
         yield from sorted(others, key=lambda index: self._seconds.get(index, 0))
 
     @cached_property
-    def _alternatives(self) -> list[Any]:
+    def _alternatives(self) -> list["_Alternative"]:
         if self.formula is None:
             return []
         whole = self._model.expression(self.formula, JClass("tlc2.tool.TLCState").Empty.createEmpty())
-        return [JClass("tlc2.tool.Action")(*each) for each in _split(whole)]
+        return [_Choice(each) if _chooses_one(each) else _Alternative(each) for each in _split(whole)]
 
 
-def _split(formula: Expression) -> Iterator[Formula]:
+class _Alternative:
+    """One of the formulas whose disjunction is the relation. `action` is TLC's object for it."""
+
+    def __init__(self, formula: Expression) -> None:
+        self._tool = formula.run.tool
+        self.action = JClass("tlc2.tool.Action")(formula.node, formula.context)
+
+    def allows(self, before: Any, after: Any) -> bool:
+        """Whether it is true of a step. Raises JException if it has no value."""
+        return bool(self._tool.isValid(self.action, before, after))
+
+
+class _Choice(_Alternative):
+    r"""An alternative `\E x \in S : A`, whose set is large or depends on the state."""
+
+    def __init__(self, formula: Expression) -> None:
+        super().__init__(formula)
+        self._context, self._set, self._body = formula.context, formula.sets[0].node, formula.operands[0].node
+        self._symbol = formula.node.getBdedQuantSymbolLists()[0][0]
+        self._elements = JClass("tlc2.value.impl.SetEnumValue").EmptySet  # S, when it was last evaluated
+        self._unused: list[Any] = []  # elements that have come into S and have not fitted since, the newest first
+
+    def allows(self, before: Any, after: Any) -> bool:
+        elements = self._tool.eval(self._set, self._context, before, after, 0)
+        if not is_a(elements, "SetEnumValue"):  # TLC has not listed it, as with SUBSET S, which may be huge
+            return super().allows(before, after)
+        earlier, self._elements = self._elements, elements
+        with suppress(JException):  # elements that TLC cannot compare
+            elements.normalize()  # so that it finds one quickly
+            new = islice(elements_of(elements.diff(earlier)), UNUSED_MAX)
+            self._unused = [*new, *self._unused][:UNUSED_MAX]
+        for index, element in enumerate(self._unused[:TRIED_MAX]):
+            if self._fits(element, before, after):
+                del self._unused[index]
+                return True
+        try:
+            return super().allows(before, after)
+        except JException:  # an element without a value must not hide one that fits, or their age would matter
+            if any(self._fits(each, before, after) for each in elements_of(elements)):
+                return True
+            raise
+
+    def _fits(self, element: Any, before: Any, after: Any) -> bool:
+        """Whether an element is still in S, and makes A true."""
+        try:
+            if not self._elements.member(element):
+                return False
+            truth = self._tool.eval(self._body, self._context.cons(self._symbol, element), before, after, 0)
+        except JException:
+            return False
+        return is_a(truth, "BoolValue") and bool(truth.val)
+
+
+def _chooses_one(formula: Expression) -> bool:
+    r"""Whether it is an `\E` with one variable."""
+    if formula.operator != "$BoundedExists" or any(formula.node.isBdedQuantATuple()):
+        return False
+    return [len(symbols) for symbols in formula.node.getBdedQuantSymbolLists()] == [1]
+
+
+def _split(formula: Expression) -> Iterator[Expression]:
     """Yields formulas whose disjunction is this one, which is in a state where no variable has a value."""
     try:
         parts = _parts(formula)
     except JException:  # it depends on the state
         parts = None
     if parts is None:
-        yield Formula(formula.node, formula.context)
+        yield formula
     for part in parts or ():
         yield from _split(part)
 

@@ -175,6 +175,26 @@ def test_without_a_named_relation_a_doubtful_step_is_undecided(vsync, definition
 
 
 @pytest.mark.java
+def test_the_age_of_an_element_does_not_decide_whether_it_is_a_witness(vsync):
+    """New ones are tried first, but only while they are in the set. 0 has no value, and hides no other."""
+    module(
+        r"""EXTENDS Naturals
+VARIABLES offers, taken
+Init == offers = {0, 1, 2, 3} /\ taken = 0
+Offer(some) == offers' = some /\ UNCHANGED taken
+Take(n) == taken' = n /\ UNCHANGED offers
+Step(e) == IF e.action = "Offer" THEN Offer(e.arguments.some) ELSE Take(e.arguments.n)""",
+        relation=r"Offer({1, 2}) \/ \E n \in offers : 6 \div n > 0 /\ Take(n)",
+    )
+    one, two, three = (step("Take", n=n) for n in (1, 2, 3))
+    again = log("again.jsonl", one, two, one, two)
+    gone = log("gone.jsonl", one, step("Offer", some={"#set": [1, 2]}), three)
+    check(vsync, "--json", again, gone)
+    assert by_file(vsync)[again]["verdict"] == "holds"
+    assert by_file(vsync)[gone]["spec"]["rejected"]["line"] == 4
+
+
+@pytest.mark.java
 def test_a_log_holds_if_one_of_its_alternatives_is_a_behaviour(vsync):
     """The state 2 is first reached by a step that Next forbids, and then by two that it allows."""
     Path("spec/Up.tla").write_text("---- MODULE Up ----\nEXTENDS Naturals\nVARIABLE n\nNext == n' = n + 1\n====\n")
