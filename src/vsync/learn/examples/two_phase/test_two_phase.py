@@ -35,7 +35,7 @@ class Commit(SpecificationMachine):
 
     def Restart(self, n: str) -> None:
         if n == "c":
-            self.nodes[n] = Coordinator(n, self.disks[n], self.sent.add, ["a", "b"])
+            self.nodes[n] = Coordinator(n, self.disks[n], self.sent.add, [p for p in self.disks if p != n])
         else:
             self.nodes[n] = Participant(n, self.disks[n], self.sent.add)
 
