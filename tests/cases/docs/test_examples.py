@@ -16,7 +16,8 @@ from support.paths import ROOT
 from vsync.learn.rules import Rule
 
 NOT_RUN = {
-    "docs/reference/trace-modules.md": 2,
+    "docs/reference/models.md": 1,
+    "docs/reference/trace-modules.md": 3,
     "README.md": 1,
     "docs/contributing/index.md": 4,
     "docs/guides/jepsen.md": 1,
