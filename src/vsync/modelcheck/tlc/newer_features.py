@@ -5,12 +5,12 @@ It would take a keyword that it does not know, such as CHECK_DEADLOCK, for the n
 
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Collection
 from typing import Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.configurations import Configuration, without_sections
-from vsync.modelcheck.tla.library import NEWER_TLC
+from vsync.modelcheck.tla.library import NEWER_TLC, original_of
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tlc.installation import find_jar
 from vsync.modelcheck.tlc.repairs.class_path import is_repaired
@@ -32,13 +32,16 @@ def for_tlc(configuration: str) -> str:
     return without_sections(configuration, "CHECK_DEADLOCK", "ALIAS")
 
 
-def advice_on(failure: str, modules: Iterable[Module]) -> str:
+def advice_on(failure: str, modules: Collection[Module]) -> str:
     """Returns what to do if TLC's output of a failed run may be due to its age, after a space; else nothing."""
     newer = f" {_NEWER_TLC}" if is_bundled() else ""
     if newer and "Lexical error" in failure and not all(module.plain.isascii() for module in modules):
         return f" Unicode symbols need a newer TLC.{newer}"
     if newer and re.search(r"TLC[GS]et(?!\(-D)|TLC cannot handle|Temporal formulas containing", failure):
         return f" A newer TLC may accept this.{newer}"
+    for name in re.findall(r"non-enumerable quantifier bound\n.*\n.* of module (\w+)", failure) if newer else ():
+        if any(module.path.stem == name and original_of(module.path) != module.path for module in modules):
+            return f" The bundled TLC has only the text of {name}, and a newer one may have Java for this.{newer}"
     return ""
 
 

@@ -136,6 +136,17 @@ def test_a_model_is_checked_told_and_exported_with_a_library(vsync: CommandLine,
 
 
 @pytest.mark.java
+def test_a_text_that_tlc_cannot_enumerate_may_have_java(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
+    paths = "EXTENDS Sequences\nConnected == \\E p \\in Seq({1}) : p = <<1>>"
+    monkeypatch.setenv(SETTING, str(folder(tmp_path / "library", Graphs=paths)))
+    body = "EXTENDS Graphs\nVARIABLE n\nInit == n = 0\nNext == Connected /\\ UNCHANGED n"
+    config = folder(tmp_path / "my", Walk=body) / "Walk.cfg"
+    config.write_text("INIT Init NEXT Next")
+    assert vsync("models", config) == 2
+    assert "has only the text of Graphs, and a newer one may have Java" in " ".join(vsync.err.split())
+
+
+@pytest.mark.java
 def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
     """Its text would make the model hold."""
     monkeypatch.setenv(SETTING, str(folder(tmp_path / "library", CSV=CSV)))
