@@ -31,6 +31,7 @@ PUBLIC: Final = {
     "vsync.testing": ALL,
     "vsync.testing.nodes_machine": "Draws NodesMachine",
     "vsync.tla": ALL,
+    "vsync.tla.specification": "Run",
     "vsync.conform": ALL,
     "vsync.conform.moves": (
         "AddNode Burst Commit Compact Crash Delay Drop Duplicate Flush Heal Join Leave Lose Moment Move Ms Multicast "
@@ -52,6 +53,7 @@ PUBLIC: Final = {
 """The public names of each module, separated by spaces."""
 
 INTERNAL: Final = {
+    "vsync.tla.specification.Run": "__init__",
     "vsync.node.daemon.Daemon": "__init__.local __init__.network site",
     "vsync.conform.Failure": "is_costly needs_earlier_runs",
     "vsync.conform.RunResult": (
