@@ -28,6 +28,7 @@ from vsync.tla.values import in_python, named
 
 ANSWERS_MAX: Final = 30_000
 """After so many, the answers and the states of earlier runs are forgotten."""
+_MAY_DECLINE: Final = "The code has changed nothing. If it may decline this step, let a rule tell it when it is taken."
 
 
 class Specification:
@@ -235,6 +236,8 @@ class Run:
         if not matching:
             question = "why_different", self._states, variables, bool(self._latest)
             reason = self._session.ask(*question) if self._explains else []
+            if self._explains and self._is_as_before(variables):
+                reason = [*reason, _MAY_DECLINE]
             when = f"after the step {call_text(*self._latest)}" if self._latest else "at the start"
             raise _failure(f"The code differs from {self._session.name} {when}.", reason)
         self._states, reached = matching, set(matching)
@@ -243,6 +246,11 @@ class Run:
             self._counts.update({lineage for _, _, lineage in taken})
             reached = {before for before, _, _ in taken}
         self._session.forget_if_full()
+
+    def _is_as_before(self, variables: Named) -> bool:
+        """Whether the code's values are those from before the steps that have not been compared yet."""
+        before = tuple(sorted({state for state, _, _ in self._uncounted[0]})) if self._uncounted else ()
+        return bool(before and self._session.ask("matching", before, variables, about="the variables"))
 
     def _require_invariants(self, broken: State | None, when: str) -> None:
         __tracebackhide__ = True

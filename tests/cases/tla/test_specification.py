@@ -113,6 +113,11 @@ def test_what_is_not_named_is_the_choice_of_the_code(bank):
     assert "balance differs" in rejection(run, "Gamble", {"luck": 1}, {"balance": 2})
 
 
+def test_code_that_has_changed_nothing_may_have_declined_the_step(bank):
+    assert "If it may decline this step" in rejection(bank.start(), "Tick", {"by": 1}, {"clock": 0})
+    assert "decline" not in rejection(bank.start(), "Tick", {"by": 1}, {"clock": 2})
+
+
 def test_unrecorded_steps_happen_before_and_after_any_step(bank):
     run = bank.start()
     run.step("Pay", {"n": 5}, {"pending": [5]})
