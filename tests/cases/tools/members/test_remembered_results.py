@@ -117,6 +117,22 @@ async def test_replicas_stay_equal_if_that_one_is_a_successor_without_a_rank_yet
     assert knowing.tool.data.notes == item.data.notes
 
 
+@pytest.mark.guarantee("AtMostOnceInv")
+@one_node
+async def test_the_memories_are_compared_although_the_service_has_a_level(live: Live) -> None:
+    """A member that has loaded a state no longer knows the session, though no member is of an older release."""
+    (knowing,), client = await services(live, notes, 1)
+    loading = await join(client.node)
+    assert knowing._member.level
+    with contextlib.suppress(tools.LockLost):
+        async with tools.Session(client.node):
+            await notes(client).update("before")
+            loading.load(loading.save())
+            await join(client.node)
+            await notes(client).update("after")
+    assert knowing.tool.data.notes == loading.tool.data.notes == ["before"]
+
+
 @pytest.mark.parametrize("first_request", ["begins", "ends"])
 def test_a_session_survives_a_join_after_which_another_one(first_request, tmp_path, caplog, monkeypatch) -> None:
     """The members must not take that other session for a difference between their memories."""
