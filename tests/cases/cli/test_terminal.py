@@ -20,7 +20,7 @@ def test_control_characters_in_names_are_made_visible(screen: CommandLine, tmp_p
     """Control characters in names are shown as visible symbols, in reports, tables and errors."""
     name = "a\\u001b[2J\\u009b\\u202eb"
     trace = written(tmp_path / "names.jsonl", HEADER, VIEW.replace('"a"', f'"{name}"'))
-    assert screen("check", "--all", "--allow", "missing-logs", trace, TWO_VIOLATIONS) == 2  # no view connects them
+    assert screen("check", "--all", "--allow", "missing-logs", trace, TWO_VIOLATIONS) == 1
     crash = f'{{"event":"crash","process":"{name}"}}\n'
     assert screen("explain", written(tmp_path / "twice.jsonl", HEADER, crash, crash)) == 2
     assert "line 3: a␛[2J" in screen.err

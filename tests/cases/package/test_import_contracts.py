@@ -25,6 +25,11 @@ PLANTED = [
     ("the layers of vsync.sim", "vsync.sim.environment.moves", "vsync.sim.seeded.faults"),
     ("the layers of vsync.testing", "vsync.testing.states", "vsync.testing.searching"),
     ("the layers of vsync.modelcheck", "vsync.modelcheck.tla.values", "vsync.modelcheck.tlc.tlc"),
+    (
+        "the layers of vsync.modelcheck.evaluator",
+        "vsync.modelcheck.evaluator.values",
+        "vsync.modelcheck.evaluator.model",
+    ),
     ("the layers of vsync.cli", "vsync.cli.traces.junit", "vsync.cli.start.demo"),
     ("the layers of vsync_dev", "vsync_dev.fuzz.samples", "vsync_dev.commands.fuzz"),
     ("only commands import the course and the examples", "vsync.learn.run", "vsync.learn.course.stages"),

@@ -400,7 +400,7 @@ def test_a_student_number_is_written_as_it_is():
     [
         (["causal", "nowhere"], "does not exist"),
         (["causal", "--stage", "9"], "stages 1 to 6"),
-        (["causal", "--unconfined"], "requires --csv"),
+        (["causal", "--cores", "2"], "requires --csv"),
         (["causal", "--csv", "grades.csv"], "has no submissions"),
         (["causal", "--csv", "nowhere/grades.csv"], "a folder that exists"),
     ],
