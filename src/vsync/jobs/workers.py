@@ -23,7 +23,7 @@ from vsync.errors import EngineError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future, ProcessPoolExecutor
-    from ctypes import c_bool
+    from multiprocessing.connection import Connection
     from multiprocessing.process import BaseProcess
 
 Argument = TypeVar("Argument")
@@ -41,8 +41,8 @@ _NO_GUARD: Final = (
     'put what that script does under `if __name__ == "__main__":`'
 )
 
-_is_cancelled: c_bool | None = None
-"""In a worker: a byte that it shares with its parent. An event has a lock, which a killed worker could keep."""
+_CANCELLED: Final = threading.Event()
+"""Set in a worker when its parent says so through a pipe. A shared event has a lock, which a killed worker may keep."""
 
 
 class WorkersLost(EngineError):
@@ -70,12 +70,12 @@ def results_of(
 
     if sys.platform == "win32":
         cores = min(cores, WINDOWS_WORKERS_MAX)
-    from ctypes import c_bool
-    from multiprocessing import RawValue, active_children
+    from multiprocessing import Pipe, active_children
 
     workers: list[BaseProcess] = []
-    has_begun = RawValue(c_bool)
-    with _naming_the_cause(workers, has_begun), _pool(cores, has_begun) as pool:
+    # Each worker writes to this pipe when it has begun, and the parent when it stops. Nobody reads, so all see that.
+    here, there = Pipe()
+    with here, there, _naming_the_cause(workers, here), _pool(cores, here, there) as pool:
         with _ctrl_c_blocked():  # workers inherit the blocked signals
             running = _submit(pool, work, islice(waiting, BACKLOG * cores))
         workers += active_children()
@@ -90,7 +90,7 @@ def results_of(
 
 def is_cancelled() -> bool:
     """Returns whether this process is a worker whose parent wants no further result."""
-    return _is_cancelled is not None and _is_cancelled.value
+    return _CANCELLED.is_set()
 
 
 def until(stop: threading.Event | None, arguments: Iterable[Argument]) -> Iterator[Argument]:
@@ -127,7 +127,7 @@ def _result(done: Future[Result]) -> Result:
 
 
 @contextlib.contextmanager
-def _naming_the_cause(workers: list[BaseProcess], has_begun: c_bool) -> Iterator[None]:
+def _naming_the_cause(workers: list[BaseProcess], here: Connection) -> Iterator[None]:
     """Says in the error which worker was killed, or that none could begin. The pool ends the others with SIGTERM."""
     try:
         yield
@@ -135,25 +135,23 @@ def _naming_the_cause(workers: list[BaseProcess], has_begun: c_bool) -> Iterator
         killed = [each for each in workers if (each.exitcode or 0) < 0 and each.exitcode != -signal.SIGTERM]
         if len(killed) == 1:
             error.args = (f"{error} (process {killed[0].pid}, signal {-(killed[0].exitcode or 0)})",)
-        elif not killed and not has_begun.value and (script := getattr(sys.modules["__main__"], "__file__", None)):
+        elif not killed and not here.poll() and (script := getattr(sys.modules["__main__"], "__file__", None)):
             error.args = (_NO_GUARD.format(script=script),)
         raise
 
 
 @contextlib.contextmanager
-def _pool(cores: int, has_begun: c_bool) -> Iterator[ProcessPoolExecutor]:
+def _pool(cores: int, here: Connection, there: Connection) -> Iterator[ProcessPoolExecutor]:
     """Gives a pool of worker processes, and ends all of them after the block."""
     import multiprocessing
     from concurrent.futures import ProcessPoolExecutor
-    from ctypes import c_bool
 
-    cancelled = multiprocessing.RawValue(c_bool)
     before = set(multiprocessing.active_children())
-    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _initialize_worker, (has_begun, cancelled))
+    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _initialize_worker, (there,))
     try:
         yield pool
     finally:
-        cancelled.value = True
+        here.send_bytes(b"stop")
         pool.shutdown(wait=False, cancel_futures=True)
         for worker in set(multiprocessing.active_children()) - before:
             worker.join(GRACE_SECONDS)
@@ -178,13 +176,18 @@ def _ctrl_c_blocked() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
-def _initialize_worker(has_begun: c_bool, cancelled: c_bool) -> None:
+def _initialize_worker(parent: Connection) -> None:
     """Prepare a new worker: ignore Ctrl-C, and end with the parent."""
-    global _is_cancelled
-    _is_cancelled = cancelled
-    has_begun.value = True
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_end_with_parent, daemon=True).start()
+    threading.Thread(target=_note_cancellation, args=(parent,), daemon=True).start()
+
+
+def _note_cancellation(parent: Connection) -> None:
+    with contextlib.suppress(OSError):  # the parent has gone
+        parent.send_bytes(b"begun")
+        parent.poll(None)
+    _CANCELLED.set()
 
 
 def _end_with_parent() -> None:
