@@ -323,7 +323,7 @@ def test_the_seed_that_a_pass_names_repeats_no_batch(vsync, program, monkeypatch
     seeds, search = [], Batch.search
     monkeypatch.setattr("vsync.conform.search.BATCH_RUNS", 2)
     monkeypatch.setattr(Batch, "search", lambda batch, seed, runs: seeds.append(seed) or search(batch, seed, 0))
-    assert vsync("conform", "--level", "fifo", "--runs", "9", "--seed", "3", "--", *program()) == 0
+    assert vsync("conform", "--level", "fifo", "--runs", "9", "--seed", "3", "--cores", "1", "--", *program()) == 0
     assert int(re.search(r"For new runs: +--seed (\d+)", vsync.out)[1]) > max(seeds) > 4
     assert re.search(r"Requests: +cbcast \(\d+ ok\)", vsync.out)
 

@@ -58,7 +58,7 @@ def test_failing_runs_are_reported_even_if_tlc_cannot_run(
     monkeypatch.setattr("vsync.cli.simulation.campaigns.checked_by_spec", without_java)
     monkeypatch.setattr("vsync.sim.campaign._nondeterminism", lambda configuration, seed: "planted" * seed)
     assert (
-        vsync("dev", "campaign", "--runs=2", "--sample=1", "--twice=1", "--cores=1", "--keep", tmp_path, "--json") == 2
+        vsync("dev", "campaign", "--runs=2", "--sample=1", "--twice=1", "--cores=1", "--keep", tmp_path, "--json") == 1
     )
     unchecked, failure = vsync.json["problems"]
     assert "Java is missing" in unchecked

@@ -129,7 +129,7 @@ def test_the_report_has_the_warnings_of_tlc(vsync: Any, tmp_path: Path) -> None:
     trace = traces_directory() / "good/system/flush_ends_before_a_welcome.jsonl"
     assert vsync("check", "--spec", trace, "--spec-directory", tmp_path) == 0
     report = unwrapped(vsync.out)
-    sequential("write a -", tmp_path / "history")
+    sequential("write a -; read - a", tmp_path / "history")
     assert vsync("check", "--model", "register", "--spec", tmp_path / "history", "--spec-directory", tmp_path) == 0
     report += unwrapped(vsync.out)
     assert [place for place in places if not re.search(place, report)] == [], report
