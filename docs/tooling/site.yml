@@ -35,6 +35,7 @@ plugins:
   - redirects:
       redirect_maps:  # the former addresses of pages
         compatibility.md: operations/limits.md#compatibility
+        concepts/comparison.md: index.md#when-to-use-vsync
         concepts/composition.md: concepts/specification.md#the-composed-specification
         concepts/lifecycle.md: concepts/specification.md#the-lifecycle-of-a-node
         concepts/liveness.md: concepts/guarantees.md#liveness
@@ -42,6 +43,7 @@ plugins:
         concepts/proofs.md: concepts/verification.md#proofs
         contributing/add-a-guarantee.md: contributing/index.md#the-notes-beside-the-code
         contributing/add-a-packet-field.md: contributing/index.md#the-notes-beside-the-code
+        contributing/architecture.md: contributing/index.md#architecture
         contributing/benchmarks.md: contributing/index.md#the-notes-beside-the-code
         contributing/campaigns.md: contributing/index.md#the-notes-beside-the-code
         contributing/dev-tools.md: contributing/index.md#the-notes-beside-the-code
@@ -57,26 +59,32 @@ plugins:
         guides/coordination.md: guides/maps-and-queues.md
         guides/coordinator-cohort.md: guides/isis-tools.md#coordinator-cohort
         guides/elections.md: guides/sessions-and-locks.md#leader-election
+        guides/jepsen.md: guides/histories.md#checking-the-output-of-jepsen-and-maelstrom
         guides/launcher.md: guides/isis-tools.md#remote-execution
         guides/locks.md: guides/sessions-and-locks.md#locks-and-fencing-tokens
         guides/maps.md: guides/maps-and-queues.md#maps-and-counters
         guides/migration.md: guides/isis-tools.md#migration
         guides/models.md: reference/models.md
         guides/protocol-bugs.md: start/validate-a-run.md#find-a-bug-in-the-flush
+        guides/protocol-simulator.md: reference/scenario-format.md#the-protocol-simulator
         guides/queues.md: guides/maps-and-queues.md#work-queues
         guides/recovery.md: guides/tools.md#logs-and-recovery
         guides/replicated-data.md: guides/tools.md#replicated-data
         guides/rpc.md: guides/tools.md#group-rpc
         guides/sessions.md: guides/sessions-and-locks.md#sessions
         guides/state-transfer.md: guides/groups.md#state-transfer
+        guides/transactions.md: guides/maps-and-queues.md#transactions
+        operations/backups.md: operations/recovery.md#backup-and-restore
         operations/daemon.md: operations/deploy.md#run-a-daemon
         operations/debugging.md: guides/replay.md
         operations/evict.md: operations/change-nodes.md#evict-a-hung-process
+        operations/inspect.md: operations/monitoring.md#inspect-a-service
         operations/kubernetes.md: operations/deploy.md#run-on-kubernetes
         operations/lost-logs.md: operations/recovery.md#5-force-a-recovery
         operations/lost-quorum.md: operations/recovery.md#4-force-a-quorum
         operations/restart.md: operations/change-nodes.md#restarts-and-failover
         operations/tls.md: operations/deploy.md#tls-and-key-rotation
+        operations/upgrade.md: operations/change-nodes.md#upgrade-vsync
         reference/api/callbacks.md: reference/api.md#other-public-names
         reference/api/conform.md: reference/api.md#checking-traces-and-implementations
         reference/api/nodes.md: reference/api.md#nodes-and-groups
@@ -87,11 +95,12 @@ plugins:
         reference/durability.md: operations/durability.md
         reference/groups.md: guides/groups.md
         reference/history-format.md: reference/trace-format.md#history-format
-        reference/jepsen.md: guides/jepsen.md
+        reference/jepsen.md: guides/histories.md#checking-the-output-of-jepsen-and-maelstrom
         reference/logs.md: operations/durability.md
         reference/maps-and-queues.md: guides/maps-and-queues.md
         reference/membership.md: operations/change-nodes.md
         reference/message-counts.md: performance.md#message-counts
+        reference/pattern-format.md: guides/other-systems.md#pattern-format
         reference/recording-format.md: guides/replay.md#recordings
         reference/replay.md: guides/replay.md
         reference/services.md: guides/tools.md
@@ -155,15 +164,12 @@ nav:
       - concepts/consistency.md
       - concepts/specification.md
       - concepts/verification.md
-      - concepts/comparison.md
       - concepts/glossary.md
   - Testing:
       - guides/checking-traces.md
       - guides/other-systems.md
-      - guides/jepsen.md
       - guides/conformance.md
       - guides/raft-libraries.md
-      - guides/protocol-simulator.md
       - guides/simulation.md
       - guides/histories.md
       - guides/replay.md
@@ -176,16 +182,12 @@ nav:
       - guides/tools.md
       - guides/maps-and-queues.md
       - guides/sessions-and-locks.md
-      - guides/transactions.md
       - guides/isis-tools.md
       - guides/blocking.md
   - Operations:
       - operations/deploy.md
       - operations/monitoring.md
-      - operations/inspect.md
       - operations/change-nodes.md
-      - operations/upgrade.md
-      - operations/backups.md
       - operations/recovery.md
       - operations/durability.md
       - operations/troubleshooting.md
@@ -202,7 +204,6 @@ nav:
       - changelog.md
   - Formats:
       - reference/trace-format.md
-      - reference/pattern-format.md
       - reference/scenario-format.md
       - reference/lesson-format.md
       - reference/conform-protocol.md
@@ -210,4 +211,3 @@ nav:
       - reference/daemon-protocol.md
   - Contributing:
       - contributing/index.md
-      - contributing/architecture.md

@@ -25,6 +25,6 @@ world uses neither a clock nor random numbers, so the trace still reproduces it.
 `thresholds` lets a small run reach the code for large cases.
 
 `mutants/` plants bugs in the protocols, to show that the tests catch them. `generated_traces` regenerates the sample
-traces of a checkout when the code has changed. docs/guides/protocol-simulator.md is the manual. The names in
+traces of a checkout when the code has changed. docs/reference/scenario-format.md is the manual. The names in
 the API reference are stable; the rest of this package is internal.
 """

@@ -20,7 +20,7 @@ NOT_RUN = {
     "docs/reference/trace-modules.md": 3,
     "README.md": 1,
     "docs/contributing/index.md": 4,
-    "docs/guides/jepsen.md": 1,
+    "docs/guides/histories.md": 1,
     "docs/operations/deploy.md": 3,
     "docs/start/model-checking.md": 1,
 }

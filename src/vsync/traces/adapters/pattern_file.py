@@ -1,6 +1,6 @@
 """Reads a pattern file: regular expressions that map the lines of any system's logs to events.
 
-docs/reference/pattern-format.md specifies the format.
+docs/guides/other-systems.md specifies the format.
 """
 
 from __future__ import annotations

@@ -11,5 +11,5 @@ Begin with ``checking``, which checks one history with these parts:
 - ``counters``, ``sets`` and ``queues`` check the workloads that promise less than linearizability. They need no search.
   ``setting`` is what they know of a run besides its operations.
 
-``vsync.traces.jepsen_store`` finds the histories in a store folder. ``docs/guides/jepsen.md`` is the manual.
+``vsync.traces.jepsen_store`` finds the histories in a store folder. ``docs/guides/histories.md`` is the manual.
 """
