@@ -35,6 +35,13 @@ class Node:
     the interpreter busy for long. If it stops, as on a full disk, it does not start again until you call ``close``.
     A node that is garbage-collected closes itself.
 
+    The ``timeout`` does not apply to ``hold``, ``lead``, ``take``, ``watch`` and ``observe``, since they may rightly
+    wait for long. Their own ``timeout`` includes the round trip to the members, so with 0 you never get a lock or a
+    job.
+
+    Under gevent, a call blocks only its own greenlet. A forked child does not inherit the locks, jobs and sessions of
+    its parent, so their ``lost`` is set there at once.
+
     Args:
         timeout: How many seconds a call may take before it raises ``TimeoutError``; None for no limit.
         **settings: The fields of ``Settings``, and ``config``. Those that are not passed come from the environment.

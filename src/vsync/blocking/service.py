@@ -41,6 +41,8 @@ class Service(Client):
     Make those first. ``with service`` then joins, and serves in the background until the block ends. After an exclusion
     it joins again by itself, and the calls of its tools wait meanwhile. In a forked child, it is only a client.
 
+    A forked child needs a daemon. Blocking and asyncio members may share one service.
+
     Args:
         node: A blocking node.
         name: The name of the service.
@@ -70,6 +72,8 @@ class Service(Client):
 
     def add(self, setup: Callable[[tools.Service], T]) -> Callable[[tools.Service], T]:
         """Add any entries or tools, as in ``service.add(tools.Recovery)``.
+
+        The code that you add must not call ``sys.exit``, since it runs in the node's thread.
 
         Args:
             setup: A plain function, which gets the ``vsync.tools.Service`` before each join. It and what it registers
@@ -130,7 +134,10 @@ class Service(Client):
                 wait_for_any([member.drained, self._is_over.outcome], None)
 
     def stop(self) -> None:
-        """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this."""
+        """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this.
+
+        To drain the member at SIGTERM, write ``signal.signal(signal.SIGTERM, lambda *_: service.stop())``.
+        """
         self._stopped.fail(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
 
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:

@@ -84,6 +84,10 @@ class Launcher(Service):
     Each command leads a session of the operating system. Stopping a running command stops all of that session on Linux,
     the command's process group on other Unix systems, and only the command itself on Windows.
 
+    Since it has its own session, a command can print, but cannot prompt for a password, and is not ended when you close
+    the terminal. A child that has left the session, as with ``setsid``, keeps running. So does one that outlives a
+    command that has ended by itself.
+
     Args:
         node: An open node.
         programs: The programs by name. Each is an ``async`` function, which gets a process of its own at this site, or

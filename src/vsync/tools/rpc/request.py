@@ -103,7 +103,11 @@ class Request(Generic[T]):
         self._refuse(reason, Code.OTHER)
 
     def defer(self) -> None:
-        """Do not answer when the entry returns. The caller waits until ``reply``, ``skip`` or ``refuse`` is called."""
+        """Do not answer when the entry returns. The caller waits until ``reply``, ``skip`` or ``refuse`` is called.
+
+        The members are not told if the caller gives up. So answer each deferred request in the end, if only with
+        ``skip``.
+        """
         self._is_deferred = True
 
     @property
