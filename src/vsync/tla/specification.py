@@ -35,13 +35,19 @@ class Specification:
     """A TLA+ module with values for its constants. TLC starts when it is first used.
 
     The configuration gives the initial predicate, the next-state relation and the invariants. By default those are
-    ``Init``, ``Next`` and none. Its other sections are left out, since they are about TLC's search.
+    ``Init``, ``Next`` and none. Its other sections are left out, since they are about TLC's search. So a
+    constraint does not end a run, and temporal properties are not checked. A warning says so, unless you give a
+    ``config`` without ``PROPERTY``.
 
     Args:
-        module: The ``.tla`` file. The modules that it uses are found as ``vsync models`` finds them.
+        module: The ``.tla`` file, from the working directory. For PlusCal, it must have the translation. The modules
+            that it uses are found as ``vsync models`` finds them, also in ``VSYNC_TLA_LIBRARY``.
         config: The ``.cfg`` file. The default is the one with the module's name, if there is one.
-        constants: Values for constants, in place of those of the configuration. They can also replace definitions.
-        unrecorded: The actions that may happen before and after any step, without being told.
+        constants: Values for constants, in place of those of the configuration. They can also replace definitions,
+            such as ``None == CHOOSE v : v \\notin Value``. Where the configuration has ``Quorum <- MCQuorum``,
+            replace ``Quorum``.
+        unrecorded: The actions that may happen before and after any step, without being told, such as the loss of a
+            message.
 
     Raises:
         InputError: A constant has no counterpart in TLA+. Other mistakes are raised at the first use.

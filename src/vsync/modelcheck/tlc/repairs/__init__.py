@@ -5,6 +5,36 @@ correct, and a correct one violated. So vsync edits some classes of the installe
 scratch directory of the run, and puts them first on the class path. The jar itself does not change, and any other jar
 runs as it is. Begin with `class_path`, which does this.
 
+The repaired TLC refuses what it would otherwise get wrong:
+
+- A specification with a further temporal conjunct that a finite run can violate, such as `[]P`, `~<>P` or a second
+  `[][A]_v`. TLC's search ignores it. `C => []P` counts too, unless `C` is the name of a false constant. For `[]P`, add
+  `P` to the initial predicate, and `P'` to the next-state relation.
+- A specification whose `[][Next]_v` stands in an operator with arguments, as in `Spec == UpTo(3)`. Turn the parameters
+  into constants.
+- Temporal formulas with more than 2^24 cases. Each strong fairness doubles them.
+- A configuration with `Limit = 5` or `Limit <- Other`, where `Limit` comes from `INSTANCE Inner` and `Inner` uses it
+  too. TLC would replace it only outside `Inner`. Write `Limit = [Inner] 5` or `Limit <- [Inner] Other`.
+- An `ENABLED` in an instance that primes both a variable of its own and one of yours with the same name, through an
+  action that you pass to it. Rename one of them.
+- More than 32,768 model values.
+
+A formula whose value TLC cannot know is an error: a division by a negative number, a bag with more than 2147483647
+copies, a function `[<<a, b>> \\in S |-> e]` whose `S` has a triple, and `ToString` of an infinite value other than
+`Nat`, `Int` and `STRING`. Equal values have the same text, so `ToString(1..3)` is `"{1, 2, 3}"`.
+
+`TLCGet("level")` is 0 in the initial predicate. In an invariant or a constraint, it is the level of the state that is
+checked, which is 1 for an initial state. In an action, it is that of the state before the step.
+
+An argument or a `LET` is computed once, so recursive operators are as fast as in plain TLC. A random value is thus
+drawn once for a `LET` or an argument, and also for a constant definition. A definition with parameters or variables,
+or one in an instantiated module that has constants or variables, draws at each use. Two forms are surprising:
+
+- If an action begins with `\\E r \\in {RandomElement(S)}`, and `S` has no variable, TLC draws a single `r` for its
+  whole search. Put a condition of the action before that `\\E`.
+- A function over a product, such as `[p \\in S \\X S |-> RandomElement(1..9)]`, draws whenever it is applied, until a
+  state has it. Put it into `TLCEval` to draw its values once.
+
 The repairs are in these modules. Each says what went wrong, and with which formula. The whole models are in
 `tests/cases/modelcheck/tlc/repairs`, where TLC must get each one wrong without the repairs, and right with them.
 The ordinary models beside them must get the same verdict and states from both.
