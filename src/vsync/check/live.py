@@ -22,6 +22,8 @@ class LiveChecker:
 
     The lines may come in any order in which each multicast precedes its deliveries.
 
+    It assumes that no event is missing, and that the system has a single sequence of views, which have numbers.
+
     Args:
         header: The header of the trace.
         name: What error messages call the trace.

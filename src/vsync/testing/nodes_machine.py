@@ -118,6 +118,14 @@ class NodesMachine(RuleBasedStateMachine):
     invariants or in ``at_end``. The nodes have data directories. The argument ``then`` of each fault is the number of
     seconds that pass after it. To script one run, call the rules in a ``with`` block.
 
+    ``restore`` takes the application back to the time of the backup, so your model has to go back with it: override
+    ``before_backup`` and ``after_restore``. The backup may also contain updates that were in flight.
+
+    The report prints a failing run as a program, in which a value from a Hypothesis ``Bundle`` has a name, such as
+    ``jobs_0``. Since Python 3.14, that fails for an argument that contains an object which has ``__deepcopy__``, such
+    as a ``Decimal``, or which cannot be pickled. Its strings and numbers are then printed with the values of that one
+    run, and the pasted program may pass. So give the rule such an object as a separate argument.
+
     Attributes:
         nodes: The number of nodes at the start.
         daemons: Whether each node is a daemon, with the application in a process of its own.
@@ -159,6 +167,7 @@ class NodesMachine(RuleBasedStateMachine):
         """Override this to assert something at the end of each run, for which it may call rules such as ``heal``.
 
         Each ``call`` that it begins must end. The run waits for that for up to 60 seconds, and otherwise fails.
+        So first ``heal`` the cluster, and ``start`` its nodes.
         """
 
     def before_backup(self) -> Any:
@@ -394,7 +403,10 @@ class NodesMachine(RuleBasedStateMachine):
     @precondition(lambda self: bool(self.cluster._wires.cut or node_faults.repairs(self.cluster)))
     @rule(then=_THEN)
     def heal(self, then: float = SETTLE_SECONDS) -> None:
-        """All partitions and pauses end, links work again, and disks that are slow or filled are repaired."""
+        """All partitions and pauses end, links work again, and disks that are slow or filled are repaired.
+
+        A hung disk stays hung until its node crashes.
+        """
         self._inject(node_faults.Heal(), *node_faults.repairs(self.cluster), then=then)
 
     @_fault

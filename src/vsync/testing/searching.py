@@ -77,6 +77,12 @@ def search(
     ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run. Whether
     the updates of a CBCAST item commute is checked only if its data has a ``checkpoint``.
 
+    Each run needs a new ``History``. So let ``at_end`` replace the history first, and then return the verdict on the
+    old.
+
+    Of your data, ``.hypothesis/vsync`` has only what the error quotes, and the arguments of a ``NodesMachine``'s rules.
+    The bodies of messages and the arguments of calls are in ``.hypothesis/vsync-journals``.
+
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
         runs: The number of runs.

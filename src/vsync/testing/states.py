@@ -55,6 +55,25 @@ class ReplicasDiffer(AssertionError):
 
     Also raised if an update of a ``tools.Replicated`` item gives different results at two members.
 
+    ``search`` saves the state of a member whenever that asks for its next event. States are compared as bytes, except
+    that pickles are compared by their content, which includes the order of a dict. ``simulate`` compares no states.
+
+    The report names the first divergence, and so does ``vsync explain`` on the saved trace. That is two orders of some
+    messages, a message or view that had different effects, or a member that differed as soon as it had joined. Besides
+    the order, these are the usual causes:
+
+    - An update depends on the time, on chance, or on a field that is not saved.
+    - The state transfer is wrong, as when ``load`` leaves out a field.
+    - A handler starts a task, which changes the state after an ``await``. A member that joins in between never gets
+      that change.
+    - A sender applies its own update before that is delivered.
+
+    A member that has stopped reading or has left is still compared at the last events that it read. But if it leaves
+    its loop with ``break``, it may still be handling its last event. A difference that only this event shows leaves the
+    search undecided, unless both members end their ``join`` blocks there. The search is also undecided if members
+    differ that are still busy at the end, and their state has been seen to change between events, since one may just be
+    ahead.
+
     Attributes:
         table: Rows of two cells, one for each member: first their names, then each event with the resulting state.
     """

@@ -23,6 +23,8 @@ class SteppedCluster:
     The nodes start with the first step. Use it in a ``with`` block, or call ``close``. An exception that ends the
     block gets a timeline of the run, whose trace is saved, as in ``simulate``.
 
+    The end of the block checks the run against vsync's guarantees.
+
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
         nodes: The number of nodes.

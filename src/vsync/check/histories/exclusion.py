@@ -34,6 +34,10 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
     The key of an operation names the lock. ``acquire`` returns the token, or None for a lock without tokens. ``use``
     says that the process still holds the lock, and ``release`` that it held it until then. Other actions are ignored.
 
+    A holder that crashes records no release, so a hold counts only up to its last ``use``. Record one wherever the
+    holder acts. Give each task that takes the lock a name of its own, since a second ``acquire`` of one process may
+    also mean that it has lost the first.
+
     Args:
         history: A ``History``, or any of its operations.
         permits: How many processes may hold a lock at once.

@@ -65,6 +65,26 @@ def check_jepsen(
 ) -> Verdict:
     """Check what Jepsen or Maelstrom has written, as ``vsync check`` does.
 
+    It reads ``history.edn``, ``history.json``, ``history.txt`` or ``jepsen.log``, compressed or not, but not Jepsen's
+    binary files. A history takes about 1 kB of memory for each operation, and 8 bytes for each element that a read of a
+    set returns.
+
+    If you give no options, and ``results.edn`` calls the run valid, a register is also tried with the initial value 0,
+    since some tests start there. If a history begins in the middle, its first read may return what a missing operation
+    wrote. That is a violation, but the report names an initial value from the first results that would explain it. The
+    workloads ``set``, ``total-queue`` and ``unordered-queue`` always start empty, so they need the whole history.
+
+    A history without reads may not show whether its pairs have keys. If it holds only with keys, it is undecided until
+    you name the model ``lin-kv``.
+
+    In these rare cases, the verdict differs from Jepsen's:
+
+    - A negative addition to a ``counter`` is an error there. Here the counter may go down by that amount.
+    - A ``set`` whose last read lacks an element that was acknowledged after the read started is invalid there, and
+      undecided here.
+    - A drain with an unknown outcome makes a ``total-queue`` unknown there. Here it is undecided only if an element is
+      missing.
+
     Args:
         path: A history in EDN or JSON, a log, the folder of a run, or a folder with several runs.
         model: The name of the workload. By default, it is recognized for each history.

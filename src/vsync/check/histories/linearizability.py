@@ -41,6 +41,9 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
 
     Failed operations are left out. One with an unknown outcome may take effect at any time after its start, or never.
 
+    With the built-in register, map and queue, a read of a value that nobody wrote is a violation whatever the budget.
+    Nobody can tell which actions of your own model read, so there, one success of any action is enough for a verdict.
+
     Args:
         history: A ``History``, or any of its operations.
         model: The sequential specification: ``REGISTER``, ``COUNTER``, ``KEY_VALUE``, or your own.

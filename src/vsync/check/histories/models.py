@@ -15,7 +15,7 @@ class Model:
     """The sequential specification of a deterministic object. Each key of a history is an object of its own.
 
     Args:
-        initial: The initial state: a hashable value, or lists and dicts of such values.
+        initial: The initial state: a hashable value, or lists, sets and dicts of such values.
         step: ``step(state, action, argument)`` returns the new state and the result, without changing ``state``. The
             result is compared with the recorded one. It may have a dict in place of a dataclass, a list in place of a
             set, and so on.

@@ -24,6 +24,8 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
     causally precedes another if the sender of the second had sent or delivered it before, directly or through others.
     Other actions are ignored. A process that restarts needs a new name.
 
+    Record each event at the place where the application handles it.
+
     Args:
         history: A ``History``, or any of its operations.
         total: Also require one order of all messages that every process follows.

@@ -44,6 +44,9 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
     ``["write", key, value]``. Every key begins as None, and no value is written to a key twice. A transaction with an
     unknown outcome counts as committed if a committed one read from it. Other actions are ignored.
 
+    Invoke ``commit`` just before the transaction commits. Take its values from ``History.unique``, so that a read shows
+    which write it has seen.
+
     Args:
         history: A ``History``, or any of its operations.
         strict: Check strict serializability: the order must also respect the real-time order of the commits.

@@ -20,6 +20,13 @@ _EVIDENCE: Final[ContextVar[Evidence | None]] = ContextVar("evidence", default=N
 class Verdict:
     """The result of a check. It is true only if the property holds, so ``assert check_...(history)`` works.
 
+    A history has no evidence if it is empty, if every call has failed or timed out, or if it lacks one side of the
+    checker's actions, such as the reads of its writes. But while a call is in flight in a running simulation, such a
+    history holds for now. Check it once more after the run, when that call counts as timed out.
+
+    It also holds in one run of ``search`` or of a ``NodesMachine``, because faults can cut off every call of a correct
+    application. The whole search, or the ``with`` block of a machine, is undecided if no run has had a success.
+
     Attributes:
         property: What was checked, such as ``"linearizability"``.
         status: ``"holds"``, ``"violated"``, or ``"undecided"`` if the checker ran out of its budget or the history has

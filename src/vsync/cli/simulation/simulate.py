@@ -36,7 +36,14 @@ from vsync.traces.format import STANDARD_STREAM, Header, open_trace
 
 DESCRIPTION = (
     "Run the protocols once in a simulator, with faults. The run is checked and written as a trace; "
-    "`vsync check --spec` has TLC check it too. A request or fault without a target is skipped."
+    "`vsync check --spec` has TLC check it too. A request or fault without a target is skipped.\n\n"
+    "After the faults, the protocols get time to finish. A new site need not get in if all the sites that it asks "
+    "have crashed. The same seed and options normally give the same trace on every computer with the same "
+    "versions of vsync and Python.\n\n"
+    "By default, packets between running sites arrive reliably, and the simulator tells the sites whom to "
+    "suspect. --links and --detector bring in vsync's own link protocol and failure detector. The network then "
+    "keeps losing datagrams after the other faults have stopped. With very heavy loss, even a correct run might "
+    "never settle, so after five more virtual minutes, loss is limited to 20 percent and corruption to 5 percent."
 )
 EXAMPLES = ("vsync simulate", "vsync simulate --seed 7 --sites 6 --loss 20 -o lossy.jsonl")
 EXIT_CODES = {0: "the run keeps all guarantees", 1: "the run violates a guarantee, fails or does not settle"}

@@ -99,7 +99,20 @@ DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
     "violations. If a trace does not exercise a guarantee, the summary counts it among those that do not apply, and "
     "--all lists it as not checked. If a gap in a log is the reason, the summary names the guarantee and the log. "
-    "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises."
+    "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises.\n\n"
+    "A folder stands for the .jsonl files in and below it, also in linked and hidden folders. A folder that "
+    "cannot be read is an error. The report mentions the other files, and any link to a folder above, which is "
+    "not followed.\n\n"
+    "Logs whose headers name the same run are checked together. Other logs belong together if one refers to "
+    "another, as when A's log has a view with B, or delivers a message that B's log multicasts. A log that fits "
+    "several named runs belongs to the one that shares the innermost folder with it, and to none in a tie. A run "
+    "without a name also gets the other unnamed logs in its folder. Two files with events of the same process are "
+    "different runs, unless they are parts of one rotated log.\n\n"
+    "Each cluster of vsync's nodes names its run. A wrong setting 'cluster' can let each node create its own, so "
+    "runs in one folder that have no node in common are undecided. Give separate clusters a folder each. The logs "
+    "of 0.13.0 and earlier do not name their node, so each of their runs holds by itself.\n\n"
+    "The counterexample of a model, and a simulated run in which your application has failed, give 1 even if "
+    "their events keep all guarantees. With --guarantee, only that guarantee counts."
 )
 EXAMPLES = (
     "vsync check logs/ --guarantee VirtualSynchrony",

@@ -49,7 +49,8 @@ from vsync.traces.record import Record
 
 DESCRIPTION = (
     "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. "
-    "For a simulated run whose replicas differ, show the first divergence."
+    "For a simulated run whose replicas differ, show the first divergence.\n\n"
+    "The smaller trace of --minimise has your options in its header, so whoever gets it needs none."
 )
 EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o small.jsonl", "vsync explain --examples")
 EXIT_CODES = {

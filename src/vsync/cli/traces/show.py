@@ -77,7 +77,11 @@ from vsync.traces.record import Record
 
 DESCRIPTION = (
     "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "
-    "violation are marked and explained. The page is a single file that works offline, and can play the run."
+    "violation are marked and explained. The page is a single file that works offline, and can play the run.\n\n"
+    "The page is written whatever the verdict, and the exit code is that of 'vsync check' without --allow. The "
+    "page of a model's counterexample names the formula that it violates. An .svg picture has up to 600 events.\n\n"
+    "--packets also shows the messages that each process holds back. For a run of 'vsync conform', it needs the "
+    "file steps.jsonl beside the trace."
 )
 ITF_FAILURES = (None, "violation", "failed")
 """The statuses of a counterexample. Apalache writes none, but Quint also writes runs that have passed."""
