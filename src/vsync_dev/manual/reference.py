@@ -43,13 +43,7 @@ def metrics() -> str:
 
 def guarantees() -> str:
     """The safety guarantees, from their checkers."""
-    return table(
-        ["Guarantee", "Rule", "Needs", "Not checked if"],
-        (
-            (name, first_paragraph(each.__doc__), ", ".join(each.needs), each.unexercised)
-            for name, each in GUARANTEES.items()
-        ),
-    )
+    return table(["Guarantee", "Rule"], ((name, first_paragraph(each.__doc__)) for name, each in GUARANTEES.items()))
 
 
 def mistakes() -> str:
