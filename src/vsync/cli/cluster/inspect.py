@@ -41,7 +41,14 @@ from vsync.tools.rpc.replies import EntryFailed
 DESCRIPTION = (
     "Show what a service holds: its tools, the keys of a map, store or board, the jobs of a queue, or who holds and "
     "awaits its locks. Without SERVICE, list the services. ADDRESS can be any node. The command needs none of the "
-    "application's code, changes nothing, and is refused where a client would be."
+    "application's code, changes nothing, and is refused where a client would be.\n\n"
+    "A long list is read page by page while updates go on, so it is no snapshot. A board has no pages, so for a large "
+    "one, choose a --prefix whose keys fit into one message. A watch begins now, unless you pass --after. The locks "
+    "are the semaphores, the elections that use them, and the locks of transactions. Those who wait are listed in the "
+    "order in which they came.\n\n"
+    "The access control of a service applies. Its filter sees the entry by which a client reads a tool, such as 'read "
+    "map stock' or 'read queue mail'. For locks and stores, it sees 'use locks'. Any client may list the names of the "
+    "tools."
 )
 EXIT_CODES = {
     0: "all that was asked for is shown",

@@ -30,7 +30,16 @@ DESCRIPTION = (
     "with empty or restored data directories. 'add' takes the address of the new node, 'remove' the address or number "
     "of a node, and 'replace' the old node and the new address. A change that would cost the majority is refused. A "
     "new node votes only once it has a data directory and its states. A removed node comes back only by 'add'. Keep "
-    "its data directory for as long as 'remove', 'replace' or 'list' says so."
+    "its data directory for as long as 'remove', 'replace' or 'list' says so.\n\n"
+    "They say so unless a majority of each logged service's remaining nodes has a member with the latest log. A node "
+    "that replaces another counts among those at once, although it has no data yet, unless the service's nodes= leaves "
+    "it out. A retired service looks like one that is down, so the warning may name it too. Until the missing members "
+    "run, 'vsync status' warns of too few copies.\n\n"
+    "When the list is full, a new node takes the place of a non-voter without a log that has stopped cleanly, or has "
+    "been gone for an hour. If that node starts again, it adds itself like any new one. A non-voter that you have once "
+    "removed and added again always keeps its place. A node that starts at a listed address takes over that entry, "
+    "with its role. So before you give a non-voter's address to a new voter, 'remove' the non-voter, and 'add' the new "
+    "node."
 )
 EXIT_CODES = {
     0: "the cluster is created, the nodes are listed, or all running nodes have stored the change",
