@@ -133,6 +133,7 @@ class NodesMachine(RuleBasedStateMachine):
         faults: The names of the faults that may occur. ``start``, ``heal`` and ``wait`` always may. By default, all do
             but those that may lose acknowledged updates: ``lose_disk``, ``damage_disk``, ``roll_back_disk``,
             ``force_quorum`` and ``restore``.
+            To add one, write ``faults = (*NodesMachine.faults, "lose_disk")``.
         cluster: The ``Cluster``, to look at. Change it only through the rules.
         backups: How many backups have succeeded.
     """

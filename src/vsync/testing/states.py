@@ -68,6 +68,9 @@ class ReplicasDiffer(AssertionError):
       that change.
     - A sender applies its own update before that is delivered.
 
+    If the order is to blame, the report names the field that differs, with both values, and leaves out the messages
+    that do not change it. The page of the run opens at the first divergence.
+
     A member that has stopped reading or has left is still compared at the last events that it read. But if it leaves
     its loop with ``break``, it may still be handling its last event. A difference that only this event shows leaves the
     search undecided, unless both members end their ``join`` blocks there. The search is also undecided if members
