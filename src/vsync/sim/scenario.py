@@ -240,7 +240,7 @@ def read_scenario(path: Path) -> Scenario:
         InputError: If the file cannot be read or parsed.
     """
     try:
-        text = whole_text(path, FILE_BYTES_MAX, "scenario")
+        text = whole_text(path, FILE_BYTES_MAX, "scenario", "split it into several")
     except FileNotFoundError as error:
         raise InputError(f"{path}: no such file; {remedy_for(path)}") from error
     return parse_scenario(text, str(path))

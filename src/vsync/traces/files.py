@@ -14,7 +14,7 @@ from vsync.errors import InputError
 from vsync.files.folders import files_below
 from vsync.files.text_files import utf8_text
 from vsync.traces.decoding import as_utf8, unreadable
-from vsync.traces.limits import LINE_BYTES_MAX
+from vsync.traces.limits import LINE_BYTES_MAX, SHORTEN_IT
 
 MARK: Final = codecs.BOM_UTF8
 SUFFIXES: Final = (".jsonl", ".jsonl.gz", ".jsonl.zst", ".jsonl.bz2", ".jsonl.xz")
@@ -36,18 +36,19 @@ def limited_lines(stream: BinaryIO, name: str) -> Iterator[bytes]:
     """Yields the lines of a stream. Raises InputError at one that is longer than `LINE_BYTES_MAX`."""
     for number, line in enumerate(iter(partial(stream.readline, LINE_BYTES_MAX + 1), b""), start=1):
         if len(line) > LINE_BYTES_MAX:
-            raise InputError(f"{name}: line {number}: the line is longer than {LINE_BYTES_MAX} bytes: is it damaged?")
+            problem = f"the line is longer than {LINE_BYTES_MAX} bytes"
+            raise InputError(f"{name}: line {number}: {problem}: if the file is not damaged, {SHORTEN_IT}")
         yield line
 
 
-def whole_text(path: Path | str, bytes_max: int, what: str) -> str:
+def whole_text(path: Path | str, bytes_max: int, what: str, remedy: str = "make it smaller") -> str:
     """Returns the text of a small file. Raises FileNotFoundError, or InputError if it is too large or unreadable."""
     try:
         with opened(path) as file:
             data = file.read(bytes_max + 1)
         if len(data) > bytes_max:
             raise InputError(
-                f"{path}: the {what} is larger than the limit of {bytes_max:,} bytes: is it the right file?"
+                f"{path}: the {what} is larger than the limit of {bytes_max:,} bytes: if it is the right file, {remedy}"
             )
         return utf8_text(data, strict=True)
     except FileNotFoundError:

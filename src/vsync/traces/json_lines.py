@@ -12,7 +12,7 @@ import msgspec
 from vsync.errors import InputError
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import MARK
-from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, TOO_DEEP, has_too_deep_a_line, is_too_deep
+from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, SHORTEN_IT, TOO_DEEP, has_too_deep_a_line, is_too_deep
 from vsync.traces.rows import Row, RowDecoder
 
 CHUNK_BYTES: Final = 1 << 14
@@ -99,7 +99,7 @@ class JsonLines:
 
     def _object(self, raw: bytes, *, is_first: bool = False) -> dict[str, Any] | None:
         if len(raw) > LINE_BYTES_MAX:
-            self._refuse(f"the line is longer than {LINE_BYTES_MAX} bytes", "write one event on each line")
+            self._refuse(f"the line is longer than {LINE_BYTES_MAX} bytes", SHORTEN_IT)
         if is_too_deep(raw):
             self._refuse(TOO_DEEP, FLATTEN_IT)
         try:

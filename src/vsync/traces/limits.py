@@ -22,6 +22,7 @@ DRAWN_EVENTS_MAX: Final = 1_000_000
 
 TOO_DEEP: Final = f"values are nested deeper than the limit of {NESTING_MAX} levels"
 FLATTEN_IT: Final = "write a digest in place of such a value"
+SHORTEN_IT: Final = "write one event on each line, and a digest in place of a large value"
 
 _STRING: Final = re.compile(rb'"(?:[^"\\]++|\\.)*+"?')
 _NOT_A_BRACKET: Final = bytes(set(range(256)) - set(b"[]{}"))

@@ -69,6 +69,18 @@ def test_an_endless_line_is_refused(reader, tmp_path):
         read(path)
 
 
+@pytest.mark.parametrize(
+    ("reader", "remedy"),
+    [("trace", "a digest"), ("history", "a digest"), ("scenario", "split it"), ("pattern file", "merge its rules")],
+)
+def test_the_error_for_too_much_text_has_a_remedy(reader, remedy, tmp_path):
+    """The manual lists only the limits."""
+    start, read = READERS[reader]
+    (path := tmp_path / "input").write_bytes(start + b"a" * (17 * MIB))
+    with pytest.raises(InputError, match=remedy):
+        read(path)
+
+
 @pytest.mark.parametrize("member_bytes", [MIB // 16, 4 * MIB])
 def test_what_gzip_reads_ahead_does_not_raise_the_limit(member_bytes, monkeypatch):
     """Since Python 3.12 it reads ahead by 128 KiB or more, which would allow another 32 MiB."""

@@ -84,7 +84,7 @@ class Patterns:
 def read_patterns(path: Path | str) -> Patterns:
     """Reads a pattern file. Raises InputError, with the rule and the key, if it is not valid."""
     try:
-        return parse_patterns(whole_text(path, FILE_BYTES_MAX, "pattern file"), str(path))
+        return parse_patterns(whole_text(path, FILE_BYTES_MAX, "pattern file", "merge its rules"), str(path))
     except FileNotFoundError:
         raise InputError(f"{path}: no such pattern file") from None
 

@@ -22,7 +22,7 @@ from vsync.errors import InputError
 from vsync.files.text_files import text_stream
 from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import opened
-from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, TOO_DEEP, is_too_deep
+from vsync.traces.limits import FLATTEN_IT, LINE_BYTES_MAX, SHORTEN_IT, TOO_DEEP, is_too_deep
 
 MISSING: Final = object()
 NO_TRANSACTIONS: Final = "the history has transactions, which vsync does not check: use Elle"
@@ -163,7 +163,7 @@ def _json_objects(blocks: Iterator[str]) -> Iterator[tuple[int, Any]]:
                 raise CutOff(f"line {line} is cut off") from None
             problem = f"this is not JSON ({error.msg.removesuffix(' at')})"
             if is_at_end and more:
-                problem = f"an entry is longer than {LINE_BYTES_MAX:,} characters"
+                problem = f"an entry is longer than {LINE_BYTES_MAX:,} characters: {SHORTEN_IT}"
             elif is_at_end:
                 problem = "a bracket is not closed: is the file cut off?"
             line += text.count("\n", place, error.pos)
