@@ -45,7 +45,8 @@ class Specification:
         config: The ``.cfg`` file. The default is the one with the module's name, if there is one.
         constants: Values for constants, in place of those of the configuration. They can also replace definitions,
             such as ``None == CHOOSE v : v \\notin Value``. Where the configuration has ``Quorum <- MCQuorum``,
-            replace ``Quorum``.
+            replace ``Quorum``. If the test needs a constant too, such as the number of nodes, keep it in Python and
+            pass it here.
         unrecorded: The actions that may happen before and after any step, without being told, such as the loss of a
             message.
 
