@@ -1,7 +1,7 @@
 """Has TLC validate the steps that a program writes, against the user's trace module.
 
-The runs of a batch are validated together once they have passed, so that those with equal constants share one loading
-of the module. Of the rejected runs, the shortest is reported, and is not shrunk. `vsync replay` says that it
+The hundred runs of a batch are validated together once they have passed, so that those with equal constants share one
+loading of the module. Of the rejected runs, the shortest is reported, and is not shrunk. `vsync replay` says that it
 fails if the program takes the same steps up to the rejected one, and is undecided if it takes others. A run with a step
 that cannot be checked is saved too.
 
