@@ -3,8 +3,8 @@
 `main`, below, finds the command's name in `commands`, which says what a command's module must define. `running` then
 has `parser` import that module and build its parser, and calls its `run` with the arguments and a `terminal`. The
 command prints through the terminal, and returns an `outcome`: its exit code, and the fields of the output of `--json`.
-`options` and `layout` have the arguments and the pieces of output that commands share. Begin with `commands`, and then
-read a short command such as `cluster/key.py`.
+`options`, `guarantee_options` and `layout` have the arguments and the pieces of output that commands share. Begin with
+`commands`, and then read a short command such as `cluster/key.py`.
 
 Commands that share code are in one subpackage: `start`, `cluster`, `traces`, `conformance`, `simulation` and
 `modelcheck`. The commands of `vsync dev` are in `vsync_dev.commands`. A command's module is imported only when the
@@ -70,7 +70,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     except KeyboardInterrupt:
         print("vsync: stopped by Ctrl-C", file=sys.stderr)
         return _NO_RESULT
-    return run_command(name, words)
+    return run_command(name, words, owns_process=argv is None)
 
 
 def _help() -> str:

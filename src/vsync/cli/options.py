@@ -8,10 +8,7 @@ import sys
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from vsync.check.profiles import PROFILES, CheckOptions
-from vsync.check.results import selected
 from vsync.errors import InputError
-from vsync.traces.format import STANDARD_STREAM
 
 
 def at_least(minimum: int) -> Callable[[str], int]:
@@ -32,6 +29,8 @@ positive = at_least(1)
 
 def output_file(word: str) -> str:
     """An argparse type for a file to write: "-" if it leads to the file or the pipe that is standard output."""
+    from vsync.traces.format import STANDARD_STREAM  # `vsync models` starts sooner without the format of traces
+
     return STANDARD_STREAM if leads_to_standard_output(word) else word
 
 
@@ -43,54 +42,9 @@ def leads_to_standard_output(path: str) -> bool:
     return False
 
 
-def add_profile_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that select which guarantees a system promises."""
-    parser.add_argument(
-        "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
-    )
-    parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
-
-
 def add_addresses(parser: argparse.ArgumentParser) -> None:
     """Declare `--addresses`."""
     parser.add_argument("--addresses", action="store_true", help="show addresses, such as 2.1.1, in place of names")
-
-
-def add_check_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that say how a trace is checked."""
-    add_profile_options(parser)
-    parser.add_argument("--complete", action="store_true", help="the logs are whole, with every crash and leave")
-    parser.add_argument("--ends-early", action="store_true", help="the logs may lack their last events, as copies do")
-
-
-def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:
-    """Return the guarantees to check: `only` these, or those of the profile, and `also` these.
-
-    Raises InputError for an unknown name.
-    """
-    also, without = tuple(also), tuple(arguments.without or ())
-    only = None if only is None else tuple(only)
-    selected([*(only or ()), *also, *without], None)
-    return CheckOptions(
-        guarantees=only,
-        profile=arguments.profile,
-        promises=also,
-        without=without,
-        complete=arguments.complete,
-        ends_early=arguments.ends_early,
-        allowed=tuple(getattr(arguments, "allow", None) or ()),
-    )
-
-
-def repeat_options(options: CheckOptions, violated: Iterable[str], profile: str) -> tuple[str, ...]:
-    """Return the options with which another command finds the same violations."""
-    requested = [name for name in violated if name in (*(options.guarantees or ()), *options.promises)]
-    beyond_profile = [name for name in requested if name not in PROFILES[profile]]
-    pairs = [("--profile", profile)] if options.profile else []
-    pairs += [("--guarantee", name) for name in beyond_profile[:1]]
-    pairs += [("--without", name) for name in options.without]
-    flags = ("--complete",) * options.complete + ("--ends-early",) * options.ends_early
-    return tuple(word for pair in pairs for word in pair) + flags
 
 
 def refuse_alone(arguments: argparse.Namespace, needed: str, options: Iterable[str], *, why: str) -> None:

@@ -1,6 +1,7 @@
 """Runs a command, handles the signals that end it, and reports its errors."""
 
 import contextlib
+import gc
 import os
 import signal
 import sys
@@ -29,18 +30,18 @@ OPTIONAL_PACKAGES = {
 """The modules that an installation may lack, and what pip calls their packages."""
 
 
-def run_command(name: str, words: Sequence[str]) -> int:
-    """Run the command with these arguments, and return the exit code."""
+def run_command(name: str, words: Sequence[str], *, owns_process: bool) -> int:
+    """Run the command with these arguments, and return the exit code. It `owns_process` unless a program calls it."""
     if not sys.stderr:  # closed, as by `2>&-`
         with Path(os.devnull).open("w", errors="replace") as nowhere, contextlib.redirect_stderr(nowhere):
-            return run_command(name, words)
+            return run_command(name, words, owns_process=owns_process)
     if not sys.stdout:
         _print_error(f"standard output is closed. To discard the output, redirect it to {os.devnull}.")
         return Exit.NOT_CHECKED
     code: int = Exit.NOT_CHECKED
     try:
         with _one_interrupt(), exit_on_signals():
-            code = _run(name, words)
+            code = _run(name, words, owns_process=owns_process)
             sys.stdout.flush()
             return code
     except BrokenPipeError:
@@ -56,12 +57,13 @@ def run_command(name: str, words: Sequence[str]) -> int:
     return code
 
 
-def _run(name: str, words: Sequence[str]) -> int:
+def _run(name: str, words: Sequence[str], *, owns_process: bool) -> int:
     in_json = asks_for_json(words)
     terminal = Terminal(json=in_json)
     try:
         with _explaining_missing_packages():
-            command = load_command(name)
+            with _never_collected() if owns_process else contextlib.nullcontext():
+                command = load_command(name)
             outcome = command.run(command.parser.parse(words), terminal)
     except (VsyncError, KeyboardInterrupt, MemoryError, OSError) as error:
         if isinstance(error, BrokenPipeError) or (isinstance(error, OSError) and not in_json):
@@ -75,6 +77,17 @@ def _run(name: str, words: Sequence[str]) -> int:
         outcome = Outcome(exit=Exit.NOT_CHECKED, error=f"internal error: {type(error).__name__}: {error}")
     terminal.finish(outcome.as_json(name))
     return outcome.exit
+
+
+@contextlib.contextmanager
+def _never_collected() -> Iterator[None]:
+    """Hide all objects so far from the garbage collector. Scanning the modules takes a tenth of a short command."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @contextlib.contextmanager

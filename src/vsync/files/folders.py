@@ -8,10 +8,10 @@
   environments of Python, whose files are those of installed packages, such as vsync's own models.
 """
 
+import fnmatch
 import glob
 import os
 from collections.abc import Callable
-from fnmatch import fnmatch
 from pathlib import Path
 from typing import Final
 
@@ -44,7 +44,7 @@ def files_below(
     for top in tops:  # links come last, so that a folder keeps its own name
         for parent, folders, names in os.walk(top, onerror=_refuse):
             real = Path(os.path.realpath(parent))
-            if real in above and fnmatch(Path(parent).name, pattern):
+            if real in above and fnmatch.fnmatch(Path(parent).name, pattern):
                 files.append(Path(parent))
             if real in seen or real in above:
                 folders.clear()
@@ -57,7 +57,7 @@ def files_below(
                 on_skipped(Path(parent, name))
             folders[:] = sorted(set(folders) - skipped)
             tops += filter(os.path.islink, (os.path.join(parent, name) for name in folders))
-            files += (Path(parent, name) for name in names if (hidden or name[0] != ".") and fnmatch(name, pattern))
+            files += (Path(parent, name) for name in fnmatch.filter(names, pattern) if hidden or name[0] != ".")
     return sorted(files)
 
 

@@ -37,7 +37,9 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.modelcheck.models import add_spec_directory, check_models, exit_of, select_models
+from vsync.cli.modelcheck.model_runs import check_models
+from vsync.cli.modelcheck.models import add_spec_directory
+from vsync.cli.modelcheck.stored_models import exit_of, select_models
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal

@@ -9,7 +9,8 @@ import importlib.util
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.cli.modelcheck.models import add_spec_directory, select_models
+from vsync.cli.modelcheck.models import add_spec_directory
+from vsync.cli.modelcheck.stored_models import select_models
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal

@@ -153,6 +153,5 @@ def test_the_seeds_of_the_gate_find_runs_that_tlc_loses(vsync, tmp_path, monkeyp
     """That takes a graph with a long way to a state, and a formula that few runs violate."""
     monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)
     monkeypatch.setattr(class_path, "REPAIRS", [each for each in class_path.REPAIRS if each != temporal.EXPLORED_STATE])
-    monkeypatch.setattr(class_path, "_repaired_classes", class_path._repaired_classes.__wrapped__)
     wrong, _ = compare_formulas(vsync, tmp_path, range(2))
     assert wrong

@@ -34,8 +34,9 @@ from vsync.cli.conformance.conform_report import (
     show_report,
     validation_as_json,
 )
+from vsync.cli.guarantee_options import add_profile_options
 from vsync.cli.layout import command, suggested
-from vsync.cli.options import add_profile_options, at_least, positive, refuse_beside
+from vsync.cli.options import at_least, positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import save

@@ -1,8 +1,8 @@
 """The commands that check the specification. `vsync.modelcheck` runs the model checkers for them.
 
 `models` checks the stored models with TLC, and compares each result with the expected one; a model with a planted bug
-passes only if it is violated. Begin there. `model_runs` runs the selected models, and says what is left.
-`model_report` prints the results, and `counterexamples` tells or writes the violating runs.
+passes only if it is violated. Begin there, and with `stored_models`. `model_runs` runs the selected models, and says
+what is left. `model_report` prints the results, and `counterexamples` tells or writes the violating runs.
 `unread_files` names the author's files that no model has read, and `tlc_cache` has the option for the cache of
 another TLC. Four other uses of that command have a module each:
 

@@ -1,10 +1,12 @@
 """Counterexamples of models: prints the story of one, and writes all into a directory, as text and as traces."""
 
+from __future__ import annotations
+
 import argparse
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import attrs
 from rich.console import Group, RenderableType
@@ -13,10 +15,11 @@ from rich.text import Text
 from vsync.cli.layout import Hanging, command, counted, suggested, visible
 from vsync.cli.terminal import Terminal
 from vsync.files.locate import module_folders
-from vsync.modelcheck.catalog import findings
 from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.stories.conclusion import Conclusion
-from vsync.modelcheck.stories.story import Step
+
+if TYPE_CHECKING:  # stories need the trace checker and the viewer, so they are loaded only for a counterexample
+    from vsync.modelcheck.stories.conclusion import Conclusion
+    from vsync.modelcheck.stories.story import Step
 
 STEPS_MAX = 150
 """Of a longer counterexample, only the beginning and the end are printed."""
@@ -28,9 +31,9 @@ def report(results: Sequence[ModelResult], arguments: argparse.Namespace, termin
     Returns the fields that it adds to the JSON object of the command.
     """
     for result in results:
-        if result.tlc and result.tlc.verdict.violated and not findings.found(result):
+        if result.tlc and result.tlc.verdict.violated and not result.tlc.counterexample:
             terminal.show(Text(f"TLC has no run to show for {result.model.name}. {visible(result.tlc.message)}"))
-    violated = [result for result in results if findings.found(result)]
+    violated = [result for result in results if result.tlc and result.tlc.counterexample]
     told = _tell(violated[0], arguments, terminal) if len(results) == 1 and violated else {}
     if arguments.counterexamples is not None:
         return _write(violated, arguments.counterexamples, terminal)
@@ -59,6 +62,8 @@ def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> 
 
 
 def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal) -> dict[str, Any]:
+    from vsync.modelcheck.catalog import findings
+
     library = module_folders()
     paths: list[Path] = []
     seen: Counter[str] = Counter()
@@ -75,6 +80,8 @@ def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal)
 
 
 def _tell(result: ModelResult, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+    from vsync.modelcheck.catalog import findings
+
     story = findings.story_of(result, library=module_folders())
     if introduction := findings.introduction(result):
         terminal.show(Text(), Text(visible(introduction)))

@@ -16,7 +16,6 @@ from vsync.errors import InputError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.export import files_of, missing_from, tlc_command
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
-from vsync.outputs import nothing, write_unnamed
 
 
 def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -41,6 +40,8 @@ def export(
     others = ["--list", "--pin", "--all", "--distributed", "--counterexamples"]
     refuse_beside(arguments, "--export", others, why="it checks nothing")
     contents = {arguments.export / name: text.encode() for name, text in files.items()}
+    from vsync.outputs import nothing, write_unnamed  # a check starts sooner without the formats of traces
+
     write_unnamed(contents, nothing, "remove it, or name another directory")
     terminal.say(f"Wrote {counted(len(files), 'file')} into {arguments.export}. To check them, run in that directory:")
     for words in commands:

@@ -24,13 +24,6 @@ from vsync.modelcheck.catalog.running import (
 from vsync.modelcheck.catalog.selection import Selection
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the options for long checks."""
-    add = parser.add_argument
-    add("--resume", action="store_true", help="reuse your earlier results for models whose text is still the same")
-    add("--dask", default="", metavar="ADDRESS", help="have the workers of this Dask scheduler check the models")
-
-
 def check_models(
     models: Sequence[Model],
     terminal: Terminal,

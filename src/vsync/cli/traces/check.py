@@ -64,10 +64,9 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.runs import LogFile, Run, runs_among
 from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
+from vsync.cli.guarantee_options import add_check_options, check_options
 from vsync.cli.layout import command
 from vsync.cli.options import (
-    add_check_options,
-    check_options,
     leads_to_standard_output,
     positive,
     refuse_alone,

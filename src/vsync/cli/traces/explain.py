@@ -34,8 +34,9 @@ from vsync.check.results import CheckResult
 from vsync.check.statuses import Status
 from vsync.check.unused import CAUSES, unexcused
 from vsync.check.verdict import missing_event, verdict_of
+from vsync.cli.guarantee_options import add_check_options, check_options, repeat_options
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested
-from vsync.cli.options import add_check_options, check_options, output_file, refuse_beside, repeat_options
+from vsync.cli.options import output_file, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.cli.traces.conflicts import render_conflicts

@@ -22,8 +22,8 @@ from vsync.check.verdict import (
     unmet_requirements,
     verdict_of,
 )
+from vsync.cli.guarantee_options import repeat_options
 from vsync.cli.layout import counted
-from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.own.verdict import StepsVerdict

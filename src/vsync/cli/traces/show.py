@@ -61,8 +61,9 @@ from vsync.check.show.selection import (
 from vsync.check.show.svg import as_file
 from vsync.check.statuses import Status
 from vsync.check.verdict import verdict_of
+from vsync.cli.guarantee_options import add_check_options, check_options, repeat_options
 from vsync.cli.layout import command, suggested
-from vsync.cli.options import add_addresses, add_check_options, check_options, output_file, positive, repeat_options
+from vsync.cli.options import add_addresses, output_file, positive
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.conflicts import render_conflicts

@@ -68,7 +68,8 @@ def _bundled_variables(modules: Mapping[str, Module], root: str) -> set[str]:
     extended = [root]
     for name in extended:
         extended += [other for other in modules[name].extends if other in modules and other not in extended]
-    bundled = [name for name in extended if any((folder / f"{name}.tla").is_file() for folder in module_folders())]
+    folders = module_folders()
+    bundled = [name for name in extended if any((folder / f"{name}.tla").is_file() for folder in folders)]
     return {variable for name in bundled for variable in modules[name].variables}
 
 

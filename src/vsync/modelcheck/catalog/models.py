@@ -63,7 +63,6 @@ from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.deadlocks import checks_deadlock
-from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, WITH_CACHE, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
@@ -352,6 +351,8 @@ class _Catalog:
     """The tables of some lists of models, with all that they refer to: other tables, modules and results."""
 
     def __init__(self, directory: Path, lists: Sequence[Path]) -> None:
+        from vsync.modelcheck.catalog.premises import Premises  # a model that is a file starts sooner without it
+
         self._results = find_results(directory)
         recorded = read_results(self._results) if self._results else {}
         self._counts, self._witnessed = recorded.get(MODELS, {}), recorded.get(PREMISES, {})

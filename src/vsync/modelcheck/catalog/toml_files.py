@@ -5,9 +5,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-import tomlkit
-from tomlkit.items import Comment, Table, Whitespace
-
 from vsync.errors import InputError
 from vsync.files.text_files import read_text
 from vsync.files.whole_files import cannot_write, replacing
@@ -32,6 +29,8 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
 
     Comments, order and layout stay as they are. Tables that the file lacks are added.
     """
+    import tomlkit  # a command that only reads starts sooner without it
+
     document = tomlkit.parse(read_text(path, strict=True, newline=""))
     changed = []
     for name, keys in tables.items():
@@ -50,6 +49,8 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
 
 def _set_above_comments(table: Any, key: str, value: int | str) -> None:
     """Sets a key. For tomlkit, the comment above the next table ends this one, and a new key would follow it."""
+    from tomlkit.items import Comment, Table, Whitespace
+
     body = table.value.body if isinstance(table, Table) and key not in table else []
     ending: list[Any] = []
     while body and isinstance(body[-1][1], Comment | Whitespace):

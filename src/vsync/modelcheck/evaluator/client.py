@@ -23,7 +23,7 @@ from vsync.modelcheck.evaluator.messages import TooSlow
 from vsync.modelcheck.tlc.engine_process import disk_needed, engine_environment
 from vsync.modelcheck.tlc.installation import find_jar, find_java
 from vsync.modelcheck.tlc.repairs.class_path import is_repaired
-from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding
+from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding, prepare_start
 
 SECONDS_MAX: Final = 60
 """For one evaluation."""
@@ -105,6 +105,7 @@ def _command(module: Path, scratch: Path) -> list[str]:
     if importlib.util.find_spec("jpype") is None:
         raise EngineError("TLC's evaluator needs JPype, which is not installed: run `pip install jpype1`")
     jar = find_jar()
+    prepare_start()
     run = TlcRun(
         module=module, config=None, options=(), heap_mb=HEAP_MB, deadline=None, library=(), stop=None, brief=True
     )

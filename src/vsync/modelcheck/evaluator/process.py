@@ -3,6 +3,7 @@
 Its arguments are its folder, the JVM's library, the class path, and the JVM's options.
 """
 
+import contextlib
 import os
 import pickle
 import re
@@ -106,7 +107,9 @@ def main(scratch: str, library: str, classes: str, *options: str) -> NoReturn:
     """Starts the JVM, and serves in a thread of TLC's kind, since only those have the registers of `TLCSet`."""
     server = Server(Path(scratch), os.fdopen(os.dup(1), "wb"))
     os.dup2(2, 1)  # the JVM writes its own messages there
-    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
+    options += (f"-Duser.dir={os.getcwd()}",)
+    with contextlib.chdir(scratch):  # only there does Java accept its archive of classes
+        jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
     JClass("tlc2.util.IdThread")(jpype.JProxy("java.lang.Runnable", inst=server), "evaluator", 0).start()
     server.watch()
 

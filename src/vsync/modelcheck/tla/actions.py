@@ -16,8 +16,6 @@ from functools import cache
 from importlib import import_module
 from typing import Final
 
-from vsync import protocols
-from vsync.actions import ACTIONS
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.tla.comments import sentence_for_step
 from vsync.modelcheck.tla.configurations import names_a_module
@@ -39,6 +37,9 @@ _ANY_INSTANCE: Final = "*"
 @cache
 def implemented_actions() -> frozenset[str]:
     """Returns the names of the actions that the reference implementation has a method for."""
+    from vsync import protocols
+    from vsync.actions import ACTIONS
+
     for module in pkgutil.walk_packages(protocols.__path__, f"{protocols.__name__}."):
         import_module(module.name)
     return frozenset(name.partition("!")[2] for name in ACTIONS)

@@ -14,7 +14,6 @@ from collections.abc import Mapping, Sequence
 from itertools import dropwhile
 from typing import Final
 
-from vsync.check.narration import listed
 from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
 
 TITLE_WORDS_MAX: Final = 4
@@ -178,6 +177,8 @@ def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
         return f"{plural[1]} {plural[2]}" if elements else f"no {plural[1]}s"
 
     def value(name: re.Match[str]) -> str:
+        from vsync.check.narration import listed  # it loads the trace checker, which a model that holds never needs
+
         words = values.get(_name_in(name), name[0])
         return words if isinstance(words, str) else listed(words) or "none"
 

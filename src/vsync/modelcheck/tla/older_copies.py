@@ -10,14 +10,13 @@ has the digests of each module that one of those has added or changed. That tabl
 """
 
 import hashlib
+import os
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Final
-
-import msgspec
 
 from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
@@ -41,7 +40,10 @@ def edited(files: Iterable[Path]) -> list[Path]:
     """Returns those of the files that neither the bundled specification nor an earlier one has with the same text."""
     files = list(files)
     names = {path.name for path in files}
-    originals = {digest_of(path.read_bytes()) for path in spec_directory().rglob("*") if path.name in names}
+    bundled = (
+        Path(folder, name) for folder, _, there in os.walk(spec_directory()) for name in names.intersection(there)
+    )
+    originals = {digest_of(path.read_bytes()) for path in bundled}
 
     def is_original(path: Path) -> bool:
         return path.is_file() and (digest_of(path.read_bytes()) in originals or is_released(path))
@@ -124,6 +126,8 @@ def _releases_for(folders: Iterable[Path]) -> _Releases:
 @lru_cache(maxsize=4)
 def _release_in(content: bytes) -> _Releases:
     """Returns the release and the digests in a `release.toml`. Another program's file of that name has none."""
+    import msgspec  # a model outside a copy starts sooner without it
+
     tables = tomllib.loads(content.decode("utf-8-sig"))
     if tables.get("format") != RELEASE_FORMAT:
         return {}

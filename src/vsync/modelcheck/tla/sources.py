@@ -11,6 +11,8 @@ An author who has edited a module must never get a verdict on another file of th
 TLC, Apalache, the digests and the export all take their search path from here.
 """
 
+import glob
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
@@ -141,6 +143,6 @@ def _layers() -> list[str]:
 
 def _copy_around(folder: Path) -> Path | None:
     """Returns the copy of the specification that a folder is, or is a part of."""
-    usual = [path.relative_to(spec_directory()) for path in spec_directory().glob("*/*.tla")]
+    usual = glob.glob("*/*.tla", root_dir=spec_directory())
     above = (folder, *folder.parents[:_DEPTH_MAX])
-    return next((top for top in above if any((top / path).is_file() for path in usual)), None)
+    return next((top for top in above if any(os.path.isfile(os.path.join(top, path)) for path in usual)), None)

@@ -49,6 +49,12 @@ def find_jar() -> Path:
     return jar.absolute()
 
 
+def jvm_library(java: Path) -> str:
+    """Returns the library that JPype loads in place of this Java executable; empty if there is none."""
+    found = java.resolve().parent.parent.glob("*/server/*jvm.*")
+    return next((str(path) for path in found if path.suffix in (".so", ".dylib", ".dll")), "")
+
+
 def package_file(package: str, name: str) -> Path:
     """Returns the path of a file inside an installed package, without importing it."""
     found = importlib.util.find_spec(package)

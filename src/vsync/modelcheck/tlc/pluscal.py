@@ -9,14 +9,10 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Final
 
-import msgspec
-
 from vsync.errors import EngineError
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.facts import Algorithm
 from vsync.modelcheck.tlc.newer_features import is_bundled
-from vsync.modelcheck.tlc.steps import ask_process
 
 _CHECKSUM: Final = re.compile(r'BEGIN TRANSLATION.*?(?:PCal-|(?i:ch(?:ec)?ksum\(p(?:lus)?cal\))\s*=\s*")([0-9a-f]+)')
 _BEGINNING: Final = re.compile(r"--algorithm|--fair")
@@ -38,6 +34,12 @@ def _is_stale(module: Module) -> bool:
     stated, beginning = _CHECKSUM.search(text), _BEGINNING.search(text)
     if stated is None or beginning is None:
         return False
+    # Other modules are checked sooner without these.
+    import msgspec
+
+    from vsync.modelcheck.tlc.facts import Algorithm
+    from vsync.modelcheck.tlc.steps import ask_process
+
     before = text[: beginning.end()].split("\n")
     algorithm = Algorithm(
         lines=text.split("\n"), line=len(before) - 1, column=len(before[-1]), is_fair=beginning[0] == "--fair"

@@ -50,6 +50,7 @@ The ordinary models beside them must get the same verdict and states from both.
 - `overrides` repairs how a configuration replaces a definition, and refuses a replacement that would go wrong.
 - `temporal` repairs the check of temporal formulas, and refuses two kinds that TLC cannot check.
 - `network` closes TLC's port, or binds it to loopback in the distributed mode.
+- `monitoring` keeps TLC from starting Java's flight recorder and JMX, which only cost time.
 
 Each method of TLC is overridden in one place. `combined` has those on which several repairs act.
 
@@ -58,5 +59,5 @@ own classes. `compiler` describes that language and applies it. It finds names t
 translate the body of each method, and edits a `class_file`. To read a repair beside the code that it changes, see the
 commit d5b5a7f of tlaplus/tlaplus.
 
-A repair corrects a result, or refuses a model. None adds a feature to TLC.
+A repair corrects a result, refuses a model, or turns off what vsync does not use. None adds a feature to TLC.
 """

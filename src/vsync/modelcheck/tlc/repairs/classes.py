@@ -18,7 +18,7 @@ NULL: Final = "null"
 _PACKAGES: Final = (
     *("tlc2/value/impl", "tlc2/value", "tlc2/tool", "tlc2/tool/impl", "tlc2/tool/liveness", "tlc2/tool/coverage"),
     *("tlc2/tool/distributed", "tlc2/tool/fp", "tlc2/output", "tlc2/util", "tla2sany/semantic", "util"),
-    "tlc2/module",
+    *("tlc2/module", "tlc2/tool/management"),
 )
 """Where a short name is looked up, in this order."""
 _PLAIN_TYPES: Final = {"int": "I", "bool": "Z", "None": "V", "str": "Ljava/lang/String;"}

@@ -10,12 +10,12 @@ import pytest
 
 from support.plain_tlc import another_jar
 from vsync.errors import EngineError
-from vsync.modelcheck.tlc.installation import find_jar, find_java
+from vsync.modelcheck.tlc.installation import find_jar, find_java, jvm_library
 from vsync.modelcheck.tlc.repairs import combined
 from vsync.modelcheck.tlc.repairs.class_path import REPAIRS, class_path
 from vsync.modelcheck.tlc.repairs.classes import Classes
 from vsync.modelcheck.tlc.repairs.compiler import apply_repair
-from vsync.modelcheck.tlc.shared_jvm import SharedJvm, jvm_library
+from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 
 from .faults import FAULTS, HOLDS, SAFETY, Fault

@@ -1,0 +1,25 @@
+"""Keeps TLC from reporting to Java's monitoring tools, which nobody reads here. That changes no result."""
+
+from typing import Final
+
+# The first event starts the flight recorder, and the first bean the server of JMX. Together, they take half the time of
+# a small model.
+NO_MONITORING: Final = """
+class TLAFlightRecorder:
+    @override
+    def progress(is_final, diameter, states, distinct, unseen, states_per_minute, distinct_per_minute):
+        return
+
+    @override
+    def message(text):
+        return text
+
+class TLCStandardMBean:
+    @override
+    def registerMBean(self, name):
+        return True
+
+    @override
+    def unregister(self):
+        return True
+"""

@@ -1,0 +1,132 @@
+"""A few files in `~/.cache/vsync/tlc`, or below `XDG_CACHE_HOME`, which anybody may delete at any time.
+
+The name of an entry is a digest of all that it is made from, so no entry is ever stale. Its file begins with a checksum
+of that name and of the content, and is replaced in one step. Entries are code that Java runs, so a folder or a file
+that another user could write is never read. No function here raises OSError: the entry is just missing.
+"""
+
+import contextlib
+import hashlib
+import os
+import stat
+import tempfile
+import time
+import zlib
+from pathlib import Path
+from typing import Final
+
+FILES_MAX: Final = 8
+"""Those that were used last are kept. An archive has about 20 MB, and the other files less than one."""
+RETRY_SECONDS: Final = 3600
+"""How long no other command tries to make an entry, after one has begun."""
+_CHECKSUM_BYTES: Final = 4
+_CHUNK_BYTES: Final = 256 * 1024
+
+
+def entry_name(kind: str, *sources: bytes) -> str:
+    """Returns the name of an entry that is made from these sources."""
+    digests = b"".join(hashlib.sha256(source).digest() for source in sources)
+    return f"{kind}-{hashlib.sha256(digests).hexdigest()[:32]}"
+
+
+def has(name: str) -> bool:
+    """Whether there is such an entry. Only `restore` finds out if it is intact."""
+    try:
+        return (_folder() / name).is_file()
+    except OSError:
+        return False
+
+
+def restore(name: str, target: Path) -> bool:
+    """Copies an entry to `target`, and returns whether it was there and intact. If not, there is no `target`."""
+    with contextlib.suppress(OSError):
+        entry = _folder() / name
+        if _copy_checked(entry, target):
+            with contextlib.suppress(OSError):  # the disk may be read-only
+                os.utime(entry)
+            return True
+        entry.unlink()  # so that it is made again
+    with contextlib.suppress(OSError):
+        target.unlink()
+    return False
+
+
+def store(name: str, content: bytes) -> None:
+    """Adds an entry, and removes the oldest files beyond `FILES_MAX`, also those that a killed command has left."""
+    with contextlib.suppress(OSError):
+        folder = _folder()
+        descriptor, partial = tempfile.mkstemp(prefix="partial-", dir=folder)
+        try:
+            with open(descriptor, "wb") as file:
+                file.write(zlib.crc32(content, zlib.crc32(name.encode())).to_bytes(_CHECKSUM_BYTES))
+                file.write(content)
+            os.replace(partial, folder / name)
+        finally:
+            Path(partial).unlink(missing_ok=True)
+        _request_for(name).unlink(missing_ok=True)
+        _remove_oldest(folder)
+
+
+def is_due(name: str) -> bool:
+    """Whether the caller should make a missing entry that is expensive. Each command asks at most once.
+
+    The first only leaves a request, since on a host that is used once, as in CI, the entry would never pay off. The
+    second gets True, and dates the request into the future. So commands that run at the same time do not all make the
+    entry, and if it cannot be made or stored, they do not all try.
+    """
+    try:
+        request, now = _request_for(name), time.time()
+        if not request.exists():
+            request.touch(0o600)
+            _remove_oldest(request.parent)
+            return False
+        if request.stat().st_mtime > now:
+            return False
+        os.utime(request, (now, now + RETRY_SECONDS))
+    except OSError:
+        return False
+    return True
+
+
+def _request_for(name: str) -> Path:
+    return _folder() / f"{name}.wanted"
+
+
+def _folder() -> Path:
+    """Returns the folder of the cache, which it makes if need be. Raises OSError if there is no private one."""
+    folder = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "vsync", "tlc")
+    if not folder.is_absolute():
+        raise FileNotFoundError("the user has no home folder")
+    # HOME may name /tmp, or under sudo the home of somebody else. A user's own folders are often open to their group.
+    above = next((each for each in folder.parents if each.exists()), folder)
+    if not _is_private(above.stat(), forbidden=stat.S_IWOTH):
+        raise PermissionError(f"{above} is not the user's own")
+    for each in (*reversed(folder.parents[:2]), folder):
+        each.mkdir(0o700, exist_ok=True)
+    if not _is_private(folder.lstat()):
+        raise PermissionError(f"{folder} is not private")
+    return folder
+
+
+def _is_private(status: os.stat_result, forbidden: int = stat.S_IWGRP | stat.S_IWOTH) -> bool:
+    """Whether only this user can write it. Windows has no such bits, and keeps others out of a user's profile."""
+    return not hasattr(os, "geteuid") or (status.st_uid == os.geteuid() and not status.st_mode & forbidden)
+
+
+def _copy_checked(entry: Path, target: Path) -> bool:
+    """Copies the content of an entry, and returns whether it can be trusted."""
+    if not entry.is_file():  # opening a pipe would block
+        return False
+    with entry.open("rb") as source, target.open("wb") as copy:
+        if not _is_private(os.fstat(source.fileno())):
+            return False
+        expected, checksum = source.read(_CHECKSUM_BYTES), zlib.crc32(entry.name.encode())
+        while chunk := source.read(_CHUNK_BYTES):
+            checksum = zlib.crc32(chunk, checksum)
+            copy.write(chunk)
+    return expected == checksum.to_bytes(_CHECKSUM_BYTES)
+
+
+def _remove_oldest(folder: Path) -> None:
+    for path in sorted(folder.iterdir(), key=lambda each: each.lstat().st_mtime)[:-FILES_MAX]:
+        path.unlink(missing_ok=True)
