@@ -67,5 +67,5 @@ def _respond(request: Any, on_run: Callable[[], object]) -> dict[str, Any]:
 
 if __name__ == "__main__":
     # Each run gets so many seconds. faulthandler can end even code that never gives up the interpreter's lock.
-    seconds = float(sys.argv[1])
-    print(answer(sys.stdin.read(), lambda: faulthandler.dump_traceback_later(seconds, exit=True)))
+    seconds, messages = float(sys.argv[1]), sys.stderr  # grading replaces sys.stderr
+    print(answer(sys.stdin.read(), lambda: faulthandler.dump_traceback_later(seconds, file=messages, exit=True)))

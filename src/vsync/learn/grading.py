@@ -32,6 +32,7 @@ from vsync.sim.mutants.planting import Patch
 
 FILE: Final = "your code"
 PRINTED_MAX: Final = 2000
+PRINTED_LINES_MAX: Final = 30
 SEEDS_MAX: Final = 20_000
 VIOLATES: Final = "It violates"
 Attempt = Callable[[Setting, Patch, list[str], bool], tuple[str, LessonRun]]
@@ -39,19 +40,40 @@ Attempt = Callable[[Setting, Patch, list[str], bool], tuple[str, LessonRun]]
 
 
 class _Printed(io.TextIOBase):
-    """Keeps the end of what has been printed in the present run."""
+    """Keeps the end of what the code prints, to either stream: while it is loaded, and in each run."""
 
-    text = ""
+    at_load = ""
+    in_run = ""
+    in_earlier_run = ""  # the last one that has printed anything
 
     def write(self, text: str) -> int:
-        self.text += text
-        if len(self.text) > PRINTED_MAX:
-            self.text = f"…{self.text[1 - PRINTED_MAX :]}"
+        self.in_run += text
+        if len(self.in_run) > PRINTED_MAX:
+            self.in_run = f"…{self.in_run[1 - PRINTED_MAX :]}"
         return len(text)
+
+    def end_loading(self) -> None:
+        self.at_load, self.in_run = self.in_run, ""
+
+    def begin_run(self) -> None:
+        self.in_earlier_run = self.in_run or self.in_earlier_run
+        self.in_run = ""
+
+    def shown(self, *, is_right: bool) -> str:
+        """Return what goes with the verdict. That on a wrong function is about the present run."""
+        in_run = self.in_earlier_run if is_right and not self.in_run else self.in_run
+        return _last_lines(self.at_load) + _last_lines(in_run)
+
+
+def _last_lines(text: str) -> str:
+    lines = text.splitlines()
+    if len(lines) > PRINTED_LINES_MAX:
+        lines = ["…", *lines[-PRINTED_LINES_MAX:]]
+    return "".join(f"{line}\n" for line in lines)
 
 
 def graded(name: str, code: str, on_run: Callable[[], object] = lambda: None) -> dict[str, Any]:
-    """A ``verdict``, a ``sentence``, the ``frame`` of a failing run, and what the code has ``printed`` in that run.
+    """A ``verdict``, a ``sentence``, the ``frame`` of a failing run, and what the code has ``printed``.
 
     The ``argument`` says why that run is wrong. Unlike the one in the frame, it cites the events by their lines.
     ``on_run`` is called before each run.
@@ -62,20 +84,21 @@ def graded(name: str, code: str, on_run: Callable[[], object] = lambda: None) ->
 
     def attempt(setting: Setting, mutant: Patch, schedule: list[str], recording: bool) -> tuple[str, LessonRun]:
         on_run()
-        printed.text = ""
+        printed.begin_run()
         return _try_schedule(exercise, function, setting, mutant, schedule, recording=recording)
 
-    with contextlib.redirect_stdout(printed):
+    with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(printed):
         try:
             on_run()
             function = limited_function(code, FILE, exercise.function)
+            printed.end_loading()
             result = _grade(exercise, attempt)
         except (Exception, SystemExit, EndlessLoop) as error:
             lines = [each.lineno for each in traceback.extract_tb(error.__traceback__) if each.filename == FILE]
             where = f"Line {lines[-1]}: " if lines else ""
             calls = "".join(f" {note}" for note in getattr(error, "__notes__", ()))
             result = {"verdict": "not judged", "sentence": f"{where}{type(error).__name__}: {error}{calls}"}
-    shown = "" if result["verdict"] == "holds" else printed.text
+    shown = printed.shown(is_right=result["verdict"] == "holds")
     return {"frame": None, "argument": [], "printed": shown} | result
 
 

@@ -149,3 +149,31 @@ def test_a_solution_may_use_up_its_arguments(monkeypatch):
 def test_a_dataclass_may_have_annotations_as_text():
     code = "import dataclasses\n@dataclasses.dataclass\nclass Count:\n    n: 'int'\ndef f(n): return Count(n).n"
     assert limited_function(code, "code", "f")(7) == 7
+
+
+@pytest.mark.parametrize(("body", "below"), [
+    ("print('seen'); return False", ""), ("print('seen', file=sys.stderr); return False", ""),
+    ("return False", "print('seen')"), ("return 1 / 0", "print('seen')"),
+])  # fmt: skip
+def test_a_line_is_shown_wherever_it_is_printed(body, below):
+    code = f"import sys\ndef happened_before(one, other):\n    {body}\n{below}"
+    assert "seen\n" in graded("clocks", code)["printed"]
+
+
+def test_a_right_answer_shows_what_it_has_printed_last():
+    code = f"""{SOLUTIONS["clocks"]}
+right, calls = happened_before, []
+def happened_before(one, other):
+    if not calls:
+        calls.append(print("only once"))
+    return right(one, other)
+"""
+    grade = graded("clocks", code)
+    assert grade["verdict"] == "holds"
+    assert grade["printed"] == "only once\n"
+
+
+def test_an_endless_loop_prints_only_its_last_lines(monkeypatch):
+    monkeypatch.setattr("vsync.learn.loop_limit.TURNS_MAX", 1000)
+    printed = graded("clocks", "def happened_before(one, other):\n    while True:\n        print(1)")["printed"]
+    assert printed == "…\n" + "1\n" * 30
