@@ -155,11 +155,17 @@ STUDENT_WORK = {
     "code fifo replaced": "an earlier attempt",
     "rule 04-causal.7 Cbcast!Deliverable": "Deliverable(m, rank, delivered) == FALSE",
     "run 01-groups.8": {"protocol": "right", "moves": ["A multicasts update"], "ahead": []},
-    "run free": {"protocol": "right", "moves": ["A multicasts m1"], "ahead": ["arrive A>B"]},
+    "run free": {"protocol": "right", "moves": ["A multicasts m1"], "ahead": ["arrive A>B"], "version": 2},
+    "run free: A multicasts m1,arrive A>B": {
+        "version": 2, "protocol": "right", "moves": ["A multicasts m1"], "ahead": ["arrive A>B"], "time": 2,
+        "isReplaced": False,
+    },
     "run free forks": [{"protocol": "right", "moves": ["crash B"]}],
-    "run free replaced": {"protocol": "right", "moves": ["crash C"], "ahead": [], "isReset": True},
+    "run free: crash C": {
+        "version": 2, "protocol": "right", "moves": ["crash C"], "ahead": [], "time": 1, "isReplaced": True,
+    },
     "dark": True,
-}
+}  # fmt: skip
 """The kinds of values that the pages of `vsync learn` keep."""
 
 

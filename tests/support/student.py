@@ -189,6 +189,16 @@ class Student:
         self.waits()
         return self.page.evaluate("Run.shown.frame.moves")
 
+    def has_earlier_runs(self):
+        """The moves of each run in that list, from the top."""
+        self.waits()
+        return [json.loads(each.get_attribute("value")) for each in self.page.locator("#earlier button").all()]
+
+    def opens_earlier_run(self, moves):
+        if not self.page.locator("#earlier [open]").count():
+            self.press("#earlier summary")
+        self.press(f"#earlier button >> nth={self.has_earlier_runs().index(moves)}")
+
     def programs(self):
         self.goes_to("3.6", "Exercise")
         self.makes("Grade")

@@ -18,7 +18,9 @@ from platformdirs import user_data_path
 from vsync.errors import InputError
 
 FORMAT: Final = "work on the lessons of vsync"
-VERSION: Final = 1
+VERSION: Final = 2
+VERSIONS_READ: Final = (1, 2)
+"""Version 1 has one replaced run for each page, and version 2 a key for each run. The page reads both."""
 TABLES: Final = f"""
     BEGIN IMMEDIATE;
     CREATE TABLE IF NOT EXISTS format AS SELECT '{FORMAT}' AS name, {VERSION} AS version;
@@ -36,15 +38,20 @@ class StudentWork:
     path: Path = attrs.field(factory=lambda: user_data_path("vsync", appauthor=False) / "lessons.sqlite")
 
     def updated(self, changes: Mapping[str, object]) -> dict[str, object]:
-        """Store these values, and return all. Raises ``InputError`` if the file cannot be used."""
+        """Store these values, and return all. None deletes a key. Raises ``InputError`` if the file cannot be used."""
         try:
             self.path.parent.mkdir(0o700, parents=True, exist_ok=True)
             if not self.path.exists():
                 self.path.touch(0o600)  # other students may use this host
             with contextlib.closing(sqlite3.connect(self.path)) as database, database:
                 self._prepare(database)
-                rows = [(self.course, key, json.dumps(value)) for key, value in changes.items()]
-                database.executemany("REPLACE INTO work VALUES (?, ?, ?)", rows)
+                if changes:
+                    database.execute("UPDATE format SET version = ?", [VERSION])
+                for key, value in changes.items():
+                    if value is None:
+                        database.execute("DELETE FROM work WHERE course = ? AND key = ?", [self.course, key])
+                    else:
+                        database.execute("REPLACE INTO work VALUES (?, ?, ?)", [self.course, key, json.dumps(value)])
                 stored = database.execute("SELECT key, value FROM work WHERE course = ?", [self.course])
                 return {key: json.loads(value) for key, value in stored}
         except (OSError, ValueError, sqlite3.Error) as problem:
@@ -55,6 +62,7 @@ class StudentWork:
         """Create the tables in an empty file, and refuse a file of another format or version."""
         if not database.execute("SELECT name FROM sqlite_master").fetchall():
             database.executescript(TABLES)
-        if database.execute("SELECT name, version FROM format").fetchall() != [(FORMAT, VERSION)]:
+        named = database.execute("SELECT name, version FROM format").fetchall()
+        if named not in ([(FORMAT, version)] for version in VERSIONS_READ):
             problem = f"{self.path} is from a later release of vsync, or has something other than work on the lessons"
             raise InputError(f"{problem}: upgrade, or move the file away")

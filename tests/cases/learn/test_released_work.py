@@ -1,6 +1,8 @@
 """What a student has done with a release is there in each later one: in the file, or in the browser."""
 
+import contextlib
 import json
+import sqlite3
 
 import pytest
 from packaging.version import Version
@@ -42,10 +44,13 @@ def test_the_pages_show_all_that_its_file_has(release, tmp_path):
         student.goes_to("free", "Free play")
         student.makes("Forward")
         assert student.has_made() == ["A multicasts m1", "arrive A>B"]
-        student.makes("Undo")
+        student.opens_earlier_run(["crash C"])
         assert student.has_made() == ["crash C"]
         student.makes("To fork 1")
         assert student.has_made() == ["crash B"]
+        assert student.has_earlier_runs() == [["crash C"], ["A multicasts m1", "arrive A>B"]]
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        assert database.execute("SELECT version FROM format").fetchall() == [(2,)]
 
 
 def test_an_exported_site_shows_what_0_12_0_kept_in_the_browser(vsync, tmp_path):

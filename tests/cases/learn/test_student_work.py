@@ -44,7 +44,7 @@ def test_a_file_that_cannot_be_read_is_refused_and_stays(tmp_path):
 @pytest.mark.parametrize(
     ("change", "error"),
     [
-        ("UPDATE format SET version = 2", "later release"),
+        ("UPDATE format SET version = 3", "later release"),
         ("UPDATE format SET name = 'log of a vsync service'", "something other than work"),
         ("DROP TABLE format", "move a damaged file away"),
         ("UPDATE work SET value = '{'", "move a damaged file away"),
@@ -141,7 +141,8 @@ def test_a_link_does_not_destroy_a_run_and_its_impossible_move_is_named():
         student.makes(*MOVES[:2])
         student.goes_to("free?moves=crash B,junk", "Free play")
         student.sees("Move 2 of this run, “junk”, is not possible", "#notice")
-        student.page.click("button[name=Undo]")
+        student.page.click("#earlier summary")
+        student.page.click("#earlier button")
         assert student.has_made() == MOVES[:2]
 
 

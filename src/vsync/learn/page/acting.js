@@ -78,6 +78,8 @@ class Acting {
   openMenu(opener, title, choices) {
     closeMenu();
     const menu = element("div.menu", { role: "group", ariaLabel: title }, paragraph(title), choices.map(each => this.button(each)));
+    // The focus goes back before the choice closes the menu, so that it can stay there after the move.
+    menu.addEventListener("click", event => event.target.matches("button") && usesKeys && opener.focus(), { capture: true });
     menu.onkeydown = event => {
       const next = { ArrowDown: event.target.nextElementSibling, ArrowUp: event.target.previousElementSibling }[event.key];
       if (event.key.startsWith("Arrow")) event.preventDefault();

@@ -89,10 +89,16 @@ class LiveRun extends Run {
   }
 }
 
-function showCourse(live) {
+// Writes beside each lesson of the list, if that is shown, how far the student has come.
+function showProgress() {
   const progress = number => `${kept(`won ${number}`) ? ", lab won" : ""}${kept(`solved ${number}`) ? ", exercise solved" : ""}`;
-  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title), " ",
-    element("small", {}, `${each.minutes}\u00a0min${progress(index + 1)}`)];
+  document.querySelectorAll(".course small").forEach((note, index) => {
+    note.textContent = `${DATA.course.lessons[index].minutes}\u00a0min${progress(index + 1)}`;
+  });
+}
+
+function showCourse(live) {
+  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title), " ", element("small")];
   const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
   const link = element("input", { type: "url", onchange: () => link.value && openLink(link.value) });
   byId("where").textContent = "";
@@ -105,6 +111,7 @@ function showCourse(live) {
       element("a", { href: "#free" }, "Free play"), " has the right protocol and no task."),
     folded("Open a saved run", paragraph(element("label", {}, "Its file: ", chooser)), paragraph(element("label", {}, "Or its link: ", link))),
     paragraph("Keys: in a lesson, → and ←, or Page Down and Page Up, go through the steps of a run and on to the next page. With Shift, the arrows turn the page at once. Tab reaches every button and packet."));
+  showProgress();
   if (!isOnDisk) return new LiveRun(live, "").start();
   fill(byId("stage"), runShown(live.recorded, `A recorded run: ${HANDOVER}`, { before: { moves: [], entries: 0 } }));
   fill(byId("controls"), box("plain", ON_DISK));

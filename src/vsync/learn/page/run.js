@@ -15,7 +15,8 @@ const HELP = [
   ["step", "One step: some packet arrives."],
   ["hold", "Hold a link: the way from one process to another becomes slow. Click one of its packets, or pull it back."],
   ["undo", "Back and Forward undo and redo a move."],
-  ["", "Reset starts again. The button beside it brings back the run that Reset, or any other jump, has replaced."],
+  ["", "Reset starts again, and Undo reset brings the run back."],
+  ["", `Earlier runs has the last ${EARLIER_RUNS_MAX} runs of this page that another has replaced, also those of other tabs.`],
   ["fork", "Fork keeps the run, so that you can come back to it."],
   ["compare", "Side by side makes your moves with both protocols."],
   ["", "Once a guarantee is violated, Shrink the run leaves out the moves that do not matter."],
@@ -36,18 +37,15 @@ class Run {
   // `place` is that of the step in the address of the page. The run is kept under the `key`.
   constructor(step, place, key = `run ${place}`) {
     Object.assign(this, { step, place, key, frame: step.frame, protocol: step.protocol, ahead: [], other: null });
+    Object.assign(this, { history: new RunHistory(key, step.frame.moves), address: location.hash });
   }
 
   get forks() {
     return kept(`${this.key} forks`) ?? [];
   }
 
-  // Keeps this run. If it lacks moves of the one that was kept before, that one can be had back.
   keep(isReset) {
-    const old = kept(this.key), { protocol, ahead, frame: { moves } } = this, oldMoves = old ? [...old.moves, ...old.ahead] : [];
-    const isWithin = others => oldMoves.every((move, place) => others[place] === move);
-    if (!isWithin([...moves, ...ahead]) && !isWithin(this.step.frame.moves)) keep(`${this.key} replaced`, { ...old, isReset });
-    keep(this.key, { protocol, moves, ahead });
+    this.history.keep({ protocol: this.protocol, moves: this.frame.moves, ahead: this.ahead }, isReset);
   }
 
   asked(protocol, moves, job = "play") {
@@ -91,8 +89,11 @@ class Run {
     return protocolText(this.protocol, this.step);
   }
 
+  // The student may have turned the page, or followed a link, while the move was made. Then the address is no longer this run's.
   keepInAddress() {
+    if (location.hash !== this.address) return;
     history.replaceState(null, "", addressOf(this.place, this.protocol, this.frame.moves));
+    this.address = location.hash;
   }
 
   make = move => this.go(() => ({ moves: [...this.frame.moves, move] }));
@@ -103,14 +104,14 @@ class Run {
     const wasOnStage = !!focused.closest(".stage, .menu") || (focused === document.body && !!before), wasInControls = byId("controls").contains(focused);
     const offers = frame.offers.filter(move => this.has("hold") || !move.startsWith("hold "));
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
-    // The keyboard stays where it was: on the same button, or else on the next packet. "Let it run" would end too much.
+    // The keyboard stays where it was: on the same button, or else on the next packet, or on a button that makes no move.
     const refocus = (place, others) => {
       const same = [...place.querySelectorAll("button:enabled")].find(each => each.name === focused.name);
       (same ?? others.map(selector => document.querySelector(selector)).find(Boolean))?.focus({ preventScroll: true });
     };
     const atEnd = stage => {
       new Acting(stage, frame, offers, this.make);
-      if (wasOnStage && usesKeys && document.activeElement === document.body) refocus(stage, [".movable", ".handles button", "#controls button:enabled"]);
+      if (wasOnStage && usesKeys && document.activeElement === document.body) refocus(stage, [".movable", ".handles [aria-haspopup]", "#stage .play"]);
     };
     const { top } = byId("controls").getBoundingClientRect();
     closeMenu();
@@ -133,7 +134,23 @@ class Run {
   controls() {
     const network = [this.offered("settle", "Let it run"), this.has("step") && this.offered("step", "One step"),
       this.step.setting.allows.includes("timers") && this.offered("timers", "Fire the timers")];
-    return [row(network, this.timeline()), this.protocols(), this.frame.is_livelocked && box("plain", "Stopped. ", LIVELOCK), this.labStatus()];
+    return [row(network, this.timeline()), this.protocols(), this.frame.is_livelocked && box("plain", "Stopped. ", LIVELOCK), this.labStatus(),
+      this.withEarlierRuns(element("div", { id: "earlier" }))];
+  }
+
+  // Fills the `holder`, unless it has these runs already: the student may be about to click on one.
+  withEarlierRuns(holder) {
+    const runs = this.history.earlier, listed = JSON.stringify(runs), given = this.step.frame.moves;
+    const opener = run => {
+      const moves = allMoves(run), own = continuesRun(moves, given) ? moves.slice(given.length) : moves;
+      const time = run.time && new Date(run.time).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+      const protocol = run.protocol === "right" ? "right" : this.step.protocol;  // the teacher may have changed the step
+      return element("button", { name: "earlier", value: JSON.stringify(moves), title: own.join(", "), onclick: () => this.go(() => ({ ...run, protocol }), { isStill: true }) },
+        element("small", {}, [`${own.length} move${own.length === 1 ? "" : "s"}`, time].filter(Boolean).join(" · ")), element("span", {}, own.join(", ")));
+    };
+    if (holder.dataset.listed === listed) return holder;
+    holder.dataset.listed = listed;
+    return fill(holder, runs.length && folded("Earlier runs", list("ol", runs.map(opener))));
   }
 
   offered(move, text) {
@@ -149,7 +166,7 @@ class Run {
   }
 
   timeline() {
-    const first = this.step.lab ? this.step.frame.moves.length : 0, replaced = kept(`${this.key} replaced`);
+    const first = this.step.lab ? this.step.frame.moves.length : 0, replaced = this.history.beforeReset;
     const cut = change => () => this.go(() => {
       const all = [...this.frame.moves, ...this.ahead], place = Math.max(first, this.frame.moves.length + change);
       return { moves: all.slice(0, place), ahead: all.slice(place) };
@@ -159,7 +176,7 @@ class Run {
     return [
       this.has("undo") && [control("Back", this.frame.moves.length > first, cut(-1)), control("Forward", this.ahead.length > 0, cut(+1))],
       button("Reset", () => this.go(() => ({ moves: this.step.frame.moves, ahead: [] }), { isReset: true })),
-      control(canReturn && !replaced.isReset ? "Earlier run" : "Undo reset", canReturn, () => this.go(() => replaced, { isStill: true }),
+      control("Undo reset", canReturn, () => this.go(() => replaced, { isStill: true }),
         { name: "Undo", title: canReturn ? replaced.moves.join(", ") : "" }),
       this.has("fork") && button("Fork", fork, { title: "Keep this run, to come back to it" }),
       this.forks.map((fork, number) => button(`To fork ${number + 1}`, () => this.go(() => ({ ...fork, ahead: [] })), { title: fork.moves.join(", ") }))];

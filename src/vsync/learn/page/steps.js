@@ -31,11 +31,12 @@ function exercise(step, place) {
   const check = async code => {
     const { verdict, sentence, printed, frame } = await ask({ do: "grade", exercise: step.exercise, code }).catch(error => ({ sentence: error.message }));
     const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[verdict] ?? ["bad", "Not graded. "];
+    const printedWhen = frame ? "in this run" : verdict === "holds" ? "last" : "before the error";
     if (verdict === "holds") keep(`solved ${parseInt(place)}`, true);
     return () => ({
       verdict: box(mood, title, sentence, frame && paragraph(`A short run that shows it: ${frame.moves_in_words.join("; ")}.`)),
       run: frame && runShown(frame, "The run that your code gets wrong."),
-      details: [printed && [element("h2", {}, `Printed ${frame ? "in this run" : "in the run that raised the error"}`), element("pre", {}, printed)],
+      details: [printed && [element("h2", {}, `Printed ${printedWhen}`), element("pre.printed", { tabIndex: 0 }, printed)],
         frame && runTold(frame)],
     });
   };
@@ -149,7 +150,12 @@ function applySettings() {
 }
 
 if (DATA.course.backend.manual) Object.assign(byId("manual"), { href: DATA.course.backend.manual, hidden: false });
-addEventListener("focus", () => exchangeWork().then(() => Workbench.latest?.catchUp()));
+const showWorkOfOtherTabs = () => exchangeWork().then(() => {
+  showProgress();
+  if (byId("earlier")) Run.shown?.withEarlierRuns(byId("earlier"));
+});
+otherTabs.onmessage = showWorkOfOtherTabs;
+addEventListener("focus", () => showWorkOfOtherTabs().then(() => Workbench.latest?.catchUp()));
 exchangeWork().then(() => {
   applySettings();
   onhashchange = () => showPlace().catch(error => notice(error.message));

@@ -33,10 +33,11 @@ async function decompressed(text) {
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"))).json();
 }
 
-// Reads a value, or writes it. A browser may refuse both.
+// Reads a value, or writes it; null deletes it. A browser may refuse all that.
 function remembered(key, value) {
   try {
-    if (value !== undefined) localStorage.setItem(`vsync ${key}`, JSON.stringify(value));
+    if (value === null) localStorage.removeItem(`vsync ${key}`);
+    else if (value !== undefined) localStorage.setItem(`vsync ${key}`, JSON.stringify(value));
     return JSON.parse(localStorage.getItem(`vsync ${key}`));
   } catch {
     return value;

@@ -1,0 +1,106 @@
+"""A run that another has replaced can be opened again, whichever tab or server has made it."""
+
+import json
+
+import pytest
+from playwright.sync_api import expect
+
+from support.lessons import ALL, solution_of
+from support.student import Student, served_lessons, serving, student_at
+from vsync.learn.server import Server
+from vsync.learn.student_work import StudentWork
+
+pytestmark = [pytest.mark.browser, pytest.mark.sockets]
+
+OWN, OTHER = ["A multicasts m1", "arrive A>B"], ["crash B", "crash C"]
+
+
+def second_tab(student, address):
+    """It shares the browser's storage, as a real tab does."""
+    with student.page.expect_popup() as opened:
+        student.page.evaluate("address => { open(address, '_blank', 'noopener'); }", address)
+    return Student(opened.value, by_keys=False)
+
+
+def test_two_servers_keep_the_runs_of_both_and_a_tab_undoes_its_own_reset(tmp_path):
+    work = StudentWork(path=tmp_path / "work")
+    with serving(Server(ALL, work)) as one, serving(Server(ALL, work)) as other, student_at(one.address) as first:
+        first.goes_to("free", "Free play")
+        second = second_tab(first, f"{other.address}#free")
+        second.sees("Free play", "h1")
+        first.makes(*OWN)
+        second.makes(*OTHER)
+        first.makes("Reset")
+        second.makes("Reset")
+        first.makes("Undo")
+        assert first.has_made() == OWN
+        second.page.close()
+
+        first.page.reload()
+        first.makes("Back", "arrive A>C")
+        assert first.has_earlier_runs() == [OWN, OTHER]
+        first.opens_earlier_run(OTHER)
+        assert first.has_made() == OTHER
+
+
+def test_links_replace_no_run_for_good_and_twenty_runs_are_kept():
+    runs = [[f"A multicasts m{number}"] for number in range(23)]
+    with served_lessons() as server, student_at(f"{server.address}#free") as student:
+        student.makes(*OWN)
+        for moves in runs[:2]:
+            student.goes_to(f"free?moves={moves[0]}", "Free play")
+            student.sees(moves[0], "#spoken")
+        assert student.has_earlier_runs() == [runs[0], OWN]
+        student.page.evaluate("runs => runs.forEach(moves => Run.shown.go(() => ({ moves })))", runs[2:])
+        assert student.has_earlier_runs() == runs[-2:1:-1]
+        assert len([key for key in server.work.updated({}) if key.startswith("run free: ")]) == 21
+
+
+def test_an_exported_site_keeps_the_runs_of_each_tab_and_those_of_0_13_0():
+    """The server plays the moves here, in place of Pyodide. The work is in the browser."""
+    with served_lessons() as server:
+        course = server.files["course.js"]() + b"DATA.course.backend.pyodide = 'none';"
+        backend = server.files["backend.js"]().replace(b"? new Pyodide() : null", b"? null : null")
+        server.files |= {"course.js": lambda: course, "backend.js": lambda: backend}
+        with student_at(f"{server.address}#1.1") as first:
+            current = {"protocol": "right", "moves": OWN[:1], "ahead": []}
+            replaced = {"protocol": "right", "moves": ["crash A"], "ahead": [], "isReset": True}
+            for key, value in {"run free": current, "run free replaced": replaced}.items():
+                first.page.evaluate("item => localStorage.setItem(...item)", [f"vsync {key}", json.dumps(value)])
+            first.goes_to("free", "Free play")
+            first.makes(OWN[1])
+            second = second_tab(first, f"{server.address}#free")
+            second.makes("Reset", *OTHER)
+            first.makes("Reset", "Undo")
+            assert first.has_made() == OWN
+            assert first.has_earlier_runs() == [OTHER, ["crash A"]]
+            assert first.page.evaluate("Object.keys(localStorage).length") == 5
+        assert server.work.updated({}) == {}
+
+
+def test_an_open_list_of_lessons_tells_what_has_become_of_the_work():
+    """Another tab wins a lab, and then the file is damaged."""
+    with served_lessons() as server, student_at(server.address) as student:
+        student.makes("running")
+        second_tab(student, f"{server.address}#1.8").makes(*solution_of(ALL[0]))
+        student.sees("lab won", ".course li >> nth=0")
+        server.work.path.write_text("no database")
+        student.page.reload()
+        student.sees("move a damaged file away", "#unsaved")
+
+
+def test_a_move_takes_neither_the_focus_nor_the_address_elsewhere():
+    with served_lessons() as server, student_at(f"{server.address}#9.5") as student:
+        page = student.page
+        student.makes("process D")
+        page.locator(".menu button[value='hold D>C']").press("Enter")
+        student.waits()
+        expect(page.locator("button[name='process D']")).to_be_focused()
+
+        # The next page waits for the saved work, so the move ends first.
+        page.evaluate("""() => {
+          document.querySelector("button[name=settle]").click();
+          sending = jobs;
+          byId("next").click();
+        }""")
+        student.sees("6\u00a0of", "#where")
