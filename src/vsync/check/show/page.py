@@ -4,6 +4,7 @@ The page works as a local file without a network. Its files are in `assets/`, an
 """
 
 import json
+import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
@@ -33,6 +34,13 @@ class Sheet:
     steps: range | None = None
     opens_at_end: bool = False
     """Whether the run ends with a failure that its events may not show, as that of an application or a model does."""
+    opens_at: int | None = None
+    """The step that the reader has asked for, if any."""
+
+    def draws(self, line: int) -> bool:
+        """Says whether the event on a line is in one of its steps."""
+        step = self.model.step_of.get(line)
+        return step is not None and (not self.steps or step in self.steps)
 
 
 def viewer_style() -> str:
@@ -71,13 +79,13 @@ def page_in_pieces(
             '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">',
             f'<meta name="viewport" content="width=device-width, initial-scale=1">{head}',
             f"<title>{escape(title)}</title><style>{viewer_style()}{_asset('page.css')}</style></head><body>",
-            f"<header><h1>{escape(title)}</h1><p>{escape(verdict)}</p>{chooser}",
+            f"<header><h1>{escape(title)}</h1><p>{_with_code(verdict)}</p>{chooser}",
             '<button id="dark" aria-pressed="false">Dark</button></header>',
             "<noscript>This page needs JavaScript. A picture does not: vsync show -o FILE.svg</noscript>",
             '<main><div id="run"></div><aside>',
-            _divergence(failure.divergence, sheets[0].model) if failure and failure.divergence else "",
+            _divergence(failure.divergence, sheets[0]) if failure and failure.divergence else "",
             _failure(failure) if failure else "",
-            *(_contradiction(each, sheets[0].model, numbered=each is explanations[0]) for each in explanations),
+            *(_contradiction(each, sheets[0], numbered=each is explanations[0]) for each in explanations),
             '<p id="note"></p>',
             _about_the_step(sheets[0].model),
             # Beside a run that breaks them, the rules of the correct protocols would mislead.
@@ -97,12 +105,19 @@ def _asset(name: str) -> str:
     return (ASSETS / name).read_text(encoding="utf-8")
 
 
+def _with_code(text: str) -> str:
+    """Returns a text as HTML, with what it has in backticks as code."""
+    return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
+
+
 def _data(sheet: Sheet) -> Iterator[str]:
     """Yields the element with the playback of a sheet."""
     playback, chunks = playback_in_pieces(sheet.model, sheet.steps, is_for_file=True)
-    if sheet.opens_at_end and not playback["marked"]:
+    if sheet.opens_at is not None:
+        playback["opens_at"] = sheet.opens_at - (sheet.steps[0] if sheet.steps else 0)
+    elif sheet.opens_at_end and not playback["marked"]:
         playback["opens_at"] = playback["count"] - 1
-    yield f'<script class="playback" type="application/json" data-note={quoteattr(sheet.note)}>'
+    yield f'<script class="playback" type="application/json" data-note={quoteattr(_with_code(sheet.note))}>'
     yield _json(playback).removesuffix("}") + ',"chunks":['
     for number, chunk in enumerate(chunks):
         yield ("," if number else "") + _json(chunk)
@@ -122,9 +137,11 @@ def _about_the_step(model: Model) -> str:
     return f'<details{state}><summary>This step in the trace</summary><dl id="sources"></dl></details>'
 
 
-def _divergence(divergence: Divergence, model: Model) -> str:
+def _divergence(divergence: Divergence, sheet: Sheet) -> str:
     """Returns the steps of a divergence. Those that the history marks have their numbers, and links."""
-    lines = {model.steps[model.step_of[line]].number: line for line in model.marks if not model.has_trace}
+    model = sheet.model
+    marked = [line for line in model.marks if sheet.draws(line) and not model.has_trace]
+    lines = {model.steps[model.step_of[line]].number: line for line in marked}
     items = ""
     for number, text in divergence.steps:
         mark, step = "·", f"step {number}"
@@ -147,17 +164,21 @@ def _failure(failure: Failure) -> str:
     return f'<section class="failure contradiction">{table}<h2>The run</h2>{steps}</section>'
 
 
-def _contradiction(explanation: Explanation, model: Model, *, numbered: bool) -> str:
+def _contradiction(explanation: Explanation, sheet: Sheet, *, numbered: bool) -> str:
+    model = sheet.model
     group = f" in group {explanation.group}" if explanation.group else ""
     items = ""
     for number, event in enumerate(explanation.events, start=1):
-        line = f"line {event.line}" if model.has_trace else f"step {model.step_of[event.line] + 1}"
-        if numbered:  # the history marks the events of one violation only
+        line = f"line {event.line}"
+        if not model.has_trace:
+            step = model.index.step_of(event.line)
+            line = "in another group:" if step is None else f"step {step + 1}"
+        if numbered and sheet.draws(event.line):  # the history marks the events of one violation only
             line = f'<a href="#line-{event.line}" data-line="{event.line}">{line}</a>'
         items += f'<li><b class="number">{number if numbered else "·"}</b><span>{line} {escape(event.sentence)}</span>'
     steps = "".join(f"<p>{escape(step)}.</p>" for step in explanation.because)
     return (
         f'<section class="contradiction"><h2>{escape(explanation.guarantee)} is broken{escape(group)}</h2>'
-        f'<p>{escape(explanation.rule)}</p><ol class="events">{items}</ol>'
+        f'<p>{_with_code(explanation.rule)}</p><ol class="events">{items}</ol>'
         f'{steps}<p class="however">However, {escape(explanation.however)}.</p></section>'
     )

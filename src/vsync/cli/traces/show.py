@@ -133,9 +133,23 @@ class _Picture:
     steps: Collection[int]
     note: str
 
-    def as_sheet(self, *, opens_at_end: bool) -> Sheet:
+    def step_near(self, line: int | None) -> int | None:
+        """Return the drawn step that has the event on this line, or else the nearest event. None without a line."""
+        if line is None:
+            return None
+        drawn = sorted((abs(each - line), each, step) for each, step in self.model.step_of.items())
+        return next((step for _, _, step in drawn if step in self.steps), None)
+
+    def as_sheet(self, *, opens_at_end: bool, around: int | None) -> Sheet:
         assert isinstance(self.steps, range), "only a still picture has gaps"
-        return Sheet(name=self.name, model=self.model, steps=self.steps, note=self.note, opens_at_end=opens_at_end)
+        return Sheet(
+            name=self.name,
+            model=self.model,
+            steps=self.steps,
+            note=self.note,
+            opens_at_end=opens_at_end,
+            opens_at=self.step_near(around),
+        )
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -178,6 +192,8 @@ def run(
         if part.around is None and not (is_still and part.whole):
             _count_events(path, part, arguments.group)
         loaded = FileCheck(path, check_options(arguments, None, requested))
+        if part.around is not None and part.around > (count := loaded.compact.last_line):
+            raise InputError(f"{arguments.file} has only {count:,} lines: give --around one of them")
         check_result, failure = loaded.check_result, failure_of(loaded.header)
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
@@ -201,6 +217,8 @@ def run(
             chosen = {group: outlines.get(group, whole) for group in groups}
             pictures = _pictures(shown_run, chosen, part, next(iter(found), None), is_still=is_still)
     explained = [named(each, shown_run.names) for each in found]
+    if is_itf:
+        explained = _without_trace(pictures, explained)
     rule = _broken_rule(loaded.header)
     of_model = _run_of_a_model(meta) if is_itf else counterexample_note(loaded.header.source)
     code = Exit(verdict_of(check_result).code)
@@ -212,21 +230,30 @@ def run(
     if rule and check_result.accepted:
         verdict = rule
     if of_model:
-        verdict = of_model if check_result.accepted and code is not Exit.NOT_CHECKED else f"{of_model} {verdict}"
+        is_told = check_result.accepted and code is not Exit.NOT_CHECKED
+        verdict = of_model if is_told or _names_all_violations(of_model, check_result) else f"{of_model} {verdict}"
     if loaded.header.source.startswith("TLC, "):
         verdict += f" {ONLY_EVENTS}"
     if loop is not None:
         verdict += f" The run is infinite: it repeats forever from state {loop} to its last state."
     name, first = Path(arguments.file).name, pictures[0]
+    if arguments.group:
+        name += f", group {first.name}"
     left_out = len({*by_group.names} - {*groups})
     has_others = by_group.names[1:] and not (timeline or arguments.group)
     others = _other_groups(len(by_group.names), left_out, is_still=is_still) if has_others else ""
     text: Iterable[str]
     if is_still:
         title = f"{name}: {first.note}. {verdict}" if first.note else f"{name}: {verdict}"
-        text = [as_file(first.model, title, next(iter(explained), None), shown=first.steps)]
+        text = [
+            as_file(
+                first.model, title, next(iter(explained), None), shown=first.steps, step=first.step_near(part.around)
+            )
+        ]
     else:
-        sheets = [each.as_sheet(opens_at_end=bool(failure or rule or of_model)) for each in pictures]
+        sheets = [
+            each.as_sheet(opens_at_end=bool(failure or rule or of_model), around=part.around) for each in pictures
+        ]
         heading = f"{verdict} {others.capitalize()}." if others and left_out else verdict
         text = page_in_pieces(sheets, name, heading, explained, failure, head=OF_A_TRACE)
     _write(output, text, sources or [Path(arguments.file)])
@@ -287,6 +314,30 @@ def _run_of_a_model(meta: dict[str, object]) -> str:
     if VIOLATES in meta:
         return f"A counterexample of a model: it violates {meta[VIOLATES]}."
     return "A counterexample of a model. Its file does not name the formula that it violates."
+
+
+def _names_all_violations(sentence: str, check_result: CheckResult) -> bool:
+    """Whether the checker has found violations, and a sentence names each, as a guarantee or as its invariant."""
+    words = {word.removesuffix("Inv") for word in re.findall(r"\w+", sentence.rpartition(" violates ")[2])}
+    return not check_result.accepted and {each.guarantee for each in check_result.violations} <= words
+
+
+def _without_trace(pictures: Sequence[_Picture], found: Sequence[Explanation]) -> list[Explanation]:
+    """Make the pictures, and return the explanations, for a reader who cannot look up lines. Both then cite steps."""
+    from vsync.modelcheck.stories.conclusion import in_steps
+
+    for picture in pictures:
+        picture.model.has_trace = False
+    index = pictures[0].model.index
+    steps = {line: step + 1 for line, step in zip(index.lines, index.steps, strict=True)}
+
+    def cited(sentence: str) -> str:
+        try:
+            return in_steps(sentence, steps)
+        except KeyError:  # an event of a group that is not drawn has no step
+            return sentence
+
+    return [attrs.evolve(each, because=tuple(map(cited, each.because)), however=cited(each.however)) for each in found]
 
 
 def _other_groups(count: int, left_out: int, *, is_still: bool) -> str:

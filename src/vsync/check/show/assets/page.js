@@ -1,6 +1,6 @@
 // The page of one run (page.py): shows the viewer for the chosen group, and the lines of each step.
 
-let viewer;
+let viewer, sheetShown;
 
 function showSources({ sources, caption }) {
   byId("whole")?.replaceChildren(caption);
@@ -9,10 +9,11 @@ function showSources({ sources, caption }) {
 }
 
 function openSheet(number) {
+  sheetShown = number;
   const data = document.querySelectorAll("script.playback")[number], playback = JSON.parse(data.textContent);
   viewer = new Viewer(playback, { onshow: showSources });
   byId("run").replaceChildren(viewer.element);
-  byId("note").textContent = data.dataset.note;
+  byId("note").innerHTML = data.dataset.note;  // page.py has escaped it
   viewer.fit();
   viewer.show(playback.opens_at);
 }
@@ -24,7 +25,10 @@ for (const link of document.querySelectorAll("a[data-line]")) {
     viewer.go(viewer.playback.marked[link.dataset.line] ?? viewer.at);
   };
 }
-byId("group")?.addEventListener("change", () => openSheet(byId("group").selectedIndex));
+const openChosen = () => byId("group") && byId("group").selectedIndex !== sheetShown && openSheet(byId("group").selectedIndex);
+byId("group")?.addEventListener("change", openChosen);
+// When the reader comes Back, the browser restores the choice after this script has run, and sends no event for that.
+addEventListener("pageshow", () => setTimeout(openChosen));
 // The text beside the run needs most keys for scrolling.
 addEventListener("keydown", event => event.target.closest(event.key.startsWith("Arrow") ? "select" : "select, aside") || viewer.pressed(event));
 
