@@ -30,6 +30,7 @@ from vsync_dev.manual.public import has_public_constructor, public_members
 
 CODE_OR_LINK: Final = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?!\w+:)(?P<path>[^)#\s]+)", re.DOTALL | re.MULTILINE)
 HANDOUTS: Final = "src/vsync/learn/course/texts"
+UNSEARCHED: Final = "search:\n  exclude: true\n"
 API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
 API_ROW: Final = re.compile(r"^\| (`[a-z ]*(vsync[\w.]*)\.(\w+)[^`]*`) \|", re.MULTILINE)
 
@@ -78,15 +79,19 @@ def _place(source: Path, docs: Path) -> Path:
 
 
 def _write_source_page(source: Path, copy: Path, docs: Path, pages: Path) -> None:
-    """Write a Markdown file as a page like any other, and code as a listing that the search leaves out."""
+    """Write a Markdown file as a page like any other, and code as a listing.
+
+    The search leaves out the listings, and the teachers' answers, which students should not come upon.
+    """
     text = source.read_text(encoding="utf-8")
     copy.parent.mkdir(parents=True, exist_ok=True)
     copy.touch()  # two files may link to each other
     if source.suffix == ".md":
-        text = f"---\nhide: [navigation]\n---\n{_with_source_pages(text, source, docs, pages)}"
+        search = UNSEARCHED if source.name == "teacher.md" else ""
+        text = f"---\n{search}hide: [navigation]\n---\n{_with_source_pages(text, source, docs, pages)}"
     else:
         listing = f"# {source.relative_to(docs.parent).as_posix()}\n\n`````{source.suffix[1:]}\n{text}`````\n"
-        text = f"---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n{listing}"
+        text = f"---\n{UNSEARCHED}hide: [navigation, toc]\n---\n{listing}"
     copy.write_text(text, encoding="utf-8")
 
 
