@@ -58,7 +58,7 @@ def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, An
 def with_playback(result: dict[str, Any]) -> dict[str, Any]:
     """Return the result of a check in the words of the page, with a `playback` in place of its run, if it has one."""
     rest = {key: value for key, value in result.items() if key not in ("run", "picture", "narrow_picture")}
-    if result["verdict"] in ("holds", "violated"):  # an error may quote the student's text
+    if result["verdict"] != "not judged":  # an error may quote the student's text
         rest["sentence"] = _naming_guarantees(result["sentence"])
     if "violations" in result:
         found = msgspec.convert(result["violations"], list[Explanation])

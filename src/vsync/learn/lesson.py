@@ -53,6 +53,7 @@ KEYS: Final[dict[str, tuple[str, ...]]] = {
     "rule": (),  # a definition to show
     "line": ("rule",),  # one of its lines in words
     "model": ("rule",),  # the model that checks changes of it
+    "reach": ("model",),  # a state that a changed definition must still reach
     "try": ("model",),  # a suggested change
     "action": (),  # an action to show
     "exercise": (),  # an exercise to set

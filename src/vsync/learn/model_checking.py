@@ -1,6 +1,9 @@
 """Has TLC check a student's change of one definition of the specification.
 
 The model is that of a planted bug, without the bug. So it is small, and checks the one guarantee that the rule is for.
+
+That alone would accept a rule that never lets anything happen, such as `Deliverable(...) == FALSE`. So a step also
+names states that must stay reachable, and the same run of TLC watches for them.
 """
 
 from __future__ import annotations
@@ -8,7 +11,7 @@ from __future__ import annotations
 import json
 import re
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,46 +21,72 @@ from vsync.errors import EngineTimeout, InputError
 from vsync.files.locate import module_folders, spec_directory
 from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
-from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
+from vsync.learn.rules import FORMAT, UNDECIDED, Rule, definition_of, module_of
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import described_steps
 from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import fixed
 from vsync.modelcheck.tla.values import read_state
-from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync.modelcheck.tlc.reached import Premise, reached_in
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 
 SECONDS_MAX: Final = 60
+_PLACE: Final = re.compile(r"[Ll]ine (\d+), col(?:umn)? \d+ to line \d+, col(?:umn)? \d+ (?:of module|in) (\w+)")
+"""How TLC and its parser name a part of a module: its first line, and the module."""
+_OF_REACH: Final = "VsyncPremises"
+"""The module in which TLC gets the formulas of `reach`."""
+_SPELLINGS: Final = {
+    "≤": "<=", "≥": ">=", "≠": "#", "∧": "/\\", "∨": "\\/", "¬": "~", "⇒": "=>", "∀": "\\A", "∃": "\\E", "∈": "\\in",
+    "∉": "\\notin", "’": "'", "′": "'", "“": '"', "”": '"', "−": "-", "–": "-", "\u00a0": "an ordinary space",
+}  # fmt: skip
+"""What to type for the signs that are copied from typeset text."""
 
 
-def model_checked(rule: str, model_name: str, text: str, seconds: float | None = SECONDS_MAX) -> dict[str, Any]:
-    """Check a model with this text in place of a definition.
+def model_checked(
+    rule: str, model_name: str, text: str, seconds: float | None = SECONDS_MAX, *, reach: Sequence[tuple[str, str]] = ()
+) -> dict[str, Any]:
+    """Check a model with this text in place of a definition. `reach` is as in ``Rule``.
 
-    The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`, which ends with any warnings.
-    For a violation it also has the `violated` property, the `steps` of the counterexample, and, if that has service
-    events, the `run` and the checker's `violations`. Raises ``EngineError`` if TLC cannot run, and ``InputError`` if
-    the model is unknown, or has a planted bug that cannot be taken out.
+    The result has a `sentence`, which ends with any warnings, and one of these as its `verdict`:
+
+    - "holds": nothing is violated, and each state of `reach` is reached;
+    - "blocked": nothing is violated, but one of them is not reached;
+    - "undecided": nothing is violated, and `reach` is empty;
+    - "violated": it also has the `violated` property, the `steps` of the counterexample, and, if that has service
+      events, the `run` and the checker's `violations`;
+    - "not judged": TLC cannot read or evaluate the text, or is not done in time.
+
+    Raises ``EngineError`` if TLC cannot run, and ``InputError`` if the model is unknown, or has a planted bug that
+    cannot be taken out.
     """
     models = load_models(spec_directory())
     (model,), module = select(models, [model_name])[:1], module_of(rule)
+    before, _, after = module.read_text(encoding="utf-8").partition(f"\n{definition_of(rule)}")
+    edit = _Edit(rule=rule, text=text.rstrip(), lines_before=before.count("\n") + 1)
+    watches = {
+        Premise(name=f"Reach{number}", formula=formula, guarantees=()): words
+        for number, (formula, words) in enumerate(reach)
+    }
     with tempfile.TemporaryDirectory(prefix="vsync-rule-") as directory:
         folder = Path(directory)
-        changed = module.read_text(encoding="utf-8").replace(f"\n{definition_of(rule)}", f"\n{text.rstrip()}\n", 1)
+        changed = f"{before}\n{edit.text}\n{after}"
         (folder / module.name).write_text(changed, encoding="utf-8")
         (folder / "model.cfg").write_text(_without_its_bug(model, models), encoding="utf-8")
         model = attrs.evolve(model, config=folder / "model.cfg", fix=())  # the fix cannot be applied twice
         library = (folder, *module_folders())
         try:
-            tlc = run_tlc(model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
+            tlc = run_tlc(
+                model.module, model.config, library=library, timeout_seconds=seconds, brief=True, premises=[*watches]
+            )
         except EngineTimeout:
             return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
-        warnings = "".join(f" Warning: {_in_the_editor(each, changed, text.rstrip())}" for each in tlc.warnings)
+        warnings = "".join(f" Warning: {edit.without_places(each)}" for each in tlc.warnings)
         if tlc.verdict is TlcVerdict.HOLDS:
-            sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
-            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config_text)}{warnings}"}
+            verdict, sentence = _without_violation(tlc, watches, model.config_text)
+            return {"verdict": verdict, "sentence": sentence + warnings}
         if not (tlc.violated and tlc.counterexample):
-            problem = _problem(tlc.message.replace(directory, ""), module.stem, changed, text.rstrip())
-            return {"verdict": "not judged", "sentence": f"TLC cannot use this: {problem}{warnings}"}
+            return {"verdict": "not judged", "sentence": edit.problem(tlc).replace(directory, "")}
         result = ModelResult(model=model, tlc=tlc, reasons=())
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
         sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}.{warnings}"
@@ -68,17 +97,20 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
 def recording_of(lesson: Lesson) -> bytes | None:
     """Return the file with TLC's results for the rules of a lesson and their suggested changes, if it has any.
 
-    Raises ``InputError`` for a change that TLC cannot check.
+    Raises ``InputError`` for a change that TLC cannot check, and for a state that not even the unchanged rule reaches.
     """
     checks: list[dict[str, Any]] = []
     for step in (step for step in lesson.steps if "model" in step.keys):
         rule = Rule.of(step)
         for text in rule.texts:
-            result = model_checked(rule.name, rule.model, text, None)
-            if result["verdict"] not in ("holds", "violated"):
+            result = model_checked(rule.name, rule.model, text, None, reach=rule.reach)
+            if text == rule.text and rule.reach and result["verdict"] in ("blocked", "not judged"):
+                with step.at("reach"):
+                    raise InputError(f"correct `reach`, since the unchanged rule fails: {result['sentence']}")
+            if result["verdict"] == "not judged":
                 with step.at("rule"):
                     raise InputError(f"correct the `try` that gives this rule:\n{text}{result['sentence']}")
-            checks.append({"model": rule.model, "text": text, "result": result})
+            checks.append({"model": rule.model, "text": text, "reach": rule.reach, "result": result})
     if not checks:
         return None
     digests = digests_of([each["model"] for each in checks], load_models(spec_directory()))
@@ -90,26 +122,126 @@ def digests_of(names: Sequence[str], models: Sequence[Model]) -> dict[str, str]:
     return model_digests([select(models, [name])[0] for name in dict.fromkeys(names)], module_folders())
 
 
-def _problem(message: str, name: str, module: str, text: str) -> str:
-    """Return the cause in TLC's message as one sentence, with the innermost line of the student's text."""
-    message = _in_the_editor(message, module, text)
-    cause, _, positions = message.partition("The error occurred when TLC was evaluating")
-    if not positions:
-        return " ".join(re.sub(r"\*\*\* ?(Parse Error\*\*\*|Errors: \d+)|Semantic errors:", "", message).split())
-    cause = " ".join(re.split(r"The exception was a \S+\s*:", cause)[-1].split()).rstrip(".")
-    lines = re.findall(rf"^\d+\. line (\d+), .* in {name}$", positions, re.MULTILINE)
-    return f"{cause} (line {lines[-1]})." if lines else f"{cause}."
+def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: str) -> tuple[str, str]:
+    """Return the verdict and the sentence of a whole search that has found no violation."""
+    reached = {*reached_in(tlc.printed)}
+    missed = [words for watch, words in watches.items() if watch.label not in reached]
+    if tlc.distinct == 1:
+        return "blocked", "Nothing can happen: the system never leaves its first state. So it violates nothing, either."
+    tried = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
+    if missed:
+        return "blocked", f"There is no longer any run in which {missed[0]}. {tried}"
+    if not watches:
+        return "undecided", f"{tried} {_limits(config)} {UNDECIDED}"
+    return "holds", f"{tried} The system can still do its work. {_limits(config)}"
 
 
-def _in_the_editor(message: str, module: str, text: str) -> str:
-    """Return TLC's message without its stack trace, and with the lines counted from the start of the student's text."""
-    before = module[: module.find(f"\n{text}\n") + 1].count("\n")
+@attrs.frozen(kw_only=True)
+class _Edit:
+    """The student's `text` for a `rule`. TLC counts the lines of the whole module, and the editor those of the text."""
 
-    def renumbered(found: re.Match[str]) -> str:
-        line = int(found[1]) - before
-        return f"line {line}" if 0 < line <= text.count("\n") + 1 else f"line {found[1]} of the module"
+    rule: str
+    text: str
+    lines_before: int
 
-    return re.sub(r"\b[Ll]ine (\d+)", renumbered, message.partition("Residual stack trace")[0].strip())
+    @property
+    def last_line(self) -> int:
+        return self.text.count("\n") + 1
+
+    def line_of(self, line: str, module: str) -> int | None:
+        """Return the editor's number for a line of a module, if that is a line of the text."""
+        own = int(line) - self.lines_before
+        return own if module == self.rule.partition("!")[0] and 0 < own <= self.last_line else None
+
+    def without_places(self, message: str) -> str:
+        """Return a message on one line, with the editor's lines for the places in the text, and no other place."""
+
+        def shortened(place: re.Match[str]) -> str:
+            line = self.line_of(*place.groups())
+            return f"line {line}" if line else "another definition"
+
+        return " ".join(_PLACE.sub(shortened, message).split())
+
+    def problem(self, tlc: TlcResult) -> str:
+        """Return why TLC has no verdict, as one sentence that begins with the line in the editor, if there is one."""
+        if unreadable := re.search(r"Could not parse module (\w+)", tlc.message):
+            line, cause = self._syntax_error(tlc, unreadable[1])
+        elif "Semantic errors:" in tlc.message:
+            line, cause = self._semantic_error(tlc.message)
+        else:
+            line, cause = self._evaluation_error(tlc.message)
+        cause = cause.rstrip(".")
+        return f"Line {line}: {cause}." if line else f"{cause[0].upper()}{cause[1:]}."
+
+    def _syntax_error(self, tlc: TlcResult, module: str) -> tuple[int | None, str]:
+        if module == _OF_REACH:
+            return None, "a formula of this step's `reach` is not well-formed TLA+"
+        if "open comment" in tlc.output:  # the parser names the last comment of the module
+            return self._open_comment(), "the comment that begins with (* is not closed with *)"
+        if lexical := re.search(r'Lexical error at line (\d+),.*?\((\d+)\), after : "(.*)"', tlc.output):
+            line, sign = self.line_of(lexical[1], module) or self.last_line, chr(int(lexical[2]))
+            if lexical[3].startswith('\\"') and sign in "\r\n":
+                return line, 'the string that begins with " is not closed'
+            if sign in _SPELLINGS:
+                return line, f"TLC cannot read the sign {sign!r}, so type {_SPELLINGS[sign]} in its place"
+            return line, f"TLC cannot read {(lexical[3] + sign).strip()!r}"
+        if conflict := re.search(
+            r"Precedence conflict between ops (\S+) in block line (\d+),.* and (\S+)\.", tlc.message
+        ):
+            one, other = (name.replace("\\land", "/\\").replace("\\lor", "\\/") for name in conflict.group(1, 3))
+            return self.line_of(conflict[2], module), f"parentheses must say which of {one} and {other} comes first"
+        found = re.search(r'Encountered "(.*)" at line (\d+),', tlc.message)
+        if not found:
+            cause = tlc.message.partition("Residual stack trace")[0].partition("Fatal errors")[0]
+            lines = (self.line_of(line, module) for line in re.findall(r"\bline (\d+)", cause))
+            return next(filter(None, lines), self.last_line), "this is not well-formed TLA+, or is wrongly indented"
+        if not (line_found := self.line_of(found[2], module)):  # the parser has read on into the next definition
+            return self.last_line, "the rule ends too early, so a closing bracket or a part of the formula is missing"
+        if "or more Module body" in tlc.message and line_found == 1 and "==" not in self.text:
+            return 1, self._head_needed()
+        token = "a new definition" if found[1] == "Beginning of definition" else f"“{found[1]}”"
+        return line_found, f"{token} is not expected here, so something before it is missing or wrong"
+
+    def _open_comment(self) -> int:
+        """Return the line of the first comment that is never closed. Comments nest."""
+        opened: list[int] = []
+        for number, line in enumerate(self.text.split("\n"), start=1):
+            for mark in re.findall(r"\(\*|\*\)", line):
+                opened = [*opened, number] if mark == "(*" else opened[:-1]
+        return opened[0] if opened else self.last_line
+
+    def _semantic_error(self, message: str) -> tuple[int | None, str]:
+        """Return the first error within the text. Those elsewhere only follow from it."""
+        _, *parts = _PLACE.split(message)
+        errors = [
+            (self.line_of(line, module), module, self.without_places(cause.strip().partition("\n\n")[0]))
+            for line, module, cause in zip(parts[::3], parts[1::3], parts[2::3], strict=True)
+        ]
+        if not errors:
+            return None, self.without_places(message)
+        line, module, cause = next((each for each in errors if each[0]), errors[0])
+        if unknown := re.fullmatch(r"Unknown operator: `(.*)'\.", cause):
+            cause = f"the name {unknown[1]} is not defined"
+        if line:
+            return line, cause
+        if module == _OF_REACH:
+            return None, f"this step's `reach` has a mistake: {cause}"
+        if self.rule.partition("!")[2] in cause:
+            return 1, self._head_needed()
+        return None, f"the rest of the specification does not fit this text: {cause}"
+
+    def _head_needed(self) -> str:
+        head = " ".join(definition_of(self.rule).partition("==")[0].split())
+        return f"the rule must begin with {head} ==, since the specification uses it so"
+
+    def _evaluation_error(self, message: str) -> tuple[int | None, str]:
+        """Return the innermost line of the text that TLC was evaluating, and the cause."""
+        cause, _, positions = message.partition("The error occurred when TLC was evaluating")
+        places = [*_PLACE.findall(positions), *_PLACE.findall(cause)]
+        lines = [line for place in places if (line := self.line_of(*place))]
+        cause = " ".join(_PLACE.sub("", re.split(r"The exception was a \S+\s*:", cause)[-1]).split())
+        whose = "this step's `reach`" if any(module == _OF_REACH for _, module in places) else "this"
+        return lines[-1] if lines else None, f"TLC cannot evaluate {whose}: {cause}"
 
 
 def _without_its_bug(model: Model, models: Sequence[Model]) -> str:

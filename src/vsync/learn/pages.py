@@ -177,7 +177,7 @@ def _free_play() -> dict[str, Any]:
 
 
 def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
-    checks = (each for each in recorded_in(lesson.folder) if each["model"] == rule.model and each["text"] in rule.texts)
+    checks = filter(rule.is_answered_by, recorded_in(lesson.folder))
     try:
         recorded = [each | {"result": with_playback(each["result"])} for each in checks]
     except (AttributeError, LookupError, SyntaxError, TypeError, ValueError):

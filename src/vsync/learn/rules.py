@@ -19,9 +19,14 @@ from vsync.learn.lesson import ARROW, Section, errors_at
 from vsync.modelcheck.tla.pruned import definitions_in
 
 RECORDED: Final = "recorded.json"
-FORMAT: Final = {"format": "vsync-recorded-checks", "version": 2}
-VERSIONS_READ: Final = (1, 2)
-"""Version 1 has a picture of each counterexample, where version 2 has its run."""
+FORMAT: Final = {"format": "vsync-recorded-checks", "version": 3}
+VERSIONS_READ: Final = (1, 2, 3)
+"""Version 1 has a picture of each counterexample, where the others have its run. Only version 3 has `reach`."""
+UNDECIDED: Final = (
+    "But nothing is violated in a system that does nothing, either, and this step names no state that must stay "
+    "reachable. Its author can add one with `> reach:`."
+)
+"""What follows a search without a violation, if nothing shows that the system still does its work."""
 
 
 @attrs.frozen(kw_only=True)
@@ -29,7 +34,8 @@ class Rule:
     """A definition, such as `Flush!Confirm`; the model that checks it; its lines with their explanations; and changes.
 
     Each change is the text that it replaces, its replacement, and the whole definition that results. `whys` has what
-    the lesson says about the result of each.
+    the lesson says about the result of each. `reach` has the states that must stay reachable, each as a formula and in
+    words.
     """
 
     name: str
@@ -38,6 +44,7 @@ class Rule:
     lines: list[tuple[str, str]]
     changes: list[tuple[str, str, str]]
     whys: list[str]
+    reach: list[tuple[str, str]]
 
     @classmethod
     def of(cls, step: Section) -> Rule:
@@ -54,12 +61,18 @@ class Rule:
             ],
             changes=[(old, new, text.replace(old, new, 1)) for old, new in _pairs(step, "try", text)],
             whys=[why for _, why in step.keys.get("why", ())],
+            reach=[(formula, words.rstrip(".")) for _, formula, words in step.pairs("reach")],
         )
 
     @property
     def texts(self) -> list[str]:
         """The definition, and each suggested change of it."""
         return [self.text, *(text for _, _, text in self.changes)]
+
+    def is_answered_by(self, check: dict[str, Any]) -> bool:
+        """Whether a recorded check is about one of its texts. A violation stands whatever has to be reached."""
+        is_same_task = check["reach"] == self.reach or check["result"]["verdict"] == "violated"
+        return check["model"] == self.model and check["text"] in self.texts and is_same_task
 
 
 def module_of(name: str) -> Path:
@@ -81,18 +94,25 @@ def definition_of(name: str) -> str:
 
 
 def recorded_in(folder: Path) -> list[dict[str, Any]]:
-    """Return the recorded checks of a lesson: each has a `model`, a `text`, and TLC's `result`."""
+    """Return the recorded checks of a lesson. Each has a `model`, a `text`, what it had to `reach`, and a `result`."""
     if not (path := folder / RECORDED).is_file():
         return []
     try:
         content = json.loads(path.read_bytes())
         if content["format"] == FORMAT["format"] and content["version"] in VERSIONS_READ:
-            return [{key: each[key] for key in ("model", "text", "result")} for each in content["checks"]]
+            return [_check_of(each) for each in content["checks"]]
     except (ValueError, AttributeError, LookupError, TypeError):
         pass
     raise InputError(
-        f"{path}: these are not recorded checks of version 1 or 2: write them again with `vsync learn --record`"
+        f"{path}: these are not recorded checks of version 1, 2 or 3: write them again with `vsync learn --record`"
     )
+
+
+def _check_of(stored: dict[str, Any]) -> dict[str, Any]:
+    result, reach = stored["result"], [(formula, words) for formula, words in stored.get("reach", ())]
+    if result["verdict"] == "holds" and not reach:  # versions 1 and 2 asked only for a violation
+        result = {"verdict": "undecided", "sentence": f"{result['sentence']} {UNDECIDED}"}
+    return {"model": stored["model"], "text": stored["text"], "reach": reach, "result": result}
 
 
 def _pairs(step: Section, key: str, text: str) -> list[tuple[str, str]]:

@@ -18,6 +18,8 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any, Final
 
+import msgspec
+
 from vsync.errors import EngineError, InputError
 from vsync.learn.answers import answer
 from vsync.learn.lesson import Lesson
@@ -51,14 +53,15 @@ def grade_in_subprocess(request: str) -> str:
 
 
 def _check_with_tlc(request: str) -> str:
-    """Answer {"do": "check", "rule": ..., "model": ..., "text": ...} as `model_checked` does."""
+    """Answer {"do": "check", "rule": ..., "model": ..., "text": ..., "reach": [...]} as `model_checked` does."""
     from vsync.learn.counterexamples import with_playback
     from vsync.learn.model_checking import model_checked
 
     rule, model, text = (str(json.loads(request).get(key)) for key in ("rule", "model", "text"))
     try:
-        return json.dumps(with_playback(model_checked(rule, model, text)))
-    except (EngineError, InputError) as error:
+        reach = msgspec.convert(json.loads(request).get("reach", []), list[tuple[str, str]])
+        return json.dumps(with_playback(model_checked(rule, model, text, reach=reach)))
+    except (EngineError, InputError, msgspec.ValidationError) as error:
         return json.dumps({"error": f"{error}. The suggested changes work all the same: their results are recorded."})
 
 

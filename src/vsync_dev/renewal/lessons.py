@@ -30,11 +30,11 @@ def recorded_runs(folder: Path = LESSONS) -> Iterator[Finding]:
 
 def _outdated(lesson: Lesson, models: Sequence[Model]) -> Iterator[Work]:
     rules = [Rule.of(step) for step in lesson.steps if "rule" in step.keys]
-    wanted = [(rule.model, text) for rule in rules if rule.model for text in rule.texts]
+    wanted = [(rule.model, text, rule.reach) for rule in rules if rule.model for text in rule.texts]
     if not wanted:
         return
-    recorded = [(each["model"], each["text"]) for each in recorded_in(lesson.folder)]
-    digests = digests_of([name for name, _ in wanted], models)
+    recorded = [(each["model"], each["text"], each["reach"]) for each in recorded_in(lesson.folder)]
+    digests = digests_of([name for name, *_ in wanted], models)
     if recorded != wanted or json.loads((lesson.folder / RECORDED).read_bytes()).get("digests") != digests:
         yield Work(parts=(lesson.folder.name,), seconds=len(wanted) * CHECK_SECONDS, run=partial(_record, lesson))
 

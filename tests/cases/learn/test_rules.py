@@ -17,6 +17,7 @@ from vsync.files.locate import spec_directory
 from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
 from vsync.learn.model_checking import _without_its_bug, model_checked, recording_of
+from vsync.learn.pages import steps_of
 from vsync.learn.rules import Rule, recorded_in
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.configurations import Configuration
@@ -45,6 +46,7 @@ def test_each_rule_is_explained_and_its_checks_are_recorded(name):
     rule, recorded = rule_and_results(name)
     more = ["violated", "holds", "holds", "violated"] if name == "05-total" else []  # each conjunct in turn
     assert [result["verdict"] for result in recorded.values()] == ["holds", "violated", *more]
+    assert rule.reach
     assert sum(bool(why) for _, why in rule.lines) > len(rule.lines) // 2
 
 
@@ -86,7 +88,7 @@ def test_a_verdict_names_the_guarantee_and_not_its_invariant(name: str, guarante
 
 
 def test_an_error_of_tlc_keeps_the_name_that_the_student_has_typed() -> None:
-    result = {"verdict": "not judged", "sentence": "TLC cannot use this: Unknown operator: AgeInv"}
+    result = {"verdict": "not judged", "sentence": "Line 1: the name AgeInv is not defined."}
     assert with_playback(result) == result
 
 
@@ -149,7 +151,7 @@ def test_the_server_explains_a_change_that_is_no_tla():
         answer = json.load(response)
     assert answer["verdict"] == "not judged"
     assert "rnak" in answer["sentence"]
-    assert "line 3," in answer["sentence"]
+    assert answer["sentence"].startswith("Line 3: ")
 
 
 @pytest.mark.java
@@ -157,9 +159,88 @@ def test_an_error_in_evaluating_a_rule_is_one_sentence_with_its_line():
     rule, _ = rule_and_results("04-causal")
     found = model_checked(rule.name, rule.model, rule.text.replace("<= delivered[r]", "<= delivered[r + 1]"))
     assert found["sentence"] == (
-        "TLC cannot use this: Attempted to apply function: <<0, 0, 0>> to argument 4, "
-        "which is not in the domain of the function (line 4)."
+        "Line 4: TLC cannot evaluate this: Attempted to apply function: <<0, 0, 0>> to argument 4, "
+        "which is not in the domain of the function."
     )
+
+
+def slow(*values):
+    """A case that only the long tier has, since each starts Java."""
+    return pytest.param(*values, marks=pytest.mark.long)
+
+
+HEAD_NEEDED = "Line 1: the rule must begin with Deliverable(m, rank, delivered) ==,"
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("old", "new", "start"), [
+    ("<= delivered[r]", "<= delivered[r", "Line 4: the rule ends too early"),
+    ("<=", "≤", "Line 4: TLC cannot read the sign '≤', so type <= in its place"),
+    slow("m.time :", "m.time : (* for all", "Line 2: the comment that begins with (* is not closed"),
+    slow(None, "", HEAD_NEEDED),
+    slow("Deliverable", "Deliverabel", HEAD_NEEDED),
+    slow("==", "=", HEAD_NEEDED),
+    slow("+ 1", '+ "1', 'Line 3: the string that begins with " is not closed'),
+    slow("THEN", "", "Line 3: “m” is not expected here"),
+    slow("+ 1", r"+ 1 /\ TRUE \/ TRUE", r"Line 3: parentheses must say which of /\ and \/ comes first"),
+])  # fmt: skip
+def test_a_typing_error_is_one_sentence_with_its_line_in_the_editor(old, new, start):
+    rule, _ = rule_and_results("04-causal")
+    found = model_checked(rule.name, rule.model, rule.text.replace(old or rule.text, new), reach=rule.reach)
+    assert found["verdict"] == "not judged"
+    assert found["sentence"].startswith(start)
+    assert ". " not in found["sentence"]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("name", "old", "new", "words"), [
+    ("04-causal", "<= delivered[r]", "= delivered[r]", "any run in which all deliver two concurrent messages"),
+    slow("02-time", "time' =", "time =", "Nothing can happen"),
+    *(slow(name, "==", "== FALSE /\\", "any run in which") for name in ("04-causal", "08-flush", "12-gbcast")),
+    slow("05-total", "m.time.number > 0", "FALSE", "any run in which"),
+    slow("06-suspicion", "Working(s)", "FALSE", "any run in which"),
+    slow("07-views", " \\o new", "", "any run in which"),
+    slow("09-crashes", "k <= known[p]", "k <= known[p] /\\ k = 2", "a second view change"),
+    slow("10-joining", "Member(p)", "FALSE", "the joiner gets its state"),
+])  # fmt: skip
+def test_a_rule_under_which_the_work_is_not_done_does_not_hold(name, old, new, words):
+    rule, _ = rule_and_results(name)
+    found = model_checked(rule.name, rule.model, rule.text.replace(old, new, 1), None, reach=rule.reach)
+    assert found["verdict"] == "blocked"
+    assert words in found["sentence"]
+
+
+def test_a_step_that_names_no_state_is_undecided_and_its_author_is_told(vsync, tmp_path):
+    """So are the steps of the releases before `reach`. What they have recorded of a violation stands."""
+    folder = shutil.copytree(RULES["03-fifo"][0].folder, tmp_path / "mine")
+    recording = json.loads((folder / "recorded.json").read_bytes()) | {"version": 2}
+    for check in recording["checks"]:
+        del check["reach"]
+    (folder / "recorded.json").write_text(json.dumps(recording))
+
+    def verdicts():
+        return [each["result"]["verdict"] for each in steps_of(Lesson.of(folder))[6]["rule"]["recorded"]]
+
+    assert verdicts() == ["violated"]  # the lesson asks for more than was recorded
+    step = "> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n"
+    step += "> try: m.time[r] = delivered[r] + 1 => m.time[r] > delivered[r]\n"
+    (folder / "lesson.md").write_text("# Mine\n" + "## Step\n" * 7 + step)
+    assert verdicts() == ["undecided", "violated"]
+    assert vsync("learn", "--lessons", folder, "--check") == 0
+    assert "add `> reach:`" in " ".join(vsync.out.split())
+
+
+@pytest.mark.java
+@pytest.mark.long
+@pytest.mark.parametrize(("formula", "words"), [
+    ("crashed # {}", "any run in which"), ("Sen(p1)", "Sen is not defined"),
+    ("Seen(p1", "not well-formed"),
+])  # fmt: skip
+def test_a_state_that_the_unchanged_rule_does_not_reach_is_not_recorded(tmp_path, formula, words):
+    keys = f"> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n> reach: {formula} => it works"
+    (tmp_path / "lesson.md").write_text(f"# Lesson\n\n## Step\n\n{keys}\n", encoding="utf-8")
+    with pytest.raises(InputError, match=f"line 7: correct `reach`.*{words}"):
+        recording_of(Lesson.of(tmp_path))
 
 
 @pytest.mark.java
@@ -175,7 +256,9 @@ def test_a_verdict_names_the_guarantee_that_is_explained_below_it():
 def test_a_suggested_change_that_tlc_cannot_read_is_not_recorded(tmp_path):
     keys = "> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n> try: m.time[r] <= delivered[r] => TRU (("
     (tmp_path / "lesson.md").write_text(f"# Lesson\n\n## Step\n\n{keys}\n")
-    with pytest.raises(InputError, match=r"(?s)lesson.md.*correct the `try`.*TRU \(\(.*TLC cannot use this"):
+    with pytest.raises(
+        InputError, match=r"(?s)lesson.md.*correct the `try`.*TRU \(\(.*Line 4: the rule ends too early"
+    ):
         recording_of(Lesson.of(tmp_path))
 
 
@@ -206,7 +289,7 @@ const resultOfEditor = () => ({ words: { isConnected: true }, show: result => (s
 const ask = () => new Promise(done => (answer = done)), kept = () => null, keep = kept, prose = String;
 const recorded = [{ text: "broken", result: { verdict: "violated" } }];
 const settled = () => new Promise(setImmediate);
-experiment({ changes: [["", "", "broken"]], whys: [], recorded });
+experiment({ changes: [["", "", "broken"]], whys: [], reach: [], recorded });
 (async () => {
   buttons["Check with TLC"]();
   await settled();

@@ -145,6 +145,10 @@ def _check(lessons: Sequence[Lesson], terminal: Terminal) -> Outcome:
         if lesson.has_lab and not faults:
             summary = f"{lesson.lab.mutant} violates {lesson.lab.guarantee}; the correct protocol does not"
         terminal.show(Text(f"{lesson.folder.name}: {summary}", style="red" if faults else "green"))
+        for step in lesson.steps:
+            if "model" in step.keys and "reach" not in step.keys:
+                note = f"{step.place}: add `> reach:` to this step, or a rule that violates nothing stays undecided"
+                terminal.show(Text(note, style="yellow"))
         for section, answer in answers_of(lesson):
             choices = ", ".join(answer) or "none of them"
             terminal.show(Hanging("  - ", Text(f"{section.text('ask')} Answer: {choices}.")))

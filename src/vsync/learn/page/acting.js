@@ -41,7 +41,7 @@ class Acting {
     const opener = rest.length && button(direct.length ? "more" : "act", () => this.openMenu(opener, `Process ${name}`, rest),
       { name: `process ${name}`, ariaLabel: `More moves of ${name}`, ariaHasPopup: "true" });
     if (opener) opener.dataset.moves = JSON.stringify(rest.map(each => each.move));
-    const holder = shape("foreignObject", { y: height - (isPhone ? 13 : 5), width, height: isPhone ? 34 : 26, transform: card.getAttribute("transform") });
+    const holder = shape("foreignObject", { y: height - 5, width, height: isPhone ? 34 : 26, transform: card.getAttribute("transform") });
     holder.append(element("div.handles", {}, direct.map(each => this.button(each, { ariaLabel: `${name}: ${each.text}` })), opener));
     if (choices.length) this.stage.append(holder);  // above the packets
   }

@@ -26,14 +26,15 @@ function experiment(rule, place) {
   bench.offered.push(...rule.changes.map(([, , text]) => text));
   const suggestion = ([old, replacement, text]) => row(button("Try", () => { bench.replace(text); bench.submit(); }, { ariaLabel: `Try ${replacement} in place of ${old}` }),
     element("div.change", {}, "Replace", element("code", {}, old), "by", element("code", {}, replacement)));
-  return [element("h2", {}, "Change it"), rule.changes.map(suggestion), bench.editor.holder,
+  const work = rule.reach.length && paragraph(`A right rule violates nothing, and still allows a run in which ${rule.reach.map(([, words]) => words).join("; one in which ")}.`);
+  return [element("h2", {}, "Change it"), work, rule.changes.map(suggestion), bench.editor.holder,
     row(button("Check with TLC", bench.submit, { className: "main" }), bench.startOver, bench.undo), bench.result.picture];
 }
 
 async function checkedLive(rule, text) {
   const advice = "Only the suggested changes were checked in advance. To check your own, run vsync learn with the full installation, which has Java.";
   if (DATA.course.backend.pyodide) return { sentence: advice };
-  return ask({ do: "check", rule: rule.name, model: rule.model, text }).catch(error => ({ sentence: error.message }));
+  return ask({ do: "check", rule: rule.name, model: rule.model, reach: rule.reach, text }).catch(error => ({ sentence: error.message }));
 }
 
 // Explains the kinds of names that occur in these steps.
@@ -45,7 +46,8 @@ function legendOf(steps) {
 
 // `why` is what the lesson says about the result.
 function verdictOfTlc(found, isRecorded, why) {
-  const [mood, title] = { holds: ["good", "It holds. "], violated: ["bad", "Violated. "] }[found.verdict] ?? ["plain", "Not checked. "];
+  const [mood, title] = { holds: ["good", "It holds. "], violated: ["bad", "Violated. "], blocked: ["bad", "Too strict. "],
+    undecided: ["plain", "Undecided. "] }[found.verdict] ?? ["plain", "Not checked. "];
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
