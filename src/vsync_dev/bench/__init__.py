@@ -12,5 +12,6 @@ second of CPU time, which other programs on the host disturb least. Real nodes a
 - `large_inputs` measures the commands that read a trace, at two sizes and with many groups.
 - `call_cost` counts the packets, calls and bytecodes of one call of a map.
 - `conform` measures the conformance harness, and `viewer` the page of a long run in a browser.
+- `waits` measures whole commands beside another release: the start of TLC, and `vsync conform` on two programs.
 - `host` describes the host for the report, and `chart` draws the growth charts of `vsync dev cost`.
 """

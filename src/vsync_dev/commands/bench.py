@@ -6,10 +6,13 @@
   events, on one of a tenth of that, and with 100 groups; and of `check` on a history with a wrong read.
 - `tlc`: TLC on `--traces` traces of `--trace-events` events in one JVM, compared with one JVM for each of `--alone`
   traces. The start of the JVM is included.
+- `start`: whole commands that start TLC: a model of three states, a trace of three events, and the evaluator's first
+  step. Each runs three times from an empty cache. With `--peers FOLDER`, its `tla2tools.jar` checks the model too.
 - `simulate`: service events of simulated runs, with and without recorded protocol events.
 - `hypothesis`: steps of the Hypothesis state machine for CBCAST.
 - `conform`: steps of the harness of `vsync conform`, with the program of `--program` or else this project's site: for
   playing scenarios alone, and for a whole search, which also draws and checks them.
+- `search`: the whole command `vsync conform` with `--examples` runs, on the token ABCAST and on the Go starter.
 - `viewer`: the page of `vsync show` for a run of `--page-events` events, or for `--trace`: how long it takes to write,
   and in Chromium to open and to make a step. That needs Playwright and Chromium.
 - `machines`: the throughput of three sites in one process, with no network between them.
@@ -28,7 +31,7 @@
 
 With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`,
 `commands`, `machines`, `put` and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which
-takes about six minutes.
+takes about six minutes. It also does in `start` and `search`, for `--rounds` rounds.
 
 Real nodes and the viewer are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU
 time. A low speed is not a violation. If a part cannot be measured, the others still are.
@@ -42,6 +45,7 @@ median `ratios` and their 95% confidence `intervals`, and `live_overall` has bot
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
 `table` has the figure of each round, by system and load. `put` has that of each burst in the same way, and
 `put_ratios` the median `ratios` of this release to each other system, with their `intervals`.
+`start` and `search` have the `seconds` and `cpu_seconds` of each round, by case and by who ran it.
 
 Spec: TraceService.
 """
@@ -65,7 +69,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.conform.levels import LEVELS
 from vsync.errors import EngineError
-from vsync_dev.bench import machines
+from vsync_dev.bench import machines, waits
 from vsync_dev.bench.alone import ProcessCost
 from vsync_dev.bench.conform import harness_speeds
 from vsync_dev.bench.host import this_host
@@ -159,14 +163,14 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--beside",
         type=_python,
         metavar="PYTHON",
-        help="also measure that release: checker, commands, machines, put, live",
+        help="also measure that release: checker, commands, start, search, machines, put, live",
     )
     command.add_argument(
         "--rounds",
         type=positive,
         metavar="N",
-        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside, or for put "
-        f"with --peers; {TABLE_ROUNDS} for tools with --peers)",
+        help=f"measure real nodes, start and search N times, and take medians (default: 1; "
+        f"{PAIRED_ROUNDS} with --beside, or for put with --peers; {TABLE_ROUNDS} for tools with --peers)",
     )
     command.add_argument(
         "--program", dest="node", metavar="COMMAND", help="for conform: the program (default: the site)"
@@ -178,7 +182,8 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         nargs="?",
         const=Path(),
         metavar="FOLDER",
-        help="also measure other systems: for live, those in the folder; for put, etcd; for tools, also PySyncObj",
+        help="also measure other systems: for live, those in the folder; for start, its tla2tools.jar; for put, etcd; "
+        "for tools, also PySyncObj",
     )
     command.add_argument(
         "--megabytes",
@@ -295,6 +300,37 @@ def _tlc(arguments: argparse.Namespace, meter: Meter) -> Part:
         ("speedup of one JVM over one JVM per trace", f"{found.ratio:.0f}", by_processor),
     ]
     return rows, {"tlc": attrs.asdict(found) | {"ratio": found.ratio, "cpu_ratio": found.cpu_ratio}}
+
+
+def _start(arguments: argparse.Namespace, meter: Meter) -> Part:
+    jar = arguments.peers / "tla2tools.jar" if arguments.peers else None
+    found = waits.measure_starts(_rounds_of_waits(arguments), arguments.beside, jar, meter.note)
+    return _wait_rows(found, "cpu_seconds", "of CPU time"), {"start": _waits_json(found)}
+
+
+def _search(arguments: argparse.Namespace, meter: Meter) -> Part:
+    found = waits.measure_searches(_rounds_of_waits(arguments), arguments.examples, arguments.beside, meter.note)
+    return _wait_rows(found, "seconds", "by the clock"), {"search": _waits_json(found)}
+
+
+def _rounds_of_waits(arguments: argparse.Namespace) -> int:
+    return int(arguments.rounds or (PAIRED_ROUNDS if arguments.beside else 1))
+
+
+def _wait_rows(found: waits.Waits, figure: str, unit: str) -> list[Row]:
+    rows: list[Row] = []
+    for case, by_who in found.items():
+        figures = {who: [getattr(wait, figure) for wait in each] for who, each in by_who.items()}
+        own = figures.pop(waits.THIS)
+        rows.append((case, f"{median(own):.2f} s", unit))
+        for who, other in figures.items():
+            ratio = Ratio.of(list(zip(own, other, strict=True)))
+            rows.append((f"  {who}", f"{median(other):.2f} s", f"ratio: {ratio}"))
+    return rows
+
+
+def _waits_json(found: waits.Waits) -> dict[str, Any]:
+    return {case: {who: [*map(attrs.asdict, each)] for who, each in by_who.items()} for case, by_who in found.items()}
 
 
 def _simulate(arguments: argparse.Namespace, meter: Meter) -> Part:
@@ -498,9 +534,11 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "checker": _checker,
     "commands": _commands,
     "tlc": _tlc,
+    "start": _start,
     "simulate": _simulate,
     "hypothesis": _hypothesis,
     "conform": _conform,
+    "search": _search,
     "viewer": _viewer,
     "machines": _machines,
     "live": _live,
