@@ -163,7 +163,7 @@ def test_an_entry_that_others_are_writing_is_read_whole(folder, tmp_path):
     assert os.listdir(folder) == ["entry"]
 
 
-def test_the_second_command_makes_an_entry_and_the_others_leave_it_to_that_for_an_hour(folder, monkeypatch):
+def test_the_second_command_makes_an_entry_and_the_others_leave_it_to_that_for_a_while(folder, monkeypatch):
     assert [cache.is_due("entry") for _ in range(4)] == [False, True, False, False]
     later = time.time() + cache.RETRY_SECONDS + 1
     monkeypatch.setattr(time, "time", lambda: later)

@@ -17,8 +17,8 @@ from typing import Final
 
 FILES_MAX: Final = 8
 """Those that were used last are kept. An archive has about 20 MB, and the other files less than one."""
-RETRY_SECONDS: Final = 3600
-"""How long no other command tries to make an entry, after one has begun."""
+RETRY_SECONDS: Final = 120
+"""How long no other command tries to make an entry, after one has begun. That one may be interrupted."""
 _CHECKSUM_BYTES: Final = 4
 _CHUNK_BYTES: Final = 256 * 1024
 
