@@ -196,3 +196,21 @@ def test_a_counterexample_and_its_verdict_are_in_sight_on_a_projector(places):
                     back.click()
                     expect(button).to_be_in_viewport()
     assert missed == []
+
+
+@pytest.mark.browser
+@pytest.mark.sockets
+def test_two_runs_fit_a_projector_and_the_buttons_of_a_phone_cover_nothing():
+    with served_lessons() as server, student_at(f"{server.address}#9.5") as student:
+        page = student.page
+        page.set_viewport_size({"width": 1024, "height": 768})
+        student.makes(*solution_of(ALL[8]), "Side by side")
+        student.looks("side-by-side")
+        assert page.evaluate("byId('stage').scrollHeight <= byId('stage').clientHeight")
+
+        page.set_viewport_size({"width": 375, "height": 660})
+        student.makes("Side by side")
+        stage, card = (page.locator(each).last.bounding_box() for each in (".stage", ".process .card"))
+        button = page.locator(".handles button").last.bounding_box()
+        assert button["y"] > card["y"] + card["height"] - 6
+        assert button["y"] + button["height"] <= stage["y"] + stage["height"]
