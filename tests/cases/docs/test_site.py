@@ -115,6 +115,7 @@ def test_the_site_builds(tmp_path: Path) -> None:
     text = " ".join(entry["text"] for entry in index["items"]).lower()
     terms = ("latency", "throughput", "backpressure", "split brain", "linearizable", "fencing", "timeout", "batch")
     assert [term for term in terms if term not in text] == []
+    assert [entry["location"] for entry in index["items"] if re.search(r"\bteacher\.", entry["location"])] == []
 
     external = re.compile(r'<(?:script|link|img)[^>]+(?:src|href)="(?:https?:)?//')
     assert [path.name for path in site.rglob("*.html") if external.search(path.read_text(encoding="utf-8"))] == []
