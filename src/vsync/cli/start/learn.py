@@ -35,7 +35,10 @@ from vsync.traces.adapters.lines import lines_of
 DESCRIPTION = (
     "Open interactive lessons in the browser, in which you break the real protocols.\n\n"
     "'vsync learn exercise' lists the programming exercises. 'vsync learn exercise NAME' writes NAME.py for you to "
-    "fill in, and grades it when you run the command again."
+    "fill in, and grades it when you run the command again.\n\n"
+    "The server runs your exercises with your permissions, so it accepts requests only from your own computer, at a "
+    "secret address. That changes at each start: paste an older link to a run under 'All lessons', 'Open a saved run'. "
+    "Your work is kept in a file, ~/.local/share/vsync/lessons.sqlite on Linux. Delete it to start afresh."
 )
 EXIT_CODES = {
     0: "success; if a solution was graded, it is correct",
