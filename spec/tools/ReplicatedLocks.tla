@@ -1,0 +1,168 @@
+--------------------------- MODULE ReplicatedLocks ---------------------------
+(****************************************************************************)
+(* The locks of Transactions over Abcast. Transactions assumes that all     *)
+(* members get the requests in one order. Here each member has its own      *)
+(* table of locks, and gets the requests as Abcast delivers them, also      *)
+(* while it is being excluded.                                              *)
+(*                                                                          *)
+(* A member takes a grant from its own table, and nobody checks a commit    *)
+(* against the locks. So a grant must bind the survivors, even if its       *)
+(* member is excluded right after it. That is why a request is a uniform    *)
+(* ABCAST, although the update of a logged Map is a plain one.              *)
+(*                                                                          *)
+(* With a plain one, an update is lost as follows. S multicasts two updates *)
+(* of a Map, the second before the first has its number. Their numbers      *)
+(* reach only A. A delivers both, and then asks for the lock, just ahead of *)
+(* B. It gets the lock, reads, and commits. Now S and A are excluded. The   *)
+(* request of A names only the second update, so no survivor learns the     *)
+(* number of the first. The flush delivers that update after all that has a *)
+(* number, and the request of A, which it has caused, later still. So B     *)
+(* gets the lock, and reads before the commit of A arrives. Logs do not     *)
+(* prevent this, since that commit is in all of them.                       *)
+(*                                                                          *)
+(* Each member runs at most one transaction, which reads one key and writes *)
+(* it. The value is the sequence of its writers, so it shows a lost update. *)
+(*                                                                          *)
+(* Left out: clients, nested transactions, aborts, joins and restarts.      *)
+(*                                                                          *)
+(* Source: Birman and Joseph 1987, section 3.11.                            *)
+(* Builds on: Abcast, Transactions.                                         *)
+(* Python: src/vsync/tools/locking/transactions.py, stores.py               *)
+(****************************************************************************)
+EXTENDS Abcast
+
+VARIABLES
+    bodies,        \* for each member, what its multicasts say, in their order
+    table,         \* for each member, the locks that are held, and the requests that wait
+    written,       \* for each member, the values that it has applied and may have logged
+    stage,         \* for each member, how far its transaction is
+    found          \* for each member, the value that its transaction has read
+
+locking == <<bodies, table, written, stage, found>>
+
+(* Only its decisions are used, and they get the table as an argument.      *)
+Locks == INSTANCE Transactions WITH held <- {}, waiting <- <<>>
+
+LockOf(p) == Locks!Lock(<<p>>, <<"key">>, TRUE, FALSE, 0)
+
+Body(entry, value) == [entry |-> entry, value |-> value]
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* The multicast of a request to this entry. An "update" is one of a logged *)
+(* Map of the same service.                                                 *)
+KindOf(entry) == IF entry = "update" THEN "abcast" ELSE "uniform"
+
+IsGranted(p) == LockOf(p) \in table[p][1]
+
+ValueAt(p) == IF written[p] = <<>> THEN <<>> ELSE written[p][Len(written[p])]
+
+(* All members of the view of p have answered its commit. An answer names   *)
+(* the last view that its sender knows, so none reaches a member that this  *)
+(* view excludes.                                                           *)
+IsAnswered(p) ==
+    \A q \in Members(CurrentView(p)) :
+        known[q] = current[p] /\ Append(found[p], p) \in Range(written[q])
+
+(* The table t when only the transactions of the members P remain.          *)
+Kept(t, P) ==
+    Locks!Settled({x \in t[1] : x.of[1] \in P}, SelectSeq(t[2], LAMBDA x : x.of[1] \in P))
+
+(* The table t after a request of member q to this entry.                   *)
+Served(t, q, entry) ==
+    CASE entry = "lock" -> Locks!Settled(t[1], Append(t[2], LockOf(q)))
+      [] entry = "end"  -> Kept(t, Process \ {q})
+      [] OTHER          -> t
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+ReplicatedLocksInit ==
+    /\ AbcastInit
+    /\ bodies  = [p \in Process |-> <<>>]
+    /\ table   = [p \in Process |-> <<{}, <<>>>>]
+    /\ written = [p \in Process |-> <<>>]
+    /\ stage   = [p \in Process |-> "idle"]
+    /\ found   = [p \in Process |-> <<>>]
+
+Post(p, entry, value) ==
+    /\ MulticastInOrder(p, Len(bodies[p]) + 1, Members(CurrentView(p)), KindOf(entry))
+    /\ bodies' = [bodies EXCEPT ![p] = Append(@, Body(entry, value))]
+    /\ UNCHANGED <<table, written, found>>
+
+Move(p, from, to) == stage[p] = from /\ stage' = [stage EXCEPT ![p] = to]
+
+(* p updates a Map.                                                         *)
+Update(p) == Post(p, "update", <<>>) /\ UNCHANGED stage
+
+(* The transaction of p asks for the lock.                                  *)
+Ask(p) == Move(p, "idle", "asking") /\ Post(p, "lock", <<>>)
+
+(* The transaction of p has the lock, and reads its replica. It may do so   *)
+(* between two deliveries of a flush.                                       *)
+Read(p) ==
+    /\ Move(p, "asking", "holding")
+    /\ IsGranted(p)
+    /\ found' = [found EXCEPT ![p] = ValueAt(p)]
+    /\ UNCHANGED <<vars, ordering, numbering, bodies, table, written>>
+
+(* The transaction of p sends its commit.                                   *)
+Commit(p) == Move(p, "holding", "committing") /\ Post(p, "commit", Append(found[p], p))
+
+(* The commit of p returns, and p releases the lock.                        *)
+End(p) == Move(p, "committing", "committed") /\ IsAnswered(p) /\ Post(p, "end", <<>>)
+
+(* With each step of Abcast at p: the member serves what is delivered, and  *)
+(* frees the locks of those that a new view lacks.                          *)
+Follows(p) ==
+    /\ IF history'[p] = history[p] THEN UNCHANGED <<table, written>>
+       ELSE \E e \in {history'[p][Len(history'[p])]} :
+            IF e.event = "install"
+            THEN table' = [table EXCEPT ![p] = Kept(@, Members(e.view))] /\ UNCHANGED written
+            ELSE \E body \in {bodies[e.message[1]][e.message[2]]} :
+                /\ table' = [table EXCEPT ![p] = Served(@, e.message[1], body.entry)]
+                /\ written' = IF body.entry = "commit"
+                              THEN [written EXCEPT ![p] = Append(@, body.value)]
+                              ELSE written
+    /\ UNCHANGED <<bodies, stage, found>>
+
+(* The sites agree on a view without the members `gone`. These are not      *)
+(* told, and continue.                                                      *)
+Exclude(gone) ==
+    /\ Agree(View(Len(views) + 1, Without(LastView.members, gone)))
+    /\ UNCHANGED <<ordering, numbering, locking>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* No Lost Update. At each member, even an excluded one, each commit has    *)
+(* read what the one before it wrote. So whichever log restarts the         *)
+(* service, its transactions are serial.                                    *)
+NoLostUpdateInv ==
+    \A p \in Process : \A i \in DOMAIN written[p] :
+        SubSeq(written[p][i], 1, Len(written[p][i]) - 1) = IF i = 1 THEN <<>> ELSE written[p][i - 1]
+
+(* Binding Grants. While a transaction holds the lock, no other one holds   *)
+(* it, unless one of their members has installed a view without the other.  *)
+BindingGrantsInv ==
+    \A p, q \in {r \in Process : stage[r] \in {"holding", "committing"}} :
+        p \in Members(CurrentView(q)) /\ q \in Members(CurrentView(p)) => p = q
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+ReplicatedLocksNext ==
+    \/ \E gone \in (SUBSET Members(LastView)) \ {{}, Members(LastView)} : Exclude(gone)
+    \/ \E p \in Process :
+        \/ Update(p) \/ Ask(p) \/ Read(p) \/ Commit(p) \/ End(p)
+        \/ (AbcastReact(p) \/ (Acknowledgements(p) /\ UNCHANGED numbering)) /\ Follows(p)
+
+ReplicatedLocksSpec ==
+    ReplicatedLocksInit /\ [][ReplicatedLocksNext]_<<vars, ordering, numbering, locking>>
+
+THEOREM ASSUME Guarantee = "fifo"
+        PROVE  ReplicatedLocksSpec => [](NoLostUpdateInv /\ BindingGrantsInv)
+=============================================================================

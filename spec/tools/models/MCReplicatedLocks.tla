@@ -1,0 +1,116 @@
+-------------------------- MODULE MCReplicatedLocks --------------------------
+(****************************************************************************)
+(* Bounds for model checking ReplicatedLocks. All orders of the packets of  *)
+(* so many ABCASTs would be too many. So a script says who sends when, and  *)
+(* which links are slow. Other packets arrive in a fixed order, and a       *)
+(* member reacts to one before the next arrives, as in the code.            *)
+(*                                                                          *)
+(* Whenever nothing else moves, some members may be excluded, a transaction *)
+(* may commit, or the script may continue. The excluded keep running.       *)
+(****************************************************************************)
+EXTENDS ReplicatedLocks
+
+CONSTANTS
+    S, A, B, C, D,     \* members: S updates a Map, and A and B run transactions
+    Suspects           \* the sets of members that may be excluded together
+
+VARIABLES
+    line,              \* the next line of the script
+    slow,              \* the links on which nothing arrives, as pairs of sender and receiver
+    turn               \* the member that has taken the last step
+
+all == <<vars, ordering, numbering, locking, line, slow, turn>>
+
+Quintet == <<S, A, B, C, D>>
+
+(* Member p calls `call`, if that is not "", and from then on these links   *)
+(* are slow.                                                                *)
+Line(p, call, links) == [by |-> p, call |-> call, slow |-> links]
+
+PastA == {S} \X {B, C, D}
+
+(* The numbers of two updates reach only A, which then asks just ahead of   *)
+(* B.                                                                       *)
+Script ==
+    <<Line(S, "update", {<<A, S>>}),
+      Line(S, "update", {<<A, S>>}),
+      Line(B, "ask",    {<<A, S>>, <<B, A>>}),
+      Line(A, "",       PastA \cup {<<B, A>>}),
+      Line(A, "ask",    PastA \cup {<<B, A>>}),
+      Line(A, "",       PastA),
+      Line(A, "",       {})>>
+
+Init == ReplicatedLocksInit /\ line = 1 /\ slow = {} /\ turn = S
+
+(* What p does without a further packet.                                    *)
+Local(p) ==
+    \/ Read(p)
+    \/ /\ \/ \E m \in received[p] :
+                Propose(p, m) \/ Order(p, m) \/ Note(p, m) \/ Release(p, m) \/ DeliverInOrder(p, m)
+          \/ InstallInOrder(p)
+          \/ Confirm(p, 2) /\ UNCHANGED <<ordering, numbering>>
+       /\ Follows(p)
+
+(* The next packet from q arrives at p.                                     *)
+Arrival(p, q) ==
+    /\ \/ ReceiveProposal(p, q) \/ ReceiveOrder(p, q) \/ ReceiveNoted(p, q) \/ ReceiveRelease(p, q)
+       \/ /\ Receive(p, q) \/ ReceiveFlush(p, q) \/ ReceiveReady(p, q) \/ Discard(p, q)
+          /\ UNCHANGED <<ordering, numbering>>
+    /\ Follows(p)
+
+First(P) == Founders[CHOOSE i \in DOMAIN Founders : Founders[i] \in P /\ \A j \in 1..(i - 1) : Founders[j] \notin P]
+
+Untold     == {p \in Members(LastView) : known[p] < Len(views)}
+Senders(p) == {q \in Process : net[q][p] # <<>> /\ <<q, p>> \notin slow}
+Receivers  == {p \in Process : Senders(p) # {}}
+
+(* The next line of the script is played.                                   *)
+Continue ==
+    /\ line \in DOMAIN Script
+    /\ \E p \in {Script[line].by}, call \in {Script[line].call} :
+        /\ CASE call = "update" -> Update(p)
+             [] call = "ask"    -> Ask(p)
+             [] OTHER           -> UNCHANGED <<vars, ordering, numbering, locking>>
+        /\ turn' = p
+    /\ line' = line + 1 /\ slow' = Script[line].slow
+
+AtRest ==
+    \/ Continue
+    \/ /\ \/ \E p \in Process : (Commit(p) \/ End(p)) /\ turn' = p
+          \/ \E gone \in Suspects : Len(views) = 1 /\ Exclude(gone) /\ UNCHANGED turn
+       /\ UNCHANGED <<line, slow>>
+
+Next ==
+    IF ENABLED Local(turn) THEN Local(turn) /\ UNCHANGED <<line, slow, turn>>
+    ELSE IF Untold # {} THEN
+        \E p \in {First(Untold)} :
+            Forward(p) /\ turn' = p /\ UNCHANGED <<ordering, numbering, locking, line, slow>>
+    ELSE IF Receivers # {} THEN
+        \E p \in {First(Receivers)} :
+            Arrival(p, First(Senders(p))) /\ turn' = p /\ UNCHANGED <<line, slow>>
+    ELSE AtRest
+
+Spec == Init /\ [][Next]_all
+
+(****************************************************************************)
+(* Reachability. Each formula says that a case never occurs.                *)
+(****************************************************************************)
+Excluded == Process \ Members(LastView)
+
+Deliveries(p) == SelectSeq(history[p], LAMBDA e : e.event = "deliver")
+
+(* An excluded member has delivered in another order than a survivor.       *)
+SometimesOtherOrderInv ==
+    \A p \in Excluded, q \in Members(LastView) : \A x \in {Deliveries(p)}, y \in {Deliveries(q)} :
+        \A i \in DOMAIN x \cap DOMAIN y : x[i].message = y[i].message
+
+(* An excluded member still holds the lock that a survivor has got since.   *)
+SometimesStaleHolderInv ==
+    ~ \E p \in Excluded, q \in Members(LastView) : {stage[p], stage[q]} \subseteq {"holding", "committing"}
+
+(* A survivor reads under a lock that the flush has granted.                *)
+SometimesGrantedInFlushInv == \A p \in Process : ~ (stage[p] = "holding" /\ Blocked(p))
+
+(* Both transactions have committed.                                        *)
+SometimesBothCommitInv == ~ (stage[A] = "committed" /\ stage[B] = "committed")
+=============================================================================
