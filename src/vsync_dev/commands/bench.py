@@ -25,13 +25,15 @@
 - `put`: `Map.put` with a log on three real nodes, at the oldest and at another, with 1, 32 and 512 calls in flight; and
   the pause when a follower is killed. With `--peers`, etcd takes turns with it in short bursts, at its leader and at a
   follower. That needs `etcd` and `go` on the path.
+- `transactions`: logged transactions with locks on two keys, at the oldest of three real nodes, with 1 and 32 in
+  flight: their rate, and the CPU time of all nodes for each. With `--peers`, etcd takes turns with them as in `put`.
 - `tools`: RPCs, updates, logged updates and locks on four real nodes, beside raw ABCASTs that are measured alike.
   With `--peers`, instead a table with three members, beside etcd and PySyncObj: puts, reads, locks, transactions and
   failover. That needs `etcd` and `go` on the path, and `pysyncobj` in this Python or in the folder.
 
 With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`,
-`commands`, `machines`, `put` and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which
-takes about six minutes. It also does in `start` and `search`, for `--rounds` rounds.
+`commands`, `machines`, `put`, `transactions` and `live`. For `live` they alternate in short pairs
+(`vsync_dev.live.paired`), which takes about six minutes. It also does in `start` and `search`, for `--rounds` rounds.
 
 Real nodes and the viewer are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU
 time. A low speed is not a violation. If a part cannot be measured, the others still are.
@@ -44,7 +46,8 @@ With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
 `table` has the figure of each round, by system and load. `put` has that of each burst in the same way, and
-`put_ratios` the median `ratios` of this release to each other system, with their `intervals`.
+`put_ratios` the median `ratios` of this release to each other system, with their `intervals`. `transactions` has
+the bursts by system and number in flight, and `transactions_ratios` the ratios of their two fields in the same way.
 `start` and `search` have the `seconds` and `cpu_seconds` of each round, by case and by who ran it.
 
 Spec: TraceService.
@@ -52,11 +55,12 @@ Spec: TraceService.
 
 import argparse
 import asyncio
+import contextlib
 import itertools
 import shlex
 import shutil
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -85,7 +89,7 @@ from vsync_dev.bench.measures import (
 )
 from vsync_dev.bench.viewer import measure_viewer
 from vsync_dev.conformance.survey import REFERENCE
-from vsync_dev.live import peers, puts
+from vsync_dev.live import peers, puts, transactions
 from vsync_dev.live import table as tables
 from vsync_dev.live.compared import FIGURES, Figures, compare, overall_ratios
 from vsync_dev.live.large_map import measure_large_map
@@ -97,8 +101,8 @@ from vsync_dev.tools.live import AT_ONCE, rates
 DESCRIPTION = (
     "Measure the speed of the trace checker and its commands, of TLC, of the simulator, of a Hypothesis state "
     "machine, of the conformance harness, of the viewer, of three sites without a network, of three real nodes, of a "
-    "state transfer, of a large map, of logged puts, and of the tools beside raw multicasts. The report names the "
-    "processor."
+    "state transfer, of a large map, of logged puts and transactions, and of the tools beside raw multicasts. The "
+    "report names the processor."
 )
 EXAMPLES = (
     "vsync dev bench live tools --rounds 3",
@@ -163,14 +167,15 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--beside",
         type=_python,
         metavar="PYTHON",
-        help="also measure that release: checker, commands, start, search, machines, put, live",
+        help="also measure that release: checker, commands, start, search, machines, put, transactions, live",
     )
     command.add_argument(
         "--rounds",
         type=positive,
         metavar="N",
         help=f"measure real nodes, start and search N times, and take medians (default: 1; "
-        f"{PAIRED_ROUNDS} with --beside, or for put with --peers; {TABLE_ROUNDS} for tools with --peers)",
+        f"{PAIRED_ROUNDS} with --beside, or for put and transactions with --peers; "
+        f"{TABLE_ROUNDS} for tools with --peers)",
     )
     command.add_argument(
         "--program", dest="node", metavar="COMMAND", help="for conform: the program (default: the site)"
@@ -182,8 +187,8 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         nargs="?",
         const=Path(),
         metavar="FOLDER",
-        help="also measure other systems: for live, those in the folder; for start, its tla2tools.jar; for put, etcd; "
-        "for tools, also PySyncObj",
+        help="also measure other systems: for live, those in the folder; for start, its tla2tools.jar; for put and "
+        "transactions, etcd; for tools, also PySyncObj",
     )
     command.add_argument(
         "--megabytes",
@@ -467,12 +472,18 @@ def _table(arguments: argparse.Namespace, meter: Meter) -> Part:
     return rows, {"table": samples}
 
 
-def _put(arguments: argparse.Namespace, meter: Meter) -> Part:
+@contextlib.contextmanager
+def _rivals(arguments: argparse.Namespace) -> Iterator[tuple[list[tables.System], int]]:
+    """Yields the systems that take turns with this release in short bursts, and the number of rounds."""
     with tempfile.TemporaryDirectory(prefix="vsync-peers-") as scratch:
         others = [tables.etcd(Path(scratch))] if arguments.peers else []
         if arguments.beside:
             others.append(tables.other_release(arguments.beside))
-        rounds = arguments.rounds or (PAIRED_ROUNDS if others else 1)
+        yield others, arguments.rounds or (PAIRED_ROUNDS if others else 1)
+
+
+def _put(arguments: argparse.Namespace, meter: Meter) -> Part:
+    with _rivals(arguments) as (others, rounds):
         samples = asyncio.run(puts.measure([tables.VSYNC, *others], arguments.seconds, rounds, meter.note))
     rows: list[Row] = []
     ratios: dict[str, dict[str, Ratio]] = {other.name: {} for other in others}
@@ -487,6 +498,33 @@ def _put(arguments: argparse.Namespace, meter: Meter) -> Part:
             by_load[load] = Ratio.of(list(zip(own, samples[name][load], strict=True)))
             rows.append((f"  {name}", _speed(median(samples[name][load])), f"ratio: {by_load[load]}"))
     return rows, {"put": samples, "put_ratios": {name: _ratios_json(by_load) for name, by_load in ratios.items()}}
+
+
+def _transactions(arguments: argparse.Namespace, meter: Meter) -> Part:
+    with _rivals(arguments) as (others, rounds):
+        samples = asyncio.run(transactions.measure([tables.VSYNC, *others], arguments.seconds, rounds, meter.note))
+    rows: list[Row] = []
+    ratios: dict[str, dict[str, Ratio]] = {other.name: {} for other in others}
+    for in_flight, own in samples[tables.VSYNC.name].items():
+        rows.append(_burst_row(f"transactions, {in_flight} in flight", own))
+        for name, by_load in ratios.items():
+            pairs = list(zip(own, samples[name][in_flight], strict=True))
+            rate = Ratio.of([(this.per_second, other.per_second) for this, other in pairs])
+            cpu = Ratio.of([(this.cpu_seconds, other.cpu_seconds) for this, other in pairs])
+            by_load |= {f"per_second {in_flight}": rate, f"cpu_seconds {in_flight}": cpu}
+            rows.append(_burst_row(f"  {name}", samples[name][in_flight]))
+            rows.append((f"  this release / {name}", str(rate), f"CPU: {cpu}"))
+    bursts = {
+        name: {str(in_flight): [*map(attrs.asdict, each)] for in_flight, each in by_load.items()}
+        for name, by_load in samples.items()
+    }
+    ratios_json = {name: _ratios_json(by_load) for name, by_load in ratios.items()}
+    return rows, {"transactions": bursts, "transactions_ratios": ratios_json}
+
+
+def _burst_row(what: str, bursts: list[transactions.Burst]) -> Row:
+    cpu_seconds = median(each.cpu_seconds for each in bursts)
+    return what, _speed(median(each.per_second for each in bursts)), f"CPU: {1000 * cpu_seconds:.2f} ms each"
 
 
 def _conform(arguments: argparse.Namespace, meter: Meter) -> Part:
@@ -545,5 +583,6 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "transfer": _transfer,
     "map": _map,
     "put": _put,
+    "transactions": _transactions,
     "tools": _tools,
 }

@@ -9,6 +9,7 @@ does not survive its driver. `commands` is how a driver asks a running member fo
     speed        member            throughput, latency and failover            vsync dev bench
     table        table_member      a replicated table, beside other systems    vsync dev bench
     puts         table_member      logged puts, beside etcd or a release       vsync dev bench
+    transactions table_member      logged transactions, likewise               vsync dev bench
     transfer     transfer_member   a large state transfer                      vsync dev bench
     large_map    (the same file)   pauses and memory of a large logged map     vsync dev bench
     faults       faults_member     kills, pauses and partitions                vsync dev faults

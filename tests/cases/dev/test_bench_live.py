@@ -18,7 +18,7 @@ from attrs import evolve
 import vsync
 from vsync.cli import main
 from vsync.errors import EngineError, InputError
-from vsync_dev.live import compared, paired, peers, puts, speed, table, transfer, transfer_member
+from vsync_dev.live import compared, paired, peers, puts, speed, table, transactions, transfer, transfer_member
 from vsync_dev.live.commands import ask
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.large_map import measure_large_map
@@ -177,6 +177,39 @@ def test_puts_are_compared_burst_by_burst(capsys: pytest.CaptureFixture[str], mo
     assert report["put"]["vsync"]["follower killed"] == [0.8] * 3
     firsts = turns[6:54:2]  # of the first round, after the warm-up
     assert 2 * firsts.count("vsync") == len(firsts), "each goes first in half of the pairs"
+
+
+def test_transactions_get_the_processor_time_of_their_own_burst(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The other release has half the rate, and takes 6 ms for each where this one takes 2. Each burst runs over."""
+    clock = SimpleNamespace(now=0.0)
+    turns: list[str] = []
+
+    @contextlib.asynccontextmanager
+    async def started(make: object):
+        yield SimpleNamespace(start=lambda: asyncio.sleep(0), used=5.0)
+
+    async def measured(system: table.System, cluster, node: int, workload: str, in_flight=0, seconds=0.0) -> float:
+        if workload == "leader":
+            return 2
+        assert node == 2
+        turns.append(system.name)
+        rate, cost = (100 * in_flight, 0.002) if system is table.VSYNC else (50 * in_flight, 0.006)
+        clock.now += 2 * seconds
+        cluster.used += 2 * seconds * rate * cost
+        return rate
+
+    scripts = {"started": started, "measured": measured, "_cpu_seconds": lambda cluster: cluster.used}
+    scripts |= {"time": SimpleNamespace(monotonic=lambda: clock.now), "QUIET_SECONDS": 0}
+    for name, scripted in scripts.items():
+        monkeypatch.setattr(transactions, name, scripted)
+    assert main(["dev", "bench", "transactions", "--beside", sys.executable, "--json"]) == 0
+    report = json.loads(capsys.readouterr().out)
+    true = {"per_second 1": 2, "per_second 32": 2, "cpu_seconds 1": 1 / 3, "cpu_seconds 32": 1 / 3}
+    assert report["transactions_ratios"]["the other release"]["ratios"] == pytest.approx(true)
+    assert report["transactions"]["vsync"]["32"] == [pytest.approx({"per_second": 3200, "cpu_seconds": 0.002})] * 12
+    assert turns[2:10:2] == ["vsync", "the other release"] * 2, "they go first in turn"
 
 
 @pytest.mark.sockets
