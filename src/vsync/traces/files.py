@@ -41,7 +41,7 @@ def limited_lines(stream: BinaryIO, name: str) -> Iterator[bytes]:
         yield line
 
 
-def whole_text(path: Path | str, bytes_max: int, what: str, remedy: str = "make it smaller") -> str:
+def whole_text(path: Path | str, bytes_max: int, what: str, remedy: str) -> str:
     """Returns the text of a small file. Raises FileNotFoundError, or InputError if it is too large or unreadable."""
     try:
         with opened(path) as file:

@@ -297,7 +297,7 @@ def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, dict[str, obje
     from vsync.modelcheck.apalache.itf import read_itf
     from vsync.modelcheck.tla.behaviours import write_drawing
 
-    text = whole_text(file, ITF_BYTES_MAX, "counterexample")
+    text = whole_text(file, ITF_BYTES_MAX, "counterexample", "use a smaller model")
     with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
         behaviour = read_itf(text.encode(), name=str(file))
         write_drawing(behaviour, path := Path(folder) / "run.jsonl", source="Apalache")

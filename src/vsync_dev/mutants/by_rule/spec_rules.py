@@ -34,8 +34,8 @@ from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of
 
 NOT_PROTOCOLS: Final = (
     "Channels", "FlushEnvironment", "GroupService", "GroupServiceMapping", "ListLiveness", "ListProperties",
-    "LoggedCluster", "Network", "Recovery", "RecoveryGroup", "Service", "ServiceMapping", "Store", "Survivors",
-    "SystemService", "VSGroups", "VSProperties", "VSTypes",
+    "LoggedCluster", "Network", "Recovery", "RecoveryGroup", "ReplicatedLocks", "Service", "ServiceMapping", "Store",
+    "Survivors", "SystemService", "VSGroups", "VSProperties", "VSTypes",
 )  # fmt: skip
 """The services and properties, refinement mappings, bounds and environments, and the modules that protocols share."""
 
