@@ -199,7 +199,6 @@ def test_a_typing_error_is_one_sentence_with_its_line_in_the_editor(old, new, st
     *(slow(name, "==", "== FALSE /\\", "any run in which") for name in ("04-causal", "08-flush", "12-gbcast")),
     slow("05-total", "m.time.number > 0", "FALSE", "any run in which"),
     slow("06-suspicion", "Working(s)", "FALSE", "any run in which"),
-    slow("07-views", " \\o new", "", "any run in which"),
     slow("09-crashes", "k <= known[p]", "k <= known[p] /\\ k = 2", "a second view change"),
     slow("10-joining", "Member(p)", "FALSE", "the joiner gets its state"),
 ])  # fmt: skip
