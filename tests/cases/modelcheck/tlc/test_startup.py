@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import stat
 import subprocess
 import sys
@@ -262,6 +263,40 @@ def test_a_run_can_be_stopped_while_the_archive_is_made(folder, tmp_path):
     stop.set()
     with pytest.raises(EngineStopped, match="checked M"):
         check(tmp_path, stop=stop)
+    assert not archives_in(folder)
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("exit_code", "attempts"), [(1, 1), (-signal.SIGKILL, 3)])
+def test_a_java_that_refuses_an_archive_is_asked_once_and_one_that_was_killed_again(
+    folder, tmp_path, monkeypatch, exit_code, attempts
+):
+    """Java 17 refuses, and each attempt takes longer than a small model."""
+    commands = []
+    monkeypatch.setattr(archive, "execute", lambda _, command, *__, **___: (commands.append(command) or exit_code, ""))
+    monkeypatch.setattr(cache, "RETRY_SECONDS", -1)
+    for _ in range(4):
+        archive._asked.clear()
+        prepare_start()
+    assert len(commands) == attempts
+    assert not archive.archive_options(find_java(), find_jar(), tmp_path)
+
+
+@pytest.mark.java
+def test_nothing_is_left_of_a_command_that_is_killed_while_it_makes_the_archive(folder, tmp_path):
+    prepare_start()
+    (temporary := tmp_path / "temporary").mkdir()
+    code = "from vsync.modelcheck.tlc.tlc import prepare_start; prepare_start()"
+    program = subprocess.Popen([sys.executable, "-c", code], env=os.environ | {"TMPDIR": str(temporary)})
+    while not any(temporary.glob("*/states")):
+        assert program.poll() is None
+        time.sleep(0.01)
+    program.kill()
+    program.wait()
+    deadline = time.monotonic() + 20
+    while os.listdir(temporary) and time.monotonic() < deadline:
+        time.sleep(0.05)
+    assert not os.listdir(temporary)
     assert not archives_in(folder)
 
 

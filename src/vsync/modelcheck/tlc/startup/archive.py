@@ -42,6 +42,8 @@ Fills == <>(Len(log) = 2)
 """
 _CONFIGURATION: Final = "SPECIFICATION Spec\nCONSTANT Nodes = {a, b}\nINVARIANT TypeOK\nPROPERTY Fills\n"
 _FILE: Final = "classes.jsa"
+_REFUSED: Final = 1
+"""The exit code of a JVM that cannot do what its options ask. An empty archive in the cache records that."""
 _asked: set[str] = set()
 """The archives that this process has already asked for."""
 
@@ -49,7 +51,7 @@ _asked: set[str] = set()
 def archive_options(java: Path, jar: Path, scratch: Path) -> tuple[str, ...]:
     """Copies the archive into `scratch`, if there is one, and returns the options with which a JVM uses it."""
     name = _entry(java, jar)
-    if not name or not cache.restore(name, scratch / _FILE):
+    if not name or not cache.restore(name, scratch / _FILE) or not (scratch / _FILE).stat().st_size:
         return ()
     # Java would report an archive that does not fit in the middle of TLC's output.
     return (f"-XX:SharedArchiveFile={scratch / _FILE}", "-Xlog:disable")
@@ -83,21 +85,29 @@ def _entry(java: Path, jar: Path) -> str:
 
 
 def _made(java: Path, jar: Path, options: Sequence[str], stop: threading.Event | None) -> bytes:
-    """Returns a new archive. Raises EngineError if this Java cannot make one, or cannot use it in another folder."""
-    engine = EngineRun(engine="TLC", subject="a sample model", program="a Java runtime", stop=stop)
-    with scratch_directory("vsync-tlc-") as scratch, scratch_directory("vsync-tlc-") as elsewhere:
+    """Returns a new archive; empty if this Java cannot make one, or cannot use it in another folder, like Java 17.
 
-        def run(classes: str, *arguments: str) -> None:
+    Raises EngineError or OSError if the attempt was cut short.
+    """
+    engine = EngineRun(engine="TLC", subject="a sample model", program="a Java runtime", stop=stop)
+    with scratch_directory("vsync-tlc-") as scratch:
+
+        def succeeds(at: Path, classes: str, *arguments: str) -> bool:
             command = (str(java), *options, f"-Djava.io.tmpdir={scratch}", "-cp", classes, *arguments)
-            exit_code, *output = execute(engine, command, scratch)
-            if exit_code:
-                raise EngineError(f"Java cannot make an archive of its classes: {''.join(output)}")
+            exit_code, *output = execute(engine, command, scratch, directory=at)
+            if exit_code not in (0, _REFUSED):
+                raise EngineError(f"Java has failed to make an archive of its classes: {''.join(output)}")
+            return not exit_code
 
         (scratch / "Usual.tla").write_text(_MODULE, encoding="utf-8")
         (scratch / "Usual.cfg").write_text(_CONFIGURATION, encoding="utf-8")
-        relative = class_path(jar, scratch).replace(str(scratch), os.curdir)
+        (elsewhere := scratch / "elsewhere").mkdir()
+        absolute = class_path(jar, scratch)
+        relative = absolute.replace(str(scratch), os.curdir)
         archive = f"-XX:SharedArchiveFile={scratch / _FILE}"
-        run(relative, "-XX:DumpLoadedClassList=classes.txt", "tlc2.TLC", "-tool", "Usual")
-        run(relative, "-Xshare:dump", "-XX:SharedClassListFile=classes.txt", archive)
-        run(class_path(jar, elsewhere), "-Xshare:on", archive, "-version")
-        return (scratch / _FILE).read_bytes()
+        is_usable = (
+            succeeds(scratch, relative, "-XX:DumpLoadedClassList=classes.txt", "tlc2.TLC", "-tool", "Usual")
+            and succeeds(scratch, relative, "-Xshare:dump", "-XX:SharedClassListFile=classes.txt", archive)
+            and succeeds(elsewhere, absolute, "-Xshare:on", archive, "-version")
+        )
+        return (scratch / _FILE).read_bytes() if is_usable else b""
