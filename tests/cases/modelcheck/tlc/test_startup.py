@@ -249,6 +249,15 @@ def test_an_archive_that_java_cannot_use_leaves_no_word_in_the_output(folder, fi
 
 
 @pytest.mark.java
+def test_an_archive_hides_no_other_warning_of_java(folder, filled, tmp_path):
+    shutil.copytree(filled, folder)
+    options = archive.archive_options(find_java(), find_jar(), tmp_path)
+    assert options
+    command = [find_java(), *options, "-XX:+UseSerialGC", "-Xmx32m", "-Xmn64m", "-version"]
+    assert "[warning][gc,ergo]" in subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+@pytest.mark.java
 def test_another_tlc_or_a_script_for_java_gets_no_archive(folder, filled, tmp_path):
     shutil.copytree(filled, folder)
     assert not archive.archive_options(find_java(), Path(another_jar(tmp_path)), tmp_path)

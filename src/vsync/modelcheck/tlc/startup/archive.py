@@ -54,7 +54,7 @@ def archive_options(java: Path, jar: Path, scratch: Path) -> tuple[str, ...]:
     if not name or not cache.restore(name, scratch / _FILE) or not (scratch / _FILE).stat().st_size:
         return ()
     # Java would report an archive that does not fit in the middle of TLC's output.
-    return (f"-XX:SharedArchiveFile={scratch / _FILE}", "-Xlog:disable")
+    return (f"-XX:SharedArchiveFile={scratch / _FILE}", "-Xlog:cds*=off")
 
 
 def prepare_archive(java: Path, jar: Path, options: Sequence[str], stop: threading.Event | None) -> None:
