@@ -72,6 +72,14 @@ class _Line:
         return self.fields["action"], self.fields.get("process")
 
     @property
+    def named(self) -> list[Packed]:
+        """Its arguments and its process."""
+        given = self.fields["arguments"]
+        is_record = isinstance(given, tuple) and given[0] == "function"
+        arguments = [value for _, value in given[1]] if is_record else [given]
+        return [*arguments, self.fields["process"]] if "process" in self.fields else arguments
+
+    @property
     def variables(self) -> list[tuple[str, Packed]]:
         tag, pairs = self.fields["variables"]
         return sorted(pairs) if tag == "function" else []
@@ -175,7 +183,7 @@ class Logs:
             return []
         doubt = position.doubt
         if known_as != position.known_as and (self._is_named or not doubt):
-            objection = self._objection(position.state, state, kind)
+            objection = self._objection(position.state, state, line, kind)
             if objection and objection.kind == "rejected":
                 return None
             doubt = doubt or objection
@@ -184,12 +192,14 @@ class Logs:
         reached[known_as] = _Position(state, known_as, line.number, position, doubt)
         return [reached[known_as]]
 
-    def _objection(self, before: Any, after: Any, kind: Hashable) -> Stop | None:
+    def _objection(self, before: Any, after: Any, line: _Line, kind: Hashable) -> Stop | None:
         """Returns what the next-state relation has against a step."""
         if self._relation is None:
             return Stop(kind="unknown", index=self._index)
+        if self._relation.allows_all:
+            return None
         try:
-            if self._relation.allows_all or self._relation.allows(before, after, kind):
+            if self._relation.allows(before, after, kind, [*map(self.model.values.of, line.named)]):
                 return None
         except CannotEvaluate as error:
             return Stop(kind="unknown", index=self._index, details=(str(error),))

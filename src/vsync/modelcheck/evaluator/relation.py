@@ -5,11 +5,12 @@ later one may fit. So it is split into its alternatives. Steps of one kind mostl
 those are tried first, and then the others, the quickest first. The order changes no result.
 
 An alternative such as `\E m \in msgs : Receive(m)` has the same problem within: TLC tries one message after another,
-and most are old. So the newest elements that no step has used yet are tried first.
+and most are old. With `\E i \in 1..N : Buy(i)`, each try may even build a function of N values. So the values that the
+log's line names are tried first, and then the newest elements that no step has used yet.
 """
 
 import time
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from itertools import islice
@@ -39,15 +40,18 @@ class Relation:
         self._fitted: dict[Hashable, list[int]] = {}  # the alternatives for each kind of step, the latest first
         self._seconds: dict[int, float] = {}  # how long each has taken when it last did not fit
 
-    def allows(self, before: Any, after: Any, kind: Hashable) -> bool:
-        """Whether it is true of a step. Raises CannotEvaluate if no alternative is, and one has no value."""
+    def allows(self, before: Any, after: Any, kind: Hashable, named: Sequence[Any]) -> bool:
+        """Whether it is true of a step, whose line has `named` some values that may be witnesses.
+
+        Raises CannotEvaluate if no alternative is, and one has no value.
+        """
         if len(self._fitted) > KINDS_MAX:
             self._fitted.clear()
         fitted, failing = self._fitted.setdefault(kind, []), None
         for index in self._candidates(fitted):
             began = time.perf_counter()
             try:
-                if self._alternatives[index].allows(before, after):
+                if self._alternatives[index].allows(before, after, named):
                     self._fitted[kind] = [index, *(each for each in fitted if each != index)]
                     return True
             except JException:
@@ -78,7 +82,7 @@ class _Alternative:
         self._tool = formula.run.tool
         self.action = JClass("tlc2.tool.Action")(formula.node, formula.context)
 
-    def allows(self, before: Any, after: Any) -> bool:
+    def allows(self, before: Any, after: Any, named: Sequence[Any]) -> bool:
         """Whether it is true of a step. Raises JException if it has no value."""
         return bool(self._tool.isValid(self.action, before, after))
 
@@ -93,30 +97,41 @@ class _Choice(_Alternative):
         self._elements = JClass("tlc2.value.impl.SetEnumValue").EmptySet  # S, when it was last evaluated
         self._unused: list[Any] = []  # elements that have come into S and have not fitted since, the newest first
 
-    def allows(self, before: Any, after: Any) -> bool:
+    def allows(self, before: Any, after: Any, named: Sequence[Any]) -> bool:
         elements = self._tool.eval(self._set, self._context, before, after, 0)
+        if is_a(elements, "IntervalValue"):
+            return self._named_fits(named, elements, before, after) or super().allows(before, after, named)
         if not is_a(elements, "SetEnumValue"):  # TLC has not listed it, as with SUBSET S, which may be huge
-            return super().allows(before, after)
+            return super().allows(before, after, named)
         earlier, self._elements = self._elements, elements
         with suppress(JException):  # elements that TLC cannot compare
             elements.normalize()  # so that it finds one quickly
             new = islice(elements_of(elements.diff(earlier)), UNUSED_MAX)
             self._unused = [*new, *self._unused][:UNUSED_MAX]
+        if self._named_fits(named, elements, before, after):
+            return True
         for index, element in enumerate(self._unused[:TRIED_MAX]):
-            if self._fits(element, before, after):
+            if self._fits(element, elements, before, after):
                 del self._unused[index]
                 return True
         try:
-            return super().allows(before, after)
+            return super().allows(before, after, named)
         except JException:  # an element without a value must not hide one that fits, or their age would matter
-            if any(self._fits(each, before, after) for each in elements_of(elements)):
+            if any(self._fits(each, elements, before, after) for each in elements_of(elements)):
                 return True
             raise
 
-    def _fits(self, element: Any, before: Any, after: Any) -> bool:
-        """Whether an element is still in S, and makes A true."""
+    def _named_fits(self, named: Sequence[Any], elements: Any, before: Any, after: Any) -> bool:
+        """Whether a named value fits. One of another type than the elements is skipped, since TLC is slow to refuse."""
+        with suppress(JException):
+            kind = type(next(elements_of(elements), None))
+            return any(self._fits(each, elements, before, after) for each in named if type(each) is kind)
+        return False
+
+    def _fits(self, element: Any, elements: Any, before: Any, after: Any) -> bool:
+        """Whether an element is in S, which has these `elements`, and makes A true."""
         try:
-            if not self._elements.member(element):
+            if not elements.member(element):
                 return False
             truth = self._tool.eval(self._body, self._context.cons(self._symbol, element), before, after, 0)
         except JException:

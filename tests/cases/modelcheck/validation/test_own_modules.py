@@ -195,6 +195,23 @@ Step(e) == IF e.action = "Offer" THEN Offer(e.arguments.some) ELSE Take(e.argume
 
 
 @pytest.mark.java
+def test_an_argument_is_tried_first_but_is_a_witness_only_if_it_fits(vsync):
+    """TLC would stop at 0, which has no value. 101 is outside the set, and 7 is not what the step has taken."""
+    module(
+        r"""EXTENDS Naturals
+VARIABLE taken
+Init == taken = 0
+Step(e) == taken' = e.arguments.n""",
+        relation=r"\E n \in 0..100 : 200 \div n > 0 /\ taken' = n",
+    )
+    inside = log("inside.jsonl", step("Take", by="a", n=100), step("Take", m=7, n=3))
+    outside = log("outside.jsonl", step("Take", m=7, n=101))
+    check(vsync, "--json", inside, outside)
+    assert by_file(vsync)[inside]["verdict"] == "holds"
+    assert by_file(vsync)[outside]["verdict"] == "not judged"
+
+
+@pytest.mark.java
 def test_a_log_holds_if_one_of_its_alternatives_is_a_behaviour(vsync):
     """The state 2 is first reached by a step that Next forbids, and then by two that it allows."""
     Path("spec/Up.tla").write_text("---- MODULE Up ----\nEXTENDS Naturals\nVARIABLE n\nNext == n' = n + 1\n====\n")
