@@ -4,9 +4,10 @@ import asyncio
 import contextlib
 
 from vsync import tools
+from vsync.files import own_source
 from vsync.node.host.waiters import pause
 from vsync.testing import journals
-from vsync.testing.players import made_calls, reader
+from vsync.testing.players import reader
 from vsync.tools.rpc.barriers import barrier_for, caught_up_everywhere
 from vsync.tools.rpc.envelopes import ENTRIES, OWN
 
@@ -62,7 +63,7 @@ def add_step(monkeypatch, step):
     """Let the queue, the locks and the configuration take a step around their calls, and at members also regularly."""
     for module in (reader, journals):  # a replay is strict with the journals of its own release
         monkeypatch.setattr(module, "__version__", f"{module.__version__}+later")
-    monkeypatch.setattr(made_calls, "_LIBRARIES", (*made_calls._LIBRARIES, __file__))
+    monkeypatch.setattr(own_source, "_LIBRARIES", (*own_source._LIBRARIES, __file__))
 
     def around(method):
         async def call(self, *arguments, **options):

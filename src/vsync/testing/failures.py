@@ -24,7 +24,7 @@ from vsync.check.checker import GuaranteeViolated
 from vsync.check.explanations.minimise import reduced
 from vsync.check.histories.verdict import Verdict
 from vsync.errors import InputError
-from vsync.testing.players.made_calls import is_application
+from vsync.files.own_source import is_application
 from vsync.testing.states import ReplicasDiffer
 from vsync.traces.format import FAILURE, Header
 

@@ -23,6 +23,7 @@ from attrs import evolve
 from vsync.check.histories.history import SearchRun
 from vsync.check.histories.verdict import HistoryViolation, evidence_optional, require_no_doubts
 from vsync.errors import InputError
+from vsync.files.own_source import is_application
 from vsync.jobs.progress import SearchProgress
 from vsync.node.node import Node
 from vsync.node.running import Main, report_briefly
@@ -31,7 +32,6 @@ from vsync.testing.divergence.watching import Comparison
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
 from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
-from vsync.testing.players.made_calls import is_application
 from vsync.testing.processes.running import AT_END_SECONDS
 from vsync.testing.simulation import Simulated, Simulation, simulate
 from vsync.testing.states import ReplicasDiffer, brief

@@ -15,11 +15,11 @@ import attrs
 from vsync.check.narration import Sentence, listed
 from vsync.check.narration.names import node_name
 from vsync.check.narration.steps import ToldStep
+from vsync.files.own_source import is_application
 from vsync.node.client.journal_format import Entry, Opened
 from vsync.node.values import calls
 from vsync.testing.failures import summary_of
 from vsync.testing.journal_steps import Detail, in_order, printable, recorded_steps
-from vsync.testing.players.made_calls import is_application
 from vsync.testing.players.reader import Reader
 from vsync.testing.timeline import Cut, Timeline
 from vsync.tools.request_text import CHARACTERS_MAX

@@ -3,6 +3,8 @@
 import enum
 import os
 import signal
+import subprocess
+import sys
 import threading
 from collections import deque, namedtuple
 from dataclasses import dataclass
@@ -311,3 +313,9 @@ def test_the_difference_of_long_values_keeps_its_quotes_and_omits_what_is_empty(
     assert list(wording.compared("one", one, "the other", other)) == [
         '  at [b], only the other has {[kind |-> "m", n |-> ann]}'
     ]
+
+
+def test_a_specification_needs_no_node():
+    """Loading the node and the tools would take as long as starting the evaluator."""
+    program = "import sys, vsync.tla; sys.exit('vsync.node' in sys.modules)"
+    subprocess.run([sys.executable, "-c", program], check=True)

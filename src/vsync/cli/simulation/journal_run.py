@@ -21,13 +21,14 @@ from vsync.cli.simulation.journal_targets import JournalTarget
 from vsync.cli.simulation.replay_navigation import narrowed
 from vsync.cli.simulation.replay_steps import text_of
 from vsync.cli.terminal import Terminal
+from vsync.files.own_source import is_application
 from vsync.node.client.journal_format import Entry
 from vsync.node.running import Main
 from vsync.node.values.events import OWN
 from vsync.testing.failures import summary_of, with_own_frames
 from vsync.testing.journal_steps import Detail, JournalTeller, recorded_steps
 from vsync.testing.journals import Diverged, JournalReplay
-from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
+from vsync.testing.players.made_calls import MadeCall, Place, application_frames
 from vsync.testing.players.reader import Observer, Reader
 from vsync.testing.processes.exceptions import task_errors
 from vsync.traces.format import Failure

@@ -16,12 +16,13 @@ from typing import Any, Final, Self
 from unittest.mock import patch
 
 from vsync.check.narration.steps import ToldStep
+from vsync.files.own_source import is_application
 from vsync.node.client.membership import Membership
 from vsync.node.client.stream import Stream
 from vsync.node.values.events import View
 from vsync.testing.divergence.reading import watch_reads
 from vsync.testing.divergence.watching import Comparison
-from vsync.testing.players.made_calls import application_frames, is_application
+from vsync.testing.players.made_calls import application_frames
 from vsync.tools.request_text import body_text
 
 NEAREST_LINES: Final = 4

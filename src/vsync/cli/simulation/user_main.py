@@ -17,8 +17,9 @@ import vsync
 import vsync.node
 import vsync.testing
 from vsync.errors import InputError
+from vsync.files.own_source import is_application
 from vsync.node.running import Main
-from vsync.testing.players.made_calls import Place, is_application
+from vsync.testing.players.made_calls import Place
 
 
 class _ReachedRun(BaseException):

@@ -4,18 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import os
-import re
 import sys
-import sysconfig
 from collections.abc import Iterator
-from functools import cache
-from pathlib import Path
 from types import FrameType
 from typing import Any, Final, NamedTuple
 
 import attrs
 from msgspec.structs import astuple
 
+from vsync.files.own_source import is_application
 from vsync.node.values import calls
 from vsync.node.values.bodies import encoded
 from vsync.node.values.events import OWN
@@ -36,9 +33,6 @@ from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 _BARRIERS: Final = ((LOGGED, encoded(None)), (ENTRIES, encoded(True)))
-_LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ", "<string>", "<attrs generated ")
-_DEPENDENCIES: Final = re.compile(r"-packages[/\\](attrs?|hypothesis|msgspec|rich|sortedcontainers)[/\\]")
-_STANDARD_LIBRARY: Final = f"{sysconfig.get_path('stdlib')}{os.sep}"
 
 
 class Place(NamedTuple):
@@ -248,11 +242,3 @@ def _awaiting_frames(task: asyncio.Task[Any]) -> Iterator[FrameType]:
     while frame := getattr(coroutine, "cr_frame", None):
         yield frame
         coroutine = coroutine.cr_await
-
-
-@cache
-def is_application(file: str) -> bool:
-    """Whether a source file is not generated, and belongs neither to vsync, nor to its libraries, nor to Python."""
-    if file.startswith(_LIBRARIES) or _DEPENDENCIES.search(file):
-        return False
-    return not file.startswith(_STANDARD_LIBRARY) or "-packages" in file

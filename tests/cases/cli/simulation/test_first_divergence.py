@@ -15,8 +15,8 @@ import sortedcontainers
 from support.command_line import as_process
 from vsync import Trace
 from vsync.cli.simulation.journal_run import JournalRun
+from vsync.files.own_source import is_application
 from vsync.testing import ReplicasDiffer, search, simulate
-from vsync.testing.players.made_calls import is_application
 
 PROGRAM = """
 import asyncio, json
