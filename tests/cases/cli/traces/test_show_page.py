@@ -16,6 +16,12 @@ from vsync.traces.record import record_of
 SEVERAL_GROUPS = traces_directory() / "good" / "service" / "overlapping_groups_in_one_order.jsonl"
 
 
+@pytest.fixture(autouse=True)
+def _in_a_folder_of_its_own(tmp_path, monkeypatch):
+    """All tests write `run.html`, and several run at once."""
+    monkeypatch.chdir(tmp_path)
+
+
 def long_run(source="test"):
     """Write a trace of 100 multicasts, the first of which is delivered twice."""
     events = [{"event": "install", "process": "a", "view": {"id": 1, "members": ["a"]}}]
