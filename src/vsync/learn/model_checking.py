@@ -80,7 +80,11 @@ def model_checked(
                 model.module, model.config, library=library, timeout_seconds=seconds, brief=True, premises=[*watches]
             )
         except EngineTimeout:
-            return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
+            sentence = (
+                f"TLC has found no violation in {seconds} s, but is not done, so your rule may still be wrong. "
+                "Does it let a process try again without end? Then there are infinitely many states."
+            )
+            return {"verdict": "not judged", "sentence": sentence}
         warnings = "".join(f" Warning: {edit.without_places(each)}" for each in tlc.warnings)
         if tlc.verdict is TlcVerdict.HOLDS:
             verdict, sentence = _without_violation(tlc, watches, model.config_text)
@@ -240,6 +244,8 @@ class _Edit:
         places = [*_PLACE.findall(positions), *_PLACE.findall(cause)]
         lines = [line for place in places if (line := self.line_of(*place))]
         cause = " ".join(_PLACE.sub("", re.split(r"The exception was a \S+\s*:", cause)[-1]).split())
+        if re.search(r"Cannot cast \S+ to \S+\.IntValue", cause):  # TLC names only Java's methods and classes
+            cause = "an operator for numbers, such as +, is applied to something that is not a number"
         whose = "this step's `reach`" if any(module == _OF_REACH for _, module in places) else "this"
         return lines[-1] if lines else None, f"TLC cannot evaluate {whose}: {cause}"
 

@@ -181,6 +181,7 @@ HEAD_NEEDED = "Line 1: the rule must begin with Deliverable(m, rank, delivered) 
     slow("Deliverable", "Deliverabel", HEAD_NEEDED),
     slow("==", "=", HEAD_NEEDED),
     slow("+ 1", '+ "1', 'Line 3: the string that begins with " is not closed'),
+    slow("delivered[r] + 1", "delivered + 1", "Line 3: TLC cannot evaluate this: an operator for numbers"),
     slow("THEN", "", "Line 3: “m” is not expected here"),
     slow("+ 1", r"+ 1 /\ TRUE \/ TRUE", r"Line 3: parentheses must say which of /\ and \/ comes first"),
 ])  # fmt: skip
@@ -199,6 +200,7 @@ def test_a_typing_error_is_one_sentence_with_its_line_in_the_editor(old, new, st
     *(slow(name, "==", "== FALSE /\\", "any run in which") for name in ("04-causal", "08-flush", "12-gbcast")),
     slow("05-total", "m.time.number > 0", "FALSE", "any run in which"),
     slow("06-suspicion", "Working(s)", "FALSE", "any run in which"),
+    slow("07-views", "Without(list, gone) \\o new", "<<>>", "a fourth site joins"),
     slow("09-crashes", "k <= known[p]", "k <= known[p] /\\ k = 2", "a second view change"),
     slow("10-joining", "Member(p)", "FALSE", "the joiner gets its state"),
 ])  # fmt: skip
@@ -207,6 +209,16 @@ def test_a_rule_under_which_the_work_is_not_done_does_not_hold(name, old, new, w
     found = model_checked(rule.name, rule.model, rule.text.replace(old, new, 1), None, reach=rule.reach)
     assert found["verdict"] == "blocked"
     assert words in found["sentence"]
+
+
+@pytest.mark.java
+def test_a_search_that_does_not_end_gives_no_verdict_and_says_what_to_look_for():
+    """The joiner never gets into a view, so one view follows the other without end."""
+    rule, _ = rule_and_results("07-views")
+    found = model_checked(rule.name, rule.model, rule.text.replace(" \\o new", ""), 1, reach=rule.reach)
+    assert found["verdict"] == "not judged"
+    assert "may still be wrong" in found["sentence"]
+    assert "try again without end" in found["sentence"]
 
 
 def test_a_step_that_names_no_state_is_undecided_and_its_author_is_told(vsync, tmp_path):
