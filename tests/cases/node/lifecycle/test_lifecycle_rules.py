@@ -29,6 +29,8 @@ from support.lifecycle import (
     votes,
     willing,
 )
+from vsync.errors import InputError
+from vsync.node.lifecycle.creation import check_may_run
 from vsync.node.lifecycle.interface import Dial, Observation, Phase, RequestJoin, Store
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.stored import StoredState
@@ -579,3 +581,17 @@ def test_a_node_stops_once():
     machine = started(1, disk())
     assert [kinds(machine.refused("is unknown")) for _ in range(2)] == ["StopNode", ""]
     assert (machine.resign(None), machine.phase, machine.stored.system) == ([], Phase.REMOVED, SYSTEM)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "directory", "is_refused"),
+    [("shop.invalid:7001", "", True), ("shop.invalid:7001", "data", False), ("127.0.0.1:7001", "", False)],
+)
+def test_only_a_cluster_that_is_one_host_name_needs_a_directory(cluster, directory, is_refused):
+    settings = settings_of(address="127.0.0.1:7001", cluster=(cluster,), directory=directory, insecure=True)
+    try:
+        check_may_run(settings)
+    except InputError:
+        assert is_refused
+    else:
+        assert not is_refused

@@ -1,0 +1,27 @@
+--------------------------- MODULE MCKeptLocksLive ---------------------------
+(****************************************************************************)
+(* Progress of KeptLocks. If the service fails only so often, each worker   *)
+(* gets through its work and its release, and the lock ends up free.        *)
+(****************************************************************************)
+EXTENDS MCKeptLocks
+
+CONSTANT CrashesMax
+
+VARIABLE crashes    \* how often all members have failed
+
+allVars == <<vars, crashes>>
+
+Progress == Write \/ Restart \/ \E p \in Worker : Begin(p) \/ Finish(p) \/ GiveBack(p) \/ End(p)
+
+Acquires == \E p \in Worker, isKept \in BOOLEAN : tokens < GrantsMax /\ Grant(p, isKept)
+
+LiveNext ==
+    \/ (Progress \/ Acquires) /\ UNCHANGED crashes
+    \/ crashes < CrashesMax /\ Crash /\ crashes' = crashes + 1
+
+LiveSpec ==
+    /\ KeptLocksInit /\ crashes = 0 /\ [][LiveNext]_allVars
+    /\ WF_allVars(Progress /\ UNCHANGED crashes)
+
+LockEndsFreeProp == <>[](isUp /\ claim = NoClaim /\ \A p \in Worker : phase[p] = "idle")
+=============================================================================
