@@ -189,6 +189,8 @@ TARGETS: Final = {
             "cases/tools/locking/test_session_lock_rules.py",
             "cases/tools/locking/test_session_locks.py",
             "cases/tools/locking/test_grace_period.py",
+            "cases/tools/locking/test_kept_lock_rules.py",
+            "cases/tools/locking/test_kept_locks.py",
             "cases/tools/members/test_session_waits.py",
             "cases/tools/members/test_session_services.py",
             "cases/tools/locking/test_lock_users.py",

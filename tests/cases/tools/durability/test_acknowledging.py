@@ -219,6 +219,15 @@ async def test_only_an_own_cbcast_is_flushed_before_it_is_written(world, kind, s
 
 
 @scripted
+async def test_the_log_answers_the_barrier_of_a_client_that_does_not_know_of_it(world):
+    await world.start()
+    world.member.recovery.reply_when_logged(barrier := Request())
+    await world.settle()
+    assert barrier.is_deferred
+    assert world.replied == [barrier]
+
+
+@scripted
 async def test_a_barrier_waits_for_the_replies_before_it_and_needs_no_write_of_its_own(world):
     await world.start()
     world.calls.clear()

@@ -93,6 +93,17 @@ async def test_a_session_that_is_being_released_is_not_renewed(live: Live) -> No
 
 
 @one_node
+async def test_a_successor_without_a_rank_renews_a_session_if_it_is_the_oldest(live: Live) -> None:
+    """So does a member with a rank. Neither needs a log for that."""
+    (a,), client = await services(live, build, 1)
+    _, session = await holder(live)
+    for ranked in (a.me, Address(9, 1, 1)):  # the second is a predecessor that will not answer
+        a._member.dispatcher.members = (ranked,)
+        (outcome,) = await asyncio.gather(client.call(presence.RENEW, session.name), return_exceptions=True)
+        assert outcome == ["map m"]
+
+
+@one_node
 async def test_a_session_that_ends_interrupts_its_blocks_and_leaves_its_group(live: Live) -> None:
     """A restart of the application ends that of its keys. The first reason stays."""
     await services(live, build, 1)
