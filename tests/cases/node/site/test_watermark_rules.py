@@ -68,6 +68,13 @@ def test_a_raise_is_complete_when_all_sites_announce_it_in_the_view(own, third, 
     assert host.is_complete() == is_complete == (host.steps[-1].name == "Watermarks!Complete")
 
 
+def test_a_raise_does_not_wait_for_a_site_without_watermarks():
+    marks, announced = Host(a=5).marks, {site(2): (ALL.id, {"a": 5})}
+    marks.show_view(SYSTEM, ALL, site(1))
+    assert not marks._machine.raise_awaited("a", 5, announced, (), 0)
+    assert marks._machine.raise_awaited("a", 5, announced, (site(3),), 0)
+
+
 def test_a_raise_needs_half_of_the_listed_voters():
     host, current = Host(having(2), having(3), a=5), view(2, 1, 2, 3, nodes=listing(1, "vvnvvv"))
     assert [host.is_complete(5, current, voters_min) for voters_min in (2, 3)] == [True, False]

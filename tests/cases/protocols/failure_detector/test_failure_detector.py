@@ -28,6 +28,17 @@ def test_a_doubted_site_that_has_missed_no_heartbeat_is_trusted_by_its_own_next_
     assert machine.heard(B, 400) == [Trust(site=B)]
 
 
+def test_a_site_that_has_left_the_view_is_not_blamed_for_its_unanswered_data() -> None:
+    """The view changes between the note of that data and the next heartbeat."""
+    machine = FailureDetectorMachine(A, PACE)
+    machine.watch((A, B, C), 0)
+    machine.unanswered((B,))
+    assert machine.muted_ms(B) == PACE.period_ms
+    machine.watch((A, C), 50)
+    assert machine.muted_ms(B) == 0
+    assert machine.to_blame() == ()
+
+
 def suspicions(intervals_ms: list[int]) -> list[int]:
     """The indexes of those intervals between packets that lead to a suspicion."""
     machine = FailureDetectorMachine(A, PACE)

@@ -160,6 +160,12 @@ def test_in_a_new_view_nobody_may_be_excluded_yet():
     assert site.message_received(ONE, new) == []
 
 
+def test_a_running_site_leaves_its_views_to_a_witness():
+    votes = votes_of(site_in(THREE, FIRST))
+    assert votes is not None
+    assert votes.known == (FIRST,)
+
+
 def test_an_excluded_site_drops_what_it_has_postponed_and_leaves_no_witness():
     site, commitment = site_in(THREE, FIRST), packets.Commitment(views=(FIRST, WITHOUT_THREE))
     site.restrict([])
