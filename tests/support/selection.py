@@ -6,7 +6,8 @@
   which fail after any edit of a protocol until `.ci/renew` has run.
 - *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case.
 
-A tier that exceeds its budget gives a warning. An error would push out the searches, for which the project exists.
+A tier that exceeds its budget gives a warning to whoever runs it. An error would push out the searches, for which the
+project exists.
 
 Nothing is left out of a run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
@@ -27,7 +28,7 @@ NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 
 PROTOCOLS = "tests/models/protocols/"
 
-QUICK_SECONDS = 0.2
+QUICK_SECONDS = 0.15
 SLOW_SECONDS = 15
 CASE_SECONDS_MAX = 60
 BUDGET_SECONDS = {"main": 430, "rest": 2400}
@@ -51,8 +52,10 @@ def tier(item: pytest.Item, seconds: float | None) -> str:
     return "main" if is_hypothesis_test(item.obj) or (seconds or 0) < QUICK_SECONDS else "rest"
 
 
-def _warn_of_budgets(suite: list[tuple[str, str, float | None]]) -> None:
+def _warn_of_budgets(suite: list[tuple[str, str, float | None]], wanted: str | None) -> None:
     for name_of_tier, budget in BUDGET_SECONDS.items():
+        if wanted not in (name_of_tier, None):
+            continue
         seconds = Counter()
         for name, its_tier, stored in suite:
             if its_tier == name_of_tier and stored:
@@ -85,10 +88,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     has_own_choice = config.args_source is sources.ARGS or only_failed or option.markexpr or option.keyword
     # Without a path, pytest collects its testpaths in the root folder, and elsewhere the working directory.
     is_whole_suite = config.args_source is sources.TESTPATHS and not only_failed and not option.guarantees_only
+    wanted = "rest" if option.rest else "long" if option.long else None if option.all or has_own_choice else "main"
     if is_whole_suite:
         config.stash[COLLECTED] = [(record_name(item), tiers[item], seconds[item]) for item in items]
-        _warn_of_budgets(config.stash[COLLECTED])
-    wanted = "rest" if option.rest else "long" if option.long else None if option.all or has_own_choice else "main"
+        _warn_of_budgets(config.stash[COLLECTED], wanted)
     if wanted is None:
         return
     left_out = [item for item in items if tiers[item] != wanted]

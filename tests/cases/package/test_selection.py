@@ -82,12 +82,13 @@ def test_a_duration_is_asked_for_only_at_a_release_and_a_budget_only_warns(run, 
     complete = "test_the_gate_has_a_duration_for_each_test"
     tests = f"{TIERS}from cases.package.test_selection import suite, {complete}"
     (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_slow": 10_000}))
-    for arguments, failures in ("-n 1", []), ("-k gate", [complete]):
+    for arguments, failures in ("-n 1 --rest", []), ("-k gate", [complete]):
         output = run(tests, arguments)
         assert re.findall(r"FAILED \S+::(\S+)", output) == failures
         assert "The tier rest takes 10000 s" in output
         assert "The tier main" not in output
         assert "test_slow holds a worker" in output
+    assert "The tier" not in run(tests, ""), "plain pytest does not run that tier"
 
 
 @pytest.mark.parametrize(
