@@ -15,11 +15,11 @@ import attrs
 
 from vsync.check.guarantees import GUARANTEES
 from vsync.errors import InputError
+from vsync.files.text_files import read_text
 from vsync.learn.mistakes import protocol
 from vsync.learn.one_order import TOTAL_ORDER, UNIFORM_ORDERS, plain_name
 from vsync.learn.pictures import CHANGE, SHOWN
 from vsync.learn.run import KINDS, SENDS, Setting
-from vsync.traces.adapters.lines import lines_of
 
 LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final[dict[str, tuple[str, ...]]] = {
@@ -212,9 +212,14 @@ def lessons_in(folder: Path = LESSONS) -> list[Lesson]:
 
 def sections_of(path: Path) -> list[Section]:
     """The sections of a file; the first is that of its title."""
+    try:
+        lines = read_text(path).removesuffix("\n").split("\n")
+    except OSError as error:
+        raise InputError(f"{path}: cannot read the file: {error.strerror}") from None
     sections: list[Section] = []
     is_code = False
-    for place, line in lines_of(str(path)):
+    for number, line in enumerate(lines, start=1):
+        place = f"{path}:{number}"
         with errors_at(place):
             if sections and (is_code or line.startswith(FENCE)):
                 is_code ^= line.startswith(FENCE)

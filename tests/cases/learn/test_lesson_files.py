@@ -22,9 +22,10 @@ def in_a_folder(tmp_path, monkeypatch):
     ("Flush!Forward", "Flush!Backward"), ("allow: crash", "allow: fire"), ("send: A multicasts", "send: A says"),
     ("value: stock 5", "value: stock five"), ("controls: undo", "controls: redo"), ("controls: undo", "look: up"),
 ])  # fmt: skip
-def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
+@pytest.mark.parametrize("newline", ["\n", "\r"])
+def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong, newline):
     text = (LESSONS / "01-groups" / "lesson.md").read_text(encoding="utf-8")
-    Path("lesson.md").write_text(text.replace(correct, wrong, 1), encoding="utf-8")
+    Path("lesson.md").write_text(text.replace(correct, wrong, 1), encoding="utf-8", newline=newline)
     assert vsync("learn", "--lessons", ".", "--check") == 2
     assert f"lesson.md: line {len(text[: text.index(correct) + 1].splitlines())}: " in vsync.err
 
