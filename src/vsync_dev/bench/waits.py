@@ -66,7 +66,9 @@ def measure_starts(rounds: int, beside: Path | None, jar: Path | None, on_step: 
     """
     if jar and not jar.is_file():
         raise EngineError(f"{jar} does not exist: put a release of TLC there, or leave out --peers")
-    plain = {PLAIN_TLC: [find_java(), "-XX:+UseParallelGC", "-cp", jar.absolute(), "tlc2.TLC", "Small"]} if jar else {}
+    plain: dict[str, Command] = {}
+    if jar:
+        plain[PLAIN_TLC] = [find_java(), "-XX:+UseParallelGC", "-cp", jar.absolute(), "tlc2.TLC", "Small"]
     cases: dict[str, Mapping[str, Command]] = {
         "the smallest model": {**_releases(beside, "models", "Small.cfg"), **plain},
         "the smallest validation": _releases(beside, "check", "--spec", "run.jsonl"),
