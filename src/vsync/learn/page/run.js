@@ -70,7 +70,8 @@ class Run {
       if (Run.shown !== this) return;
       this.keepInAddress();
       this.show(isStill ? undefined : before);
-      if (this.isWon && !before.violated.includes(this.step.lab)) byId("controls").querySelector(".good").scrollIntoView({ block: "nearest" });
+      // This has to follow the scrolling of `show`, which would hide the win again.
+      if (this.isWon && !before.violated.includes(this.step.lab)) queueMicrotask(() => byId("controls").querySelector(".good").scrollIntoView({ block: "nearest" }));
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
       const news = [...frame.moves_in_words.slice(-1), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       if (!isQuiet) speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
