@@ -2,32 +2,19 @@
 
 from __future__ import annotations
 
-import difflib
 import os
-import re
-import warnings
-import weakref
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from vsync.check.histories.verdict import Undecided
 from vsync.errors import InputError
-from vsync.files.locate import module_folders
-from vsync.modelcheck.evaluator.client import Evaluator
-from vsync.modelcheck.evaluator.messages import CannotEvaluate, Edge, Lineage, ModelSource, State, TooSlow
-from vsync.modelcheck.evaluator.values import NULL, Named
-from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
-from vsync.modelcheck.tla.settable import settable_names
-from vsync.modelcheck.tla.sources import Sources
-from vsync.modelcheck.tla.tla_source import Module
-from vsync.modelcheck.tla.values import STRING
-from vsync.modelcheck.tlc.pluscal import stale_translations
+from vsync.modelcheck.evaluator.messages import Edge, Lineage, State
+from vsync.modelcheck.evaluator.values import Named
+from vsync.tla.session import Session
+from vsync.tla.source import read_source
 from vsync.tla.values import in_python, named
 
-ANSWERS_MAX: Final = 30_000
-"""After so many, the answers and the states of earlier runs are forgotten."""
 _MAY_DECLINE: Final = "The code has changed nothing. If it may decline this step, let a rule tell it when it is taken."
 
 
@@ -88,7 +75,8 @@ class Specification:
         """Returns the session, which is started if there is none."""
         __tracebackhide__ = True
         if self._session is None or not self._session.evaluator.is_running:
-            self._session = Session(self._module, *self._source(), self._unrecorded)
+            source, relation = read_source(self._module, self._config, self._constants)
+            self._session = Session(self._module, source, relation, self._unrecorded)
         return self._session
 
     def _close(self) -> None:
@@ -96,87 +84,6 @@ class Specification:
         if self._session is not None:
             self._session.evaluator.close()
         self._session = None
-
-    def _source(self) -> tuple[ModelSource, str]:
-        """Reads the files. Returns the model, and the name of its relation unless a SPECIFICATION has that."""
-        if not self._module.is_file():
-            raise InputError(f"{self._module}: no such file: name a .tla file, as with Path(__file__).with_name(...)")
-        sources, library = Sources.beside(self._module), module_folders()
-        modules = sources.modules(self._module, library)
-        configuration = self._configuration()
-        for warning in (*stale_translations(modules.values()), *_unchecked(configuration, self._module.stem)):
-            warnings.warn(warning, stacklevel=1)
-
-        constants = {
-            name: given for name, given in configuration.constants.items() if name not in dict(self._constants)
-        }
-        sections, relation = _used_sections(configuration)
-        _refuse_unknown(dict(self._constants), modules, self._module.stem)
-        source = ModelSource(
-            name=self._module.stem,
-            modules=modules,
-            folders=sources.search_path(library),
-            configuration=Configuration(constants=constants, sections=sections).text(),
-            constants=self._constants,
-            model_values=_model_values(constants.values(), modules.values()),
-        )
-        return source, relation
-
-    def _configuration(self) -> Configuration:
-        config = self._config or self._module.with_suffix(".cfg")
-        if self._config is None and not config.exists():
-            return Configuration(constants={}, sections={})
-        refuse_ignored(config)
-        return Configuration.read(config)
-
-
-class Session:
-    """One JVM with a model, and its answers so far. Most steps recur, in other examples and while one is shrunk.
-
-    Attributes:
-        runs: Those whose states must not be forgotten.
-    """
-
-    def __init__(self, module: Path, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
-        __tracebackhide__ = True
-        self.name = source.name
-        self.evaluator = Evaluator(module)
-        self.runs: weakref.WeakSet[Run] = weakref.WeakSet()
-        self._answers: dict[tuple[Any, ...], Any] = {}
-        try:
-            self._evaluated(("load_actions", source, relation, unrecorded), "the module")
-        except BaseException:
-            self.evaluator.close()
-            raise
-
-    def ask(self, *question: Any, about: str = "the module") -> Any:
-        """Returns what a method of the evaluator's `Actions` returns. An error says what it is `about`."""
-        __tracebackhide__ = True
-        answer = self._answers.get(question)
-        if answer is None:
-            answer = self._answers[question] = self._evaluated(question, about)
-        return answer
-
-    def forget_if_full(self) -> None:
-        """Frees the memory of earlier runs. Call it only between two steps."""
-        if len(self._answers) > ANSWERS_MAX:
-            self._answers.clear()
-            self._evaluated(("keep_only", {state for run in self.runs for state in run._states}), "the module")
-
-    def _evaluated(self, question: tuple[Any, ...], about: str) -> Any:
-        __tracebackhide__ = True
-        try:
-            return self.evaluator.ask(*question)
-        except TooSlow as error:
-            remedy = "use smaller constants, or let a rule of the test choose the arguments"
-            raise Undecided(f"{self.name} is undecided at {about}, since {error}: {remedy}") from None
-        except CannotEvaluate as error:
-            raise InputError(f"{self.name}: TLC cannot evaluate {about}: {error}") from None
-        except InputError as error:
-            raise InputError(f"{self.name}: {error}") from None
-        finally:
-            while self.evaluator.warnings:
-                warnings.warn(f"TLC warns: {self.evaluator.warnings.pop()}", stacklevel=1)
 
 
 class Run:
@@ -222,6 +129,12 @@ class Run:
         except BaseException:
             self._states, self._uncounted = before, []
             raise
+
+    def _offers(self, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
+        """Returns the values of these arguments with which an action is enabled in all of the states, sorted."""
+        __tracebackhide__ = True
+        offers = self._session.ask("offers", self._states, ((action, names),), about="which steps are enabled")
+        return offers[0][1] if offers else ()
 
     def _take(self, action: str, arguments: Named) -> None:
         """Takes a step, and checks the invariants."""
@@ -279,47 +192,3 @@ def names_in(names: Iterable[str]) -> tuple[str, ...]:
 
 def _failure(headline: str, reason: Iterable[str]) -> AssertionError:
     return AssertionError("\n".join([headline, *reason]))
-
-
-def _used_sections(configuration: Configuration) -> tuple[dict[str, tuple[str, ...]], str]:
-    """Returns the sections that TLC gets, and the name of the relation unless a SPECIFICATION has that.
-
-    A SYMMETRY or a VIEW would give different states one fingerprint.
-    """
-    given = configuration.sections
-    sections = {name: given[name] for name in ("SPECIFICATION", "INVARIANTS") if name in given}
-    if "SPECIFICATION" in sections:
-        return sections, ""
-    # TLC demands a NEXT. Given the real one, it would enumerate its constant sets at once, however large.
-    init = given.get("INIT", ("Init",))
-    return sections | {"INIT": init, "NEXT": init}, given.get("NEXT", ("Next",))[0]
-
-
-def _unchecked(configuration: Configuration, module: str) -> list[str]:
-    if properties := ", ".join(configuration.listed.properties):
-        return [f"A test checks only the invariants of {module}. Check {properties} with `vsync models`."]
-    return []
-
-
-def _refuse_unknown(constants: Iterable[str], modules: Mapping[str, Module], root: str) -> None:
-    """Raises InputError for a constant that TLC would ignore."""
-    settable = settable_names(modules, root)
-    for name in constants:
-        if name not in settable:
-            near = difflib.get_close_matches(name, settable, n=1)
-            hint = f"did you mean {near[0]}?" if near else "correct or remove it"
-            raise InputError(f"`constants` sets {name}, but {root} has no such constant: {hint}")
-
-
-def _model_values(assignments: Iterable[str], modules: Iterable[Module]) -> frozenset[str]:
-    """Returns the model values in a configuration. Raises InputError if a Python string could mean one, or a string."""
-    values = " ".join(re.sub(r"^= \[ ?\w+ ?\]", "", each) for each in assignments if each.startswith("="))
-    names = frozenset(re.findall(r"\w*[^\W\d]\w*", re.sub(STRING, "", values))) - {"TRUE", "FALSE", NULL[1]}
-    for text in (values, *(module.plain for module in modules)):
-        for string in re.findall(STRING, text):
-            if string[1:-1] in names:
-                raise InputError(
-                    f"the specification has both the model value {string[1:-1]} and the string {string}, which are "
-                    "the same in Python: give the constant with that model value another value, through `constants`"
-                )
-    return names

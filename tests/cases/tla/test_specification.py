@@ -14,7 +14,7 @@ import pytest
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.evaluator import client, wording
 from vsync.testing import Undecided
-from vsync.tla import Specification, specification
+from vsync.tla import Specification, session
 
 pytestmark = pytest.mark.java
 
@@ -164,7 +164,7 @@ def test_a_mistake_in_a_step_is_no_verdict(bank, step, words):
 
 
 def test_a_run_survives_when_the_states_of_others_are_forgotten(bank, monkeypatch):
-    monkeypatch.setattr(specification, "ANSWERS_MAX", 0)
+    monkeypatch.setattr(session, "ANSWERS_MAX", 0)
     first, second = bank.start(), bank.start()
     first.step("Tick", {"by": 1})
     second.step("Tick", {"by": 2})
