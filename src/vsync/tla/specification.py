@@ -136,6 +136,15 @@ class Run:
         offers = self._session.ask("offers", self._states, ((action, names),), about="which steps are enabled")
         return offers[0][1] if offers else ()
 
+    def _may_take(self, action: str) -> bool:
+        """Whether an action is enabled in at least one of the states."""
+        __tracebackhide__ = True
+        return bool(self._session.ask("may_take", self._states, action, about="which steps are enabled"))
+
+    def _varying(self) -> list[str]:
+        """Returns the names of the variables in which the states differ."""
+        return list(self._session.ask("varying", self._states, about="the variables"))
+
     def _take(self, action: str, arguments: Named) -> None:
         """Takes a step, and checks the invariants."""
         __tracebackhide__ = True

@@ -103,6 +103,18 @@ class Actions:
                 offers.append((action, tuple(_sorted(common))))
         return offers
 
+    def may_take(self, states: States, action: str) -> bool:
+        """Whether an action is enabled in at least one of the states."""
+        return any(self._enabled(each, action, ()) for each in states)
+
+    def varying(self, states: States) -> list[str]:
+        """Returns the variables in which the states differ."""
+        first, *others = (self._states[each] for each in states)
+        names = (variable.getName() for variable in first.getVars())
+        return sorted(
+            str(name) for name in names if not all(are_equal(first.lookup(name), each.lookup(name)) for each in others)
+        )
+
     def keep_only(self, states: Iterable[State]) -> None:
         """Forgets all other states."""
         self._states = {each: self._states[each] for each in states}
