@@ -12,35 +12,40 @@ class Coverage:
 
     def __init__(self) -> None:
         self._counts: Counter[Lineage] = Counter()
+        self._steps = 0
         self._methods: set[str] = set()
         self._called: set[str] = set()
 
     def add(self, run: Run, methods: Iterable[str], called: Iterable[str]) -> None:
         """Counts a run, given the actions that have a method, and those that its steps have named."""
         self._counts += run._counts
+        self._steps += run._steps
         self._methods.update(methods)
         self._called.update(called)
 
     def result(self, specification: Specification, untested: Iterable[str]) -> tuple[str, list[str]]:
         """Returns the counts as a sentence, and the actions that were neither taken nor excused."""
         session = specification._running()
-        excused = {*names_in(untested), *specification._unrecorded}
-        for name in excused:
-            session.ask("lineages_of", name)  # which refuses an unknown one
+        required: list[Lineage] = session.ask("lineages")
+        excuses = (*names_in(untested), *specification._unrecorded)
+        excused = {place[-1] for name in excuses for place in session.ask("places_of", name)}
         taken = {name for lineage in self._counts for name in lineage}
+        missing = []
+        for lineage in required:
+            lacking = [name for name in lineage if name not in taken]
+            if lacking and excused.isdisjoint(lineage):
+                missing.append(lacking[-1])
+        counted = {name for lineage in required for name in lineage}
+        for action in sorted(self._methods - self._called):
+            places = session.ask("places_of", action)
+            # An action that is only a part of another has no count of its own.
+            if any(place[-1] not in counted and excused.isdisjoint(place) for place in places):
+                missing.append(action)
+        return self._summary(session.name), list(dict.fromkeys(missing))
+
+    def _summary(self, module: str) -> str:
         counts: Counter[str] = Counter()
-        missing = {}
-        for lineage in session.ask("lineages"):
-            if self._counts[lineage]:
-                counts[lineage[-1]] += self._counts[lineage]
-            if excused.isdisjoint(lineage) and (lacking := [name for name in lineage if name not in taken]):
-                missing[lacking[-1]] = True
-        counted = {name for lineage in session.ask("lineages") for name in lineage}
-        for action in sorted(
-            self._methods - self._called - counted
-        ):  # it is part of another action, and has no count of its own
-            if any(excused.isdisjoint((action, *lineage)) for lineage in session.ask("lineages_of", action)):
-                missing[action] = True
+        for lineage, count in sorted(self._counts.items()):
+            counts[lineage[-1]] += count
         told = ", ".join(f"{name} {count:,}" for name, count in counts.most_common())
-        summary = f"{session.name} accepts {counts.total():,} steps{': ' * bool(told)}{told}."
-        return summary, list(missing)
+        return f"{module} accepts {self._steps:,} steps{': ' * bool(told)}{told}."

@@ -3,28 +3,30 @@
 from __future__ import annotations
 
 import os
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator.messages import Edge, Lineage, State
+from vsync.modelcheck.evaluator.messages import Lineage, State, Step
 from vsync.modelcheck.evaluator.values import Named
 from vsync.tla.session import Session
 from vsync.tla.source import read_source
 from vsync.tla.values import in_python, named
 
 _MAY_DECLINE: Final = "The code has changed nothing. If it may decline this step, let a rule tell it when it is taken."
+_OPTION_OF_COMMANDS: Final = " with --spec-directory or"
+"""In the advice for a missing module. A test cannot follow that part."""
 
 
 class Specification:
     """A TLA+ module with values for its constants. TLC starts when it is first used.
 
     The configuration gives the initial predicate, the next-state relation and the invariants. By default those are
-    ``Init``, ``Next`` and none. Its other sections are left out, since they are about TLC's search. So a
-    constraint does not end a run, and temporal properties are not checked. A warning says so, unless you give a
-    ``config`` without ``PROPERTY``.
+    ``Init``, ``Next`` and none. A constraint does not end a run, but as in TLC, the invariants are checked only up
+    to the first state beyond it. The other sections are left out, since they are about TLC's search. So temporal
+    properties are not checked. A warning says so, unless you give a ``config`` without ``PROPERTY``.
 
     Args:
         module: The ``.tla`` file, from the working directory. For PlusCal, it must have the translation. The modules
@@ -76,7 +78,10 @@ class Specification:
         __tracebackhide__ = True
         if self._session is None or not self._session.evaluator.is_running:
             source, relation = read_source(self._module, self._config, self._constants)
-            self._session = Session(self._module, source, relation, self._unrecorded)
+            try:
+                self._session = Session(self._module, source, relation, self._unrecorded)
+            except InputError as error:
+                raise InputError(str(error).replace(_OPTION_OF_COMMANDS, "")) from None
         return self._session
 
     def _close(self) -> None:
@@ -94,8 +99,9 @@ class Run:
         __tracebackhide__ = True
         self._session, self._explains = session, explains
         self._latest: tuple[str, Named] | None = None
-        self._uncounted: list[tuple[Edge, ...]] = []  # the steps since the variables were last compared
+        self._uncounted: list[Step] = []  # the steps since the variables were last compared
         self._counts: Counter[Lineage] = Counter()
+        self._steps = 0  # how many have been counted
         self._states: tuple[State, ...] = ()
         states, broken = session.ask("start", chosen, about="the initial states")
         if not states and not chosen:
@@ -149,14 +155,14 @@ class Run:
         """Takes a step, and checks the invariants."""
         __tracebackhide__ = True
         self._latest = action, arguments
-        edges, broken = self._session.ask("step", self._states, action, arguments, about=f"the step {action}")
-        if not edges:
+        step: Step = self._session.ask("step", self._states, action, arguments, about=f"the step {action}")
+        if not step.edges:
             reason = self._session.ask("why_disabled", self._states, action, arguments) if self._explains else []
             raise _failure(f"{self._session.name} does not allow the step {call_text(action, arguments)}.", reason)
-        if broken is not None:
-            self._require_invariants(broken, f"after the step {call_text(action, arguments)}")
-        self._states = tuple(sorted({after for _, after, _ in edges}))
-        self._uncounted.append(edges)
+        if step.broken is not None:
+            self._require_invariants(step.broken, f"after the step {call_text(action, arguments)}")
+        self._states = step.states
+        self._uncounted.append(step)
 
     def _compare(self, variables: Named) -> None:
         """Keeps the states that have these values, and counts the steps that lead to those."""
@@ -171,14 +177,17 @@ class Run:
             raise _failure(f"The code differs from {self._session.name} {when}.", reason)
         self._states, reached = matching, set(matching)
         while self._uncounted:
-            taken = [edge for edge in self._uncounted.pop() if edge[1] in reached]
-            self._counts.update({lineage for _, _, lineage in taken})
+            step = self._uncounted.pop()
+            reached = _with_earlier(reached, step.unrecorded)
+            taken = [edge for edge in step.edges if edge[1] in reached]
+            self._counts.update({lineage for _, _, lineages in taken for lineage in lineages})
+            self._steps += 1
             reached = {before for before, _, _ in taken}
         self._session.forget_if_full()
 
     def _is_as_before(self, variables: Named) -> bool:
         """Whether the code's values are those from before the steps that have not been compared yet."""
-        before = tuple(sorted({state for state, _, _ in self._uncounted[0]})) if self._uncounted else ()
+        before = tuple(sorted({state for state, _, _ in self._uncounted[0].edges})) if self._uncounted else ()
         return bool(before and self._session.ask("matching", before, variables, about="the variables"))
 
     def _require_invariants(self, broken: State | None, when: str) -> None:
@@ -197,6 +206,19 @@ def call_text(action: str, arguments: Named) -> str:
 def names_in(names: Iterable[str]) -> tuple[str, ...]:
     """Returns some names, sorted. A string is one name, and not its letters."""
     return (names,) if isinstance(names, str) else tuple(sorted(names))
+
+
+def _with_earlier(states: set[State], steps: Iterable[tuple[State, State]]) -> set[State]:
+    """Returns these states, and all from which some of the steps lead to one of them."""
+    earlier = defaultdict(list)
+    for before, after in steps:
+        earlier[after].append(before)
+    found, waiting = set(states), list(states)
+    while waiting:
+        new = set(earlier[waiting.pop()]) - found
+        found |= new
+        waiting += new
+    return found
 
 
 def _failure(headline: str, reason: Iterable[str]) -> AssertionError:

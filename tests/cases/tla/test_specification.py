@@ -42,7 +42,7 @@ Next == /\ ~ locked
            \/ \E k \in 1..9 : Lock(2 * k)
            \/ (\E d \in {1, 2} : C!Tick(d)) /\ UNCHANGED <<pending, balance, locked>>
            \/ \E o \in {Owner, "nobody"} : Visit(o)
-           \/ \E <<a, b>> \in {<<1, 2>>} : Pair(a, b)
+           \/ \A a \in {1} : Pair(a, 2)
 Early == clock < 4
 Values == [owner |-> Owner, nil |-> Nil, set |-> {1, 2}, pair |-> <<TRUE, "日本">>, map |-> (2 :> [x |-> 0])]
 Given == Sample""",
@@ -164,7 +164,7 @@ def test_a_mistake_in_a_step_is_no_verdict(bank, step, words):
 
 
 def test_a_run_survives_when_the_states_of_others_are_forgotten(bank, monkeypatch):
-    monkeypatch.setattr(session, "ANSWERS_MAX", 0)
+    monkeypatch.setattr(session, "GROWTH_BYTES_MAX", 0)
     first, second = bank.start(), bank.start()
     first.step("Tick", {"by": 1})
     second.step("Tick", {"by": 2})
@@ -313,6 +313,134 @@ def test_the_difference_of_long_values_keeps_its_quotes_and_omits_what_is_empty(
     assert list(wording.compared("one", one, "the other", other)) == [
         '  at [b], only the other has {[kind |-> "m", n |-> ann]}'
     ]
+
+
+@pytest.mark.parametrize("form", ['"%s"', '("%s" :> 1)', '[text |-> "%s"]', "SUBSET {%s}"])
+def test_the_difference_of_huge_values_is_brief(form):
+    lines = list(wording.compared("one", form % ("x" * 9000 + "a"), "the other", form % ("x" * 9000 + "b")))
+    assert len("".join(lines)) < 2000
+    assert lines[0].partition(" has ")[2] != lines[1].partition(" has ")[2]
+
+
+@pytest.fixture(scope="module")
+def desk(tmp_path_factory):
+    """Its SPECIFICATION comes from an instance, and it has an axiom that TLC cannot evaluate."""
+    folder = tmp_path_factory.mktemp("desk")
+    (folder / "Desk.tla").write_text(r"""---- MODULE Desk ----
+EXTENDS Naturals, Sequences, TLC
+CONSTANT Jobs
+VARIABLES queue, a, b
+Init == queue = <<>> /\ a = 0 /\ b = 0
+Join(n) == queue' = Append(queue, n) /\ UNCHANGED <<a, b>>
+Serve(n) == queue # <<>> /\ a' = n /\ queue' = Tail(queue) /\ UNCHANGED b
+Skip(n) == UNCHANGED <<queue, a, b>>
+Share(n) == a' = n /\ b' = n /\ UNCHANGED queue
+Draw(n) == a' = n /\ b' = n /\ UNCHANGED queue
+Move(from, to) == a' = from /\ b' = to /\ UNCHANGED queue
+HasWork == \E j \in Jobs : \E h \in Jobs : j > h
+Start == HasWork /\ (\E j \in Jobs : j > a) /\ \E j \in Jobs : a' = j /\ UNCHANGED <<queue, b>>
+Check == (\E j \in Jobs : j > 2) /\ UNCHANGED <<queue, a, b>>
+Both == (\E j \in Jobs : a' = j) /\ (\E j \in Jobs : b' = j) /\ UNCHANGED queue
+Some == \/ \E j \in {1} : a' = j /\ UNCHANGED <<queue, b>>
+        \/ \A i \in {1} : \E j \in {2} : a' = j /\ UNCHANGED <<queue, b>>
+Go(to) == a' = to /\ UNCHANGED <<queue, b>>
+Next == \/ \E n \in Jobs : Join(n)
+        \/ Serve(Head(queue)) \/ Skip(Head(queue))
+        \/ LET drawn == RandomElement(1..100000) IN Share(drawn)
+        \/ Draw(RandomElement(1..100000))
+        \/ \E <<from, to>> \in Nat \X Nat : Move(from, to)
+        \/ Start \/ Check \/ Both \/ Some
+        \/ Go(0) \/ \A j \in {1} : Go(j)
+Spec == Init /\ [][Next]_<<queue, a, b>>
+====""")
+    (folder / "MCDesk.tla").write_text(r"""---- MODULE MCDesk ----
+EXTENDS Naturals
+VARIABLES queue, a, b
+AXIOM \A n \in Nat : n + 1 > n
+Alike == a = b
+D == INSTANCE Desk WITH Jobs <- 1..3
+Spec == D!Spec
+====""")
+    (folder / "MCDesk.cfg").write_text("SPECIFICATION Spec")
+    desk = Specification(folder / "MCDesk.tla")
+    yield desk
+    desk._close()
+
+
+def test_an_argument_needs_a_value_only_if_the_guards_of_its_action_are_true(desk):
+    run = desk.start()
+    assert run._offers("Serve", ("n",)) == ()
+    assert "queue # <<>>" in rejection(run, "Serve", {"n": 2})
+    with pytest.raises(InputError, match="Head"):
+        run.step("Skip", {"n": 2})
+    run.step("Join", {"n": 2})
+    assert run._offers("Serve", ("n",)) == ((("n", 2),),)
+
+
+@pytest.mark.parametrize("action", ["Share", "Draw"])
+def test_a_random_value_around_an_action_is_drawn_once(desk, action):
+    desk.start().step(action, {}, {"Alike": True})
+
+
+def test_a_given_tuple_need_only_be_in_its_set(desk):
+    run = desk.start()
+    run.step("Move", {"from": 7, "to": 10**6}, {"a": 7, "b": 10**6})
+    assert "<<from, to>> is <<7, -1>>" in rejection(run, "Move", {"from": 7, "to": -1})
+
+
+def test_a_name_means_the_choice_of_a_guard_only_if_no_other_has_it(desk):
+    run = desk.start()
+    assert "a differs" in rejection(run, "Start", {"j": 2}, {"a": 1})
+    assert run._offers("Check", ("j",)) == ((("j", 3),),)
+
+
+@pytest.mark.parametrize(
+    ("step", "words"),
+    [
+        (("Start", {"h": 1}), r"neither a parameter nor a choice \\E called h"),
+        (("Both", {"j": 1}), r"one step of Both has several choices \\E called j"),
+        (("Some", {"j": 2}), r"called j in a part that cannot be taken apart.*\(Desk.tla, line 17\)"),
+        (("Go", {"to": 1}), r"uses Go in a part that cannot be taken apart.*\(Desk.tla, line 25\)"),
+    ],
+)
+def test_a_name_without_one_certain_meaning_is_refused(desk, step, words):
+    with pytest.raises(InputError, match=words):
+        desk.start().step(*step)
+
+
+def test_a_run_tells_in_what_its_states_differ_and_what_some_of_them_allow(desk):
+    run = desk.start()
+    assert not run._may_take("Serve")
+    run.step("Start")
+    assert run._varying() == ["a"]
+    assert run._offers("Start", ()) == ()
+    assert run._may_take("Start")
+
+
+def test_unrecorded_steps_are_evaluated_once_in_each_state(tmp_path):
+    """Each evaluation of Lose counts in a register of TLC."""
+    (tmp_path / "Lossy.tla").write_text(r"""---- MODULE Lossy ----
+EXTENDS Naturals, TLC
+VARIABLES sent, flying
+Init == sent = 0 /\ flying = {} /\ TLCSet(1, 0)
+Send == sent' = sent + 1 /\ flying' = flying \cup {sent}
+Lose == TLCSet(1, TLCGet(1) + 1) /\ \E m \in flying : flying' = flying \ {m} /\ UNCHANGED sent
+Next == Send \/ Lose
+IsLinear == sent >= 0 /\ TLCGet(1) <= 2^(sent + 1)
+====""")
+    lossy = Specification(tmp_path / "Lossy.tla", unrecorded="Lose")
+    run = lossy.start()
+    for _ in range(5):
+        run.step("Send", {}, {"IsLinear": True})
+    run.step("Send", {}, {"flying": set()})
+    lossy._close()
+    assert run._counts == {("Next", "Send"): 6}
+
+
+def test_the_advice_for_a_missing_module_is_one_that_a_test_can_follow(tmp_path):
+    (tmp_path / "Top.tla").write_text("---- MODULE Top ----\nEXTENDS Absent\n====\n")
+    with pytest.raises(InputError, match=r"cannot find the module Absent.* name its directory in VSYNC_TLA_LIBRARY"):
+        Specification(tmp_path / "Top.tla").start()
 
 
 def test_a_specification_needs_no_node():

@@ -14,7 +14,9 @@ The caller's side has no Java:
 The child, `process`, loads a `model`, whose strings are in an `alphabet` that TLC can read, and which has its
 `java_values`. It then serves one of two kinds of caller:
 
-- `actions` takes steps by the names of their actions, which `branches` finds in the next-state relation.
+- `actions` takes steps by the names of their actions. `outline` takes the next-state relation apart, `counting` says
+  what its steps count as, `branches` finds an action and its arguments in it, and `ways` follows those in a state.
+  `constraints` tells where the invariants are checked.
 - `logs` takes the lines of a log through a trace module, and checks each step against the `relation`.
 
 Both ask `explanations` why a step is not allowed. That has no part in a verdict.

@@ -5,22 +5,23 @@ step leads from a set of states to a set of states. The states stay here, and th
 answer depends on the calls before it, so the caller may cache them all.
 """
 
-import difflib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import Any, NamedTuple
+from typing import Any
 
-from jpype import JClass, JException
+from jpype import JClass
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator.branches import Branch, Branches, Move, operator
+from vsync.modelcheck.evaluator.branches import Branch, Branches
+from vsync.modelcheck.evaluator.constraints import Constraints, count_different, is_checked
 from vsync.modelcheck.evaluator.explanations import Explanation
-from vsync.modelcheck.evaluator.java_values import are_equal, elements_of
-from vsync.modelcheck.evaluator.messages import STATES_MAX, Edge, Lineage, Offer, State
-from vsync.modelcheck.evaluator.model import Formula, Model, fingerprint, is_definition
-from vsync.modelcheck.evaluator.values import Named, rank
-from vsync.modelcheck.tlc.expressions import STATE_LEVEL, STEP_LEVEL
+from vsync.modelcheck.evaluator.java_values import are_equal
+from vsync.modelcheck.evaluator.messages import STATES_MAX, Lineage, Offer, State, Step
+from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
+from vsync.modelcheck.evaluator.outline import operator, plain
+from vsync.modelcheck.evaluator.values import Named, Packed, rank
+from vsync.modelcheck.evaluator.ways import Walk, Way
+from vsync.modelcheck.tlc.expressions import STATE_LEVEL, is_a
 
 States = tuple[State, ...]
 
@@ -36,7 +37,9 @@ class Actions:
         self.model = model
         self._branches = Branches(model, *_relation_of(model, relation))
         self._unrecorded = [branch for action in unrecorded for branch in self._branches_to(action, ())]
+        self._unrecorded_steps: dict[State, set[State]] = {}
         self._invariants = dict(zip(map(str, model.tool.getInvNames()), model.tool.getInvariants(), strict=True))
+        self._constraints = Constraints(model)
         self._states: dict[State, Any] = {}
         self._broken: dict[State, str] = {}  # the first invariant that is false in a state
         self._reader = cache(self._find_reader)
@@ -44,24 +47,21 @@ class Actions:
     # -- The outline
 
     def lineages(self) -> list[Lineage]:
-        """Returns all that a step can count as."""
-        return list(dict.fromkeys(each.lineage for each in self._branches.of(self._branches.name)))
+        """Returns what a test must take."""
+        return self._branches.counting.required
 
     def actions_among(self, names: Iterable[str]) -> list[str]:
         """Returns those of the names that are actions. One that is defined but cannot be reached is refused."""
-        found = []
-        for name in names:
-            defined = self.model.definition(name)
-            if name in self._branches.actions or (is_definition(defined) and defined.getLevel() == STEP_LEVEL):
-                self._branches_to(name, ())
-                found.append(name)
+        found = [name for name in names if self._branches.knows(name)]
+        for name in found:
+            self._branches_to(name, ())
         return found
 
-    def lineages_of(self, action: str) -> set[Lineage]:
-        """Returns what the steps of an action can count as."""
-        return {each.lineage for each in self._branches_to(action, ())}
+    def places_of(self, action: str) -> set[Lineage]:
+        """Returns for each use of an action the definitions around it, and then the name under which it counts."""
+        return self._branches.places_of(action)
 
-    # -- Steps. The second part of a result is a state in which an invariant is false, or None.
+    # -- Steps
 
     def initial_values(self, names: Sequence[str]) -> list[Named]:
         """Returns the values that these variables can have together at first."""
@@ -69,22 +69,25 @@ class Actions:
         return _sorted({tuple((name, packed(self._reader(name)(each))) for name in names) for each in states})
 
     def start(self, chosen: Named) -> tuple[States, State | None]:
-        """Returns the initial states in which some variables have these values."""
+        """Returns the initial states in which some variables have these values, and one that breaks an invariant."""
         fitting = (each for each in self.model.initial_states.values() if not self._differences(each, chosen))
         states = self._with_unrecorded([self._kept(each) for each in fitting])
         return tuple(sorted(states)), self._first_broken(states)
 
-    def step(self, states: States, action: str, arguments: Named) -> tuple[tuple[Edge, ...], State | None]:
+    def step(self, states: States, action: str, arguments: Named) -> Step:
         """Returns the steps of an action from these states."""
         _refuse_crowd(states)
-        branches, given = self._branches_to(action, dict(arguments)), self._in_java(arguments)
-        edges = set()
-        for before in states:
-            for between in self._with_unrecorded([before]):
-                for branch in branches:
-                    after = self._with_unrecorded(self._after(branch, between, given))
-                    edges |= {(before, each, branch.lineage) for each in after}
-        return tuple(edges), self._first_broken(after for _, after, _ in edges)
+        given = dict(arguments)
+        branches = self._branches.of(action, frozenset(given), True)
+        edges = {
+            (before, after, way.lineages)
+            for before in self._with_unrecorded(states)
+            for way in self._ways(branches, before, given)
+            for after in self._after(way, before)
+        }
+        reached = self._with_unrecorded(after for _, after, _ in edges)
+        unrecorded = [(before, after) for before in reached for after in self._unrecorded_steps.get(before, ())]
+        return Step(tuple(sorted(reached)), tuple(edges), tuple(unrecorded), self._first_broken(reached))
 
     def matching(self, states: States, variables: Named) -> States:
         """Returns those of the states in which variables or definitions have these values."""
@@ -117,7 +120,8 @@ class Actions:
 
     def keep_only(self, states: Iterable[State]) -> None:
         """Forgets all other states."""
-        self._states = {each: self._states[each] for each in states}
+        self._states = {each: self._states[each] for each in states if each in self._states}
+        self._unrecorded_steps.clear()
         self._broken = {each: name for each, name in self._broken.items() if each in self._states}
 
     # -- Explanations, as lines
@@ -125,10 +129,9 @@ class Actions:
     def why_disabled(self, states: States, action: str, arguments: Named) -> list[str]:
         """Says why `step` has returned no step."""
         explanation = Explanation(self.model, [value for _, value in arguments])
-        states, given = tuple(self._with_unrecorded(states)), self._in_java(arguments)
-        for state in explanation.some_of([self._states[each] for each in states]):
-            for branch in self._branches_to(action, dict(arguments)):
-                list(_Walk(self.model, self._branches.relation, branch, state, given, explanation).ways())
+        given = dict(arguments)
+        for state in explanation.some_of(self._with_unrecorded(states)):
+            self._ways(self._branches_to(action, given), state, given, explanation)
         return explanation.false_conditions()
 
     def why_different(self, states: States, variables: Named, has_stepped: bool) -> list[str]:
@@ -145,33 +148,22 @@ class Actions:
     # -- Helpers
 
     def _branches_to(self, action: str, names: Iterable[str]) -> list[Branch]:
-        if found := self._branches.of(action, frozenset(names)):
-            return found
-        relation = self._branches.name
-        if self._branches.of(action):
-            unknown = [name for name in names if not self._branches.of(action, frozenset([name]))] or names
-            raise InputError(
-                f"{action} has neither a parameter nor a choice \\E called {' and '.join(unknown)}: correct the name"
-            )
-        if is_definition(defined := self.model.definition(action)) and defined.getLevel() == STEP_LEVEL:
-            raise InputError(
-                f"{relation} does not use {action}, or only in a part that cannot be taken apart: under \\A, under \\E "
-                "with a tuple or a primed set, in a recursion, or as an argument. Name the definition around that part"
-            )
-        nearest = difflib.get_close_matches(action, self._branches.actions, n=3, cutoff=0)
-        raise InputError(f"{relation} has no action {action}: its nearest are {', '.join(nearest)}")
+        """Returns the branches for steps that are not counted, which need fewer parts opened."""
+        return self._branches.of(action, frozenset(names), False)
 
-    def _after(self, branch: Branch, state: State, given: Mapping[str, Any]) -> list[State]:
-        before = self._states[state]
-        ways = _Walk(self.model, self._branches.relation, branch, before, given).ways()
-        return [self._kept(each) for way in ways for each in self.model.next_states(way.conjuncts, before)]
+    def _ways(
+        self, branches: list[Branch], state: State, given: Mapping[str, Packed], explanation: Explanation | None = None
+    ) -> list[Way]:
+        return Walk(self.model, self._branches, self._states[state], given, explanation).ways(branches)
+
+    def _after(self, way: Way, state: State) -> list[State]:
+        return [self._kept(each, state) for each in self.model.next_states(way.conjuncts, self._states[state])]
 
     def _enabled(self, state: State, action: str, names: tuple[str, ...]) -> set[Named]:
         before, packed = self._states[state], self.model.values.packed
         return {
             tuple((name, packed(way.named[name])) for name in names)
-            for branch in self._branches_to(action, names)
-            for way in _Walk(self.model, self._branches.relation, branch, before, {}).ways()
+            for way in self._ways(self._branches_to(action, names), state, {})
             if self.model.is_enabled(way.conjuncts, before)
         }
 
@@ -180,18 +172,20 @@ class Actions:
         reached = list(dict.fromkeys(states))
         seen = set(reached)
         for state in reached if self._unrecorded else ():
-            for branch in self._unrecorded:
-                new = [each for each in dict.fromkeys(self._after(branch, state, {})) if each not in seen]
-                reached += new
-                seen.update(new)
+            if state not in self._unrecorded_steps:
+                ways = self._ways(self._unrecorded, state, {})
+                self._unrecorded_steps[state] = {after for way in ways for after in self._after(way, state)}
+            new = self._unrecorded_steps[state] - seen
+            reached += sorted(new)
+            seen |= new
             _refuse_crowd(reached)
         return reached
 
-    def _kept(self, state: Any) -> State:
-        """Returns the fingerprint of a state. A new one is stored, and its invariants are checked."""
-        known_as = fingerprint(state)
+    def _kept(self, state: Any, before: State = 0) -> State:
+        """Returns the number of a state. A new one is stored, and its invariants are checked where TLC would."""
+        known_as = self._constraints.number(state, self._states.get(before), before)
         if known_as not in self._states:
-            for name, invariant in self._invariants.items():
+            for name, invariant in self._invariants.items() if is_checked(known_as) else ():
                 if not self.model.call("isValid", invariant, state):
                     self._broken[known_as] = name
                     break
@@ -200,9 +194,6 @@ class Actions:
 
     def _first_broken(self, states: Iterable[State]) -> State | None:
         return min((each for each in states if each in self._broken), default=None)
-
-    def _in_java(self, named: Named) -> dict[str, Any]:
-        return {name: self.model.values.of(value) for name, value in named}
 
     def _differences(self, state: Any, variables: Named) -> list[tuple[str, Any, Any]]:
         """Returns the name of each variable that differs, with its value in the state and the given one."""
@@ -227,126 +218,20 @@ class Actions:
         return lambda state: self.model.call("eval", *formula, state)
 
 
-class _Way(NamedTuple):
-    """The values of the named arguments, and the conjuncts that are left for TLC."""
-
-    named: Mapping[str, Any]
-    conjuncts: tuple[Formula, ...]
-
-
-class _Walk:
-    """Follows a branch in a state, with some arguments `given`. It tells an `explanation` where each way ends."""
-
-    def __init__(
-        self,
-        model: Model,
-        relation: Formula,
-        branch: Branch,
-        state: Any,
-        given: Mapping[str, Any],
-        explanation: Explanation | None = None,
-    ) -> None:
-        self._model, self._moves, self._state, self._given = model, branch.moves, state, given
-        self._explanation = explanation
-        self._contexts = [relation.context] * (len(branch.moves) + 1)
-
-    def ways(self, first: int = 0, way: _Way = _Way({}, ())) -> Iterator[_Way]:  # noqa: B008 (it is never changed)
-        """Yields a way for each combination of choices that passes the guards."""
-        tool = self._model.tool
-        for index in range(first, len(self._moves)):
-            move = self._moves[index]
-            context = self._contexts[move.slot]
-            if move.kind == "do":
-                way = _Way(way.named, (*way.conjuncts, Formula(move.node, context)))
-            elif move.kind == "choose":
-                yield from self._choices(index, way)
-                return
-            elif move.kind == "enter":
-                computed = {name: self._value(argument, context) for name, argument in move.named}
-                for name, argument in move.named:
-                    if name in self._given and not are_equal(computed[name], self._given[name]):
-                        return self._ends_outside(index, name, "=", Formula(argument, context))
-                way = _Way({**way.named, **computed}, way.conjuncts)
-                self._contexts[index + 1] = tool.getOpContext(move.definition, move.node.getArgs(), context, False)
-            elif move.kind == "substitute":
-                inner = context
-                for each in move.node.getSubsts():
-                    inner = inner.cons(each.getOp(), tool.getVal(each.getExpr(), context, False))
-                self._contexts[index + 1] = inner
-            elif way.conjuncts and not self._model.is_enabled(way.conjuncts, self._state):  # they may protect it
-                return self._ends(index, way.conjuncts)
-            elif bool(self._value(move.node, context).val) != (move.kind == "guard"):
-                return self._ends(index, [Formula(move.node, context)], is_negated=move.kind == "unless")
-        self._ends(len(self._moves), way.conjuncts)
-        if way.conjuncts:
-            yield way
-
-    def _choices(self, index: int, way: _Way) -> Iterator[_Way]:
-        if way.conjuncts and not self._model.is_enabled(way.conjuncts, self._state):  # they may protect the set
-            return self._ends(index, way.conjuncts)
-        move = self._moves[index]
-        name, bound = move.named[0][0] if move.named else "", Formula(move.node, self._contexts[move.outer])
-        choices = self._candidates(move, name, self._value(*bound))
-        if not choices:
-            self._ends_outside(index, name, "\\in", bound)
-        context = self._contexts[move.slot]
-        for choice in choices:
-            self._contexts[index + 1] = context.cons(move.symbol, choice)
-            yield from self.ways(index + 1, _Way({**way.named, name: choice}, way.conjuncts))
-
-    def _candidates(self, move: Move, name: str, elements: Any) -> list[Any]:
-        """Returns the elements to try. A given one need only be in the set, which may then be infinite."""
-        given = self._given.get(name)
-        if given is not None:
-            with suppress(JException):  # it has met an element of another kind, but a later one may be equal
-                return [given] if elements.member(given) else []
-        try:
-            return [each for each in elements_of(elements) if given is None or are_equal(each, given)]
-        except (JException, AttributeError):
-            if given is not None:
-                raise InputError(
-                    f"TLC cannot tell whether {name} = {given} is in its set, which has values of another kind or "
-                    "cannot be computed: correct the argument, or the set"
-                ) from None
-            raise InputError(
-                f"TLC cannot try each {move.symbol.getName()} in {elements}: let a rule of the test choose it, and "
-                "tell it with `step`, or replace the set through `constants`"
-            ) from None
-
-    def _value(self, node: Any, context: Any) -> Any:
-        return self._model.call("eval", node, context, self._state)
-
-    def _ends(self, index: int, conjuncts: Sequence[Formula], *, is_negated: bool = False) -> None:
-        if self._explanation and is_negated:
-            self._explanation.note_true(conjuncts[0], self._state, *self._before(index))
-        elif self._explanation:
-            self._explanation.follow(conjuncts, self._state, *self._before(index))
-
-    def _ends_outside(self, index: int, name: str, sign: str, allowed: Formula) -> None:
-        if self._explanation:
-            called = name or str(self._moves[index].symbol.getName())
-            given = self._given.get(name)
-            self._explanation.note_argument(called, given, sign, allowed, self._state, *self._before(index))
-
-    def _before(self, index: int) -> tuple[list[Formula], int]:
-        """Returns the definitions that were entered before a move, and how many conditions were passed."""
-        moves = self._moves[:index]
-        entered = [Formula(move.node, self._contexts[move.slot]) for move in moves if move.kind == "enter"]
-        return entered, sum(move.kind in ("guard", "unless", "choose") for move in moves)
-
-
 def _relation_of(model: Model, name: str) -> tuple[Formula, str]:
     """Returns the formula of the next-state relation, and its name."""
     if not name:
         action = model.tool.getNextStateSpec()
         if action is None:
             raise InputError("the SPECIFICATION has no part [][Next]_vars: configure INIT and NEXT instead")
-        name = operator(action.pred)
+        node, context = action.pred, action.con
+        while is_a(node, "SubstInNode"):  # TLC has made these for a SPECIFICATION from an instance, without a level
+            node, context = node.getBody(), model.substituted(node, context)
         # Under that name, the module may have another definition than the one of an instance.
-        defined: Any = model.tool.lookup(action.pred.getOperator(), action.con, False) if name else None
+        defined: Any = model.tool.lookup(node.getOperator(), context, False) if operator(node) else None
         if not is_definition(defined) or defined.getArity():
-            return Formula(action.pred, action.con), "the next-state relation"
-        return Formula(defined.getBody(), action.con), name
+            return Formula(node, context), "the next-state relation"
+        return Formula(defined.getBody(), context), plain(operator(node))
     defined = model.definition(name)
     if not is_definition(defined) or defined.getArity():
         raise InputError(f"there is no next-state relation {name}: define it, or name another with NEXT in a .cfg")
@@ -358,7 +243,7 @@ def _sorted(choices: Iterable[Named]) -> list[Named]:
 
 
 def _refuse_crowd(states: Sequence[State]) -> None:
-    if len(states) > STATES_MAX:
+    if len(states) > STATES_MAX and count_different(states) > STATES_MAX:
         raise InputError(
             f"the specification can be in more than {STATES_MAX:,} states: give more arguments or variables"
         )

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 import attrs
 
@@ -19,13 +19,29 @@ BRANCHES_MAX: Final = 1_000
 """In how many ways TLC may take a line of a log from one state. More would take about a second for each line."""
 
 State = int
-"""The caller knows a state by its fingerprint."""
+"""The caller knows a state by its fingerprint, which `constraints` may have shifted."""
 Lineage = tuple[str, ...]
 """The definitions that choose an action, and then the action: `("Next", "Receive", "Vote")`."""
-Edge = tuple[State, State, Lineage]
-"""A step from one state to another, and the action that it counts as."""
+Edge = tuple[State, State, tuple[Lineage, ...]]
+"""A step from one state to another, and what it counts as. In `(A \\/ B) /\\ (C \\/ D)`, that is two actions."""
 Offer = tuple[str, tuple[Named, ...]]
 """An action, and all the arguments with which it is enabled."""
+
+
+class Step(NamedTuple):
+    """All that an action can do from some states.
+
+    Attributes:
+        states: Those that it leads to, also with unrecorded actions after it, sorted.
+        edges: Its own steps.
+        unrecorded: The steps of those further actions.
+        broken: One of the states in which an invariant is false.
+    """
+
+    states: tuple[State, ...]
+    edges: tuple[Edge, ...]
+    unrecorded: tuple[tuple[State, State], ...]
+    broken: State | None
 
 
 @attrs.frozen(kw_only=True)
@@ -40,6 +56,7 @@ class ModelSource:
         constants: Values for further constants, or in place of definitions.
         given: The value of `Given` in the module `VsyncGiven`.
         model_values: The strings that stand for model values of the configuration.
+        fields: The names that the modules use for the fields of records.
     """
 
     name: str
@@ -49,6 +66,7 @@ class ModelSource:
     constants: Named = ()
     given: Packed = attrs.field(default=sequence(()))
     model_values: frozenset[str] = frozenset()
+    fields: frozenset[str] = frozenset()
 
 
 @attrs.frozen(kw_only=True)

@@ -27,6 +27,8 @@ _STANDARD: Final = "LOCAL INSTANCE Integers\nLOCAL INSTANCE TLC"
 # Only an error gets TLC out of a step. The registers below this one are left to the specification.
 _OPERATORS: Final = rf"""
 Vsync_And(Vsync_a, Vsync_b) == Vsync_a /\ Vsync_b
+Vsync_Stays(Vsync_v) == UNCHANGED Vsync_v
+Vsync_Changes(Vsync_v) == Vsync_v' # Vsync_v
 Vsync_SetWays(Vsync_n) == TLCSet(10000, Vsync_n)
 Vsync_CountWay(Vsync_n) ==
     Vsync_SetWays(TLCGet(10000) + Vsync_n) /\ Assert(TLCGet(10000) <= {BRANCHES_MAX}, "{BRANCHING}")
@@ -74,16 +76,16 @@ class Model:
         for name, text in _files(source, definitions):
             (scratch / name).write_text(self.alphabet.in_source(text), encoding="utf-8")
         self.tool = self._loaded(output)
-        self.values = JavaValues(self.alphabet, source.model_values)
+        self.values = JavaValues(self.alphabet, source.model_values, source.fields)
         self.empty = JClass("tlc2.util.Context").Empty
         self._root = self.tool.getSpecProcessor().getRootModule()
         self._action = JClass("tlc2.tool.Action")
         self._parts: dict[int, tuple[Any, list[Any], Any]] = {}  # each definition, which keeps its id, and its parts
         self._both = self.definition("Vsync_And")
-        for each in self.tool.getAssumptions():
-            if not self.call("isValid", each):
-                place = f"{each.getLocation().source()}.tla, line {each.getLocation().beginLine()}"
-                raise InputError(f"the constants violate an ASSUME ({place}): choose others")
+        self._subscripts = {False: self.definition("Vsync_Stays"), True: self.definition("Vsync_Changes")}
+        for each, is_axiom in zip(self.tool.getAssumptions(), self.tool.getAssumptionIsAxiom(), strict=True):
+            if not is_axiom and not self.call("isValid", each):
+                raise InputError(f"the constants violate an ASSUME ({self.place(each)}): choose others")
 
     def definition(self, name: str) -> Any:
         """Returns what a defined name stands for after the configuration's replacements; None if it is not defined.
@@ -102,6 +104,27 @@ class Model:
         for parameter, argument in zip(parameters, arguments, strict=True):
             context = context.cons(parameter, argument)
         return Formula(body, context)
+
+    def subscript(self, formula: Formula, *, changes: bool) -> Formula:
+        """Returns the action that says that an expression changes, or that it does not."""
+        return self.applied(self._subscripts[changes], self.tool.getVal(*formula, False))
+
+    def substituted(self, node: Any, context: Any) -> Any:
+        """Returns the context with what an INSTANCE substitutes."""
+        inner = context
+        for each in node.getSubsts():
+            name, value = each.getOp(), self.tool.getVal(each.getExpr(), context, False)
+            if hasattr(inner, "passing"):  # see the repair PASSED_OPERATOR
+                inner = inner.passing(name, value, each.getExpr(), context)
+            else:
+                inner = inner.cons(name, value)
+        return inner
+
+    def with_draws(self, node: Any, context: Any) -> Any:
+        """Returns the context in which a LET draws its random values only once, if TLC has the repair RANDOM_LET."""
+        if not hasattr(self.tool, "withDraws"):
+            return context
+        return self.tool.withDraws(node, context, JClass("tlc2.tool.coverage.CostModel").DO_NOT_RECORD)
 
     @cached_property
     def initial_states(self) -> dict[int, Any]:
@@ -135,6 +158,15 @@ class Model:
         """Returns a formula in a state, or in a step, in the form that can be taken apart."""
         states = [state, state.createEmpty() if following is None else following]
         return Expression(Run(tool=self.tool, modules=self._modules, states=states, loop=1), *formula, 0)
+
+    def text(self, node: Any) -> str:
+        """Returns a formula as it is written, on one line."""
+        run = Run(tool=self.tool, modules=self._modules, states=[], loop=0)
+        return self.alphabet.restored(Expression(run, node, self.empty, 0).source)
+
+    def place(self, node: Any) -> str:
+        """Returns the file and the line of a formula."""
+        return f"{node.getLocation().source()}.tla, line {node.getLocation().beginLine()}"
 
     @cached_property
     def _modules(self) -> dict[str, Module]:
@@ -198,7 +230,8 @@ def _files(source: ModelSource, definitions: str) -> Iterator[tuple[str, str]]:
     """Yields the name and the text of each file that TLC reads."""
     model_values = {f"{MODEL_VALUE}{name}": name for name in (*sorted(source.model_values), NULL[1])}
     own_values = [f"CONSTANT {name}" for name in model_values]
-    own_values += [f"Vsync_Constant_{name} == {in_tla(value, source.model_values)}" for name, value in source.constants]
+    for name, value in source.constants:
+        own_values.append(f"Vsync_Constant_{name} == {in_tla(value, source.model_values, source.fields)}")
 
     # VsyncGiven declares no constant unless it must, since that would have to be substituted in an INSTANCE.
     given, null = f"Given == {in_tla(source.given, prefix=_GIVEN)}", _GIVEN + NULL[1]

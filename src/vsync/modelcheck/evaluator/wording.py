@@ -4,6 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
+from os.path import commonprefix
 from string import digits
 from typing import Any, Final
 
@@ -18,6 +19,7 @@ WHOLE_LENGTH_MAX: Final = 120
 SHOWN_MAX: Final = 3
 """How many variables, differences of two values, or enclosing definitions are shown."""
 
+_LEAD_LENGTH: Final = 40
 _PLACE: Final = re.compile(r"[Ll]ine (\d+), col\w* \d+ to line \d+, col\w* \d+ (?:of module|in) (\w+)")
 _PREAMBLE: Final = re.compile(r"\A.*?The exception was a [\w.]+\s*:?", re.DOTALL)
 _SCALAR: Final = re.compile(rf"(\w+ \|-> )?({STRING}|-?\w+\b(?! \|->))")
@@ -55,15 +57,16 @@ def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
     except InputError:
         found = []
     if not found or max(len(one), len(other)) <= WHOLE_LENGTH_MAX:
-        yield from (f"  {first} has {cut(_tidy(one))}", f"  {second} has {cut(_tidy(other))}")
+        yield from _both(f"  {first}", _tidy(one), f"  {second}", _tidy(other))
         return
     for path, left, right in found:
-        at = f"at {''.join(f'[{as_text(key)}]' for key in path)}, " if path else ""
+        at = f"at {''.join(f'[{_text(key)}]' for key in path)}, " if path else ""
         if isinstance(left, frozenset) and isinstance(right, frozenset):
             extras = (first, left - right), (second, right - left)
             yield from (f"  {at}only {who} has {_text(extra)}" for who, extra in extras if extra)
         else:
-            yield from (f"  {at}{first} has {_text(left)}", f"  {at}{second} has {_text(right)}")
+            texts = ["nothing" if each is None else as_text(each) for each in (left, right)]
+            yield from _both(f"  {at}{first}", texts[0], f"  {at}{second}", texts[1])
 
 
 def reason_in(message: str, stack: str = "") -> str:
@@ -78,6 +81,14 @@ def reason_in(message: str, stack: str = "") -> str:
 def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
     """Returns the beginning of a long text. It does not end within a number, which would then look smaller."""
     return text if len(text) <= length else f"{text[:length].rstrip(digits)}..."
+
+
+def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
+    """Yields two texts, each with who has it. If they begin alike for long, they are shown from where they differ."""
+    alike = len(commonprefix([one, other]))
+    start = alike - _LEAD_LENGTH if alike > WHOLE_LENGTH_MAX else 0
+    for who, text in (first, one), (second, other):
+        yield f"{who} has {'...' * bool(start)}{cut(text[start:])}"
 
 
 def _with_quotes(text: str) -> Any:
@@ -129,4 +140,4 @@ def _tidy(text: str) -> str:
 
 
 def _text(value: Any) -> str:
-    return "nothing" if value is None else cut(as_text(value))
+    return cut(as_text(value))

@@ -1,0 +1,194 @@
+r"""Decides what the steps of a relation count as, and thus what a test must take.
+
+An *action* is a definition that is one of several alternatives. If it chooses among further actions, as
+`Receive(m) == Vote(m) \/ Learn(m)` does, it counts as those. Its other alternatives are only its branches, and so are
+those that use a *helper*: a definition such as `Send` that is also a part of some action.
+
+The *top* of the relation is what comes before the first action, through the definitions without parameters that wrap
+it. There an alternative without a name counts too, under the text of the conjunct that tells it from the others.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from vsync.modelcheck.evaluator.messages import Lineage
+from vsync.modelcheck.evaluator.model import Model
+from vsync.modelcheck.evaluator.outline import Part, operator, plain
+from vsync.modelcheck.evaluator.wording import cut
+
+LABEL_LENGTH_MAX: Final = 80
+
+_Path = tuple[str | Part, ...]
+"""A lineage in which an alternative without a name stands for the label that it will get."""
+_Found = dict[Part, _Path]
+
+
+class _Spot(NamedTuple):
+    """Where a part stands, within the last definition of the `path`.
+
+    Attributes:
+        is_top: Whether that definition is no action, but the relation or a wrapper.
+        has_labels: Whether alternatives without a name count here.
+        is_chosen: Whether it is one of several alternatives.
+        is_bare: Whether it is all of a disjunct, without a condition.
+        is_accompanied: Whether a conjunct beside it also changes variables.
+    """
+
+    path: _Path
+    is_top: bool = False
+    has_labels: bool = False
+    is_chosen: bool = False
+    is_bare: bool = False
+    is_accompanied: bool = False
+
+
+class Counting:
+    """The names of the steps of the relation with this tree and `name`.
+
+    Attributes:
+        lineages: For each part that counts, what a step through it counts as, unless a part further down counts too.
+        required: The lineages that a test must take.
+        labels: The names of the alternatives that have none of their own.
+    """
+
+    def __init__(self, model: Model, root: Part, name: str) -> None:
+        self._model = model
+        self._uses = Counter(each for part in (root, *root.descendants()) for each in _names_of(part))
+        self._namesakes = Counter(map(plain, {*self._uses, name}))
+        top = _Spot((name,), is_top=True, has_labels=True)
+        self._helpers: set[str] = set()
+        actions = _innermost(self._found(root, top))
+        self._helpers = {each for part in actions for below in part.descendants() for each in _names_of(below)}
+        found = {root: top.path} | self._found(root, top)
+        self.labels = self._labels([each for path in found.values() for each in path if isinstance(each, Part)])
+        self.lineages: dict[Part, Lineage] = {
+            part: tuple(self.shown(each) if isinstance(each, str) else self.labels[each] for each in path)
+            for part, path in found.items()
+        }
+        self.required = list(dict.fromkeys(self.lineages[part] for part in _innermost(found)))
+
+    def shown(self, name: str) -> str:
+        """Returns the name of a definition with its instances only if they tell it from another."""
+        return name if self._namesakes[plain(name)] > 1 else plain(name)
+
+    # -- Each of these returns the parts that count in a part
+
+    def _found(self, part: Part, spot: _Spot) -> _Found:
+        if not part.has_primes:
+            return {}
+        if part.kind == "one":
+            return self._in_alternatives(part, spot)
+        if part.kind == "all":
+            return self._in_conjunction(part, spot)
+        if _name_of(part):
+            return self._in_definition(part, spot)
+        return self._found(part.parts[0], spot) if part.parts else {}
+
+    def _in_definition(self, part: Part, spot: _Spot) -> _Found:
+        name = _name_of(part)
+        if spot.is_chosen and name in self._helpers and not spot.is_top and (spot.is_accompanied or not spot.is_bare):
+            return {}
+        path = (*spot.path, name)
+        if spot.is_chosen:
+            inside = _Spot(path)
+        elif spot.has_labels and not part.arguments:  # it may be a relation, which has no parameters
+            inside = spot._replace(path=path)
+        else:
+            inside = _Spot(path, is_accompanied=spot.is_accompanied)
+        found = self._found(part.parts[0], inside) if part.parts else {}
+        actions = list(_innermost(found).values())
+        if len(actions) > 1 and len(set(actions)) == 1 and not inside.is_top:
+            found = {}  # its branches all use one definition, so it does not choose among actions
+        is_only_action = spot.is_top and not spot.is_accompanied and (len(spot.path) == 1 or not inside.is_top)
+        return {part: path} | found if found or spot.is_chosen or is_only_action else {}
+
+    def _in_alternatives(self, part: Part, spot: _Spot) -> _Found:
+        is_branch = bool(part.conditions) and spot.is_accompanied
+        if is_branch and not spot.is_top:
+            return {}
+        has_labels = spot.has_labels and not is_branch
+        chosen = spot._replace(has_labels=has_labels, is_chosen=True, is_bare=not part.conditions)
+        effects = _effects(part)
+        found: _Found = {}
+        for alternative in part.parts:
+            # `Next \/ UNCHANGED vars` and `[Next]_vars` only wrap a relation.
+            is_wrapped = spot.is_top and effects == [alternative]
+            inner = (self._found(alternative, spot) if is_wrapped else {}) or self._found(alternative, chosen)
+            needs_label = has_labels and alternative.has_primes and alternative.kind != "unchanged"
+            found |= inner or ({alternative: (*spot.path, alternative)} if needs_label else {})
+        return found
+
+    def _in_conjunction(self, part: Part, spot: _Spot) -> _Found:
+        effects = _effects(part)
+        if len(effects) == 1:
+            return self._found(effects[0], spot._replace(is_bare=False))
+        has_labels = spot.has_labels and not spot.is_chosen
+        beside = _Spot(spot.path, is_top=spot.is_top, has_labels=has_labels, is_accompanied=True)
+        choosing = [each for each in effects if self._chooses(each, beside)]
+        own = self._own_names(part, choosing, spot) if spot.is_chosen else ()
+        found = {part: (*spot.path, *own)} if own else {}
+        for each in choosing:
+            found |= self._found(each, beside._replace(path=(*spot.path, *own)))
+        return found
+
+    def _chooses(self, part: Part, spot: _Spot) -> bool:
+        r"""Whether a conjunct has several things that count. `Send(m) \/ UNCHANGED msgs` only has branches."""
+        return len(set(_innermost(self._found(part, spot)).values())) > (0 if spot.is_top else 1)
+
+    def _own_names(self, part: Part, choosing: list[Part], spot: _Spot) -> _Path:
+        r"""Returns the names of an alternative such as `Vote /\ Tick`. The last one tells it from the others."""
+        names = [_name_of(each) for each in _conjuncts(part) if _name_of(each) and each not in choosing]
+        unique = [name for name in names if self._uses[name] == 1]
+        if not spot.is_top:
+            return tuple(unique[:1]) if spot.is_bare and not spot.is_accompanied else ()
+        shared = [name for name in names if name not in unique]
+        further = [name for each in choosing for below in (each, *each.descendants()) for name in _names_of(below)]
+        if unique or not spot.has_labels or any(self._uses[name] == 1 for name in further):
+            return (*shared, *reversed(unique))
+        return (*shared, part)
+
+    # -- Labels
+
+    def _labels(self, unnamed: list[Part]) -> dict[Part, str]:
+        texts = {part: [self._text(each) for each in _conjuncts(part)] for part in unnamed}
+        occurrences = Counter(text for each in texts.values() for text in set(each))
+        taken = Counter({self.shown(name) for name in self._uses})
+        labels = {}
+        for part, own in texts.items():
+            telling = [text for text in own if occurrences[text] == 1 and text not in taken]
+            label = telling[0] if telling else self._text(part)
+            taken[label] += 1
+            labels[part] = label if taken[label] == 1 else f"{label} ({taken[label]})"
+        return labels
+
+    def _text(self, part: Part) -> str:
+        return cut(self._model.text(part.node), LABEL_LENGTH_MAX)
+
+
+def _names_of(part: Part) -> set[str]:
+    return {part.name} if part.name else part.hidden_actions
+
+
+def _name_of(part: Part) -> str:
+    """Returns the name under which a part can count. A definition that is given an action only wraps that."""
+    is_wrapper = any(each.has_primes and operator(each.node) != "'" for each in part.arguments.values())
+    return min(_names_of(part)) if len(_names_of(part)) == 1 and not is_wrapper else ""
+
+
+def _effects(part: Part) -> list[Part]:
+    """Returns those of its parts that can change a variable."""
+    primed = [each for each in part.parts if each.has_primes and each.kind not in ("unchanged", "changed")]
+    return [each for each in primed if operator(each.node) != "UNCHANGED"]
+
+
+def _conjuncts(part: Part) -> Iterator[Part]:
+    if part.kind in ("all", "choose", "let"):
+        for each in part.parts:
+            yield from _conjuncts(each)
+    elif part.kind != "changed":
+        yield part
+
+
+def _innermost(found: _Found) -> _Found:
+    return {part: path for part, path in found.items() if not any(each in found for each in part.descendants())}

@@ -1,0 +1,136 @@
+"""A test must take each action, and each alternative at the top of the relation, however that is written."""
+
+import pytest
+
+from support.one_jvm import one_jvm
+from vsync.errors import InputError
+from vsync.tla import Specification
+from vsync.tla.coverage import Coverage
+
+pytestmark = pytest.mark.java
+
+COUNTER = r"""---- MODULE Counter ----
+EXTENDS Naturals
+VARIABLES n, other
+Up == n' = n + 1 /\ UNCHANGED other
+Reset == n' = 0 /\ UNCHANGED other
+Next == Up \/ Reset
+====
+"""
+TILL = r"""---- MODULE Till ----
+EXTENDS Naturals
+VARIABLES x, y
+Init == x = 0 /\ y = 0
+Left == INSTANCE Counter WITH n <- x, other <- y
+Right == INSTANCE Counter WITH n <- y, other <- x
+A == x' = 1
+B == x' = 2
+C == x' = 3
+Day == y' = 1
+Night == y' = 2
+Keep == UNCHANGED y
+Post(m) == x' = m
+Warn(m) == x' = m
+Guarded(action) == x < 9 /\ action
+Either == (A \/ B) /\ y' = x
+Plead == Post(1)
+Judge == (x = 0 /\ Post(2)) \/ (x # 0 /\ Post(3))
+Alarm == Warn(1)
+Handle == (x = 0 /\ Post(2)) \/ (x # 0 /\ Warn(3))
+Branching == y' = 0 /\ IF x = 0 THEN A ELSE B
+Inline == (x' = 1 \/ x' = 2) /\ Keep
+Pick(i) == x' = i \/ x' = 0
+Timed == (A /\ y' = 1) \/ (B /\ y' = 2)
+Nested == ((x = 0 /\ A) \/ B) /\ UNCHANGED y
+%s
+====
+"""
+REQUIRED = {
+    r"(A \/ B) /\ y' = x": ["A", "B"],
+    r"x < 9 /\ Either": ["A", "B"],
+    r"[Either]_x": ["A", "B"],
+    r"<<Either>>_x": ["A", "B"],
+    r"x < 9 => Either": ["A", "B"],
+    r"Guarded(Either)": ["A", "B"],
+    r"Guarded(A) \/ Guarded(B)": ["A", "B"],
+    r"Either \/ (C /\ Keep)": ["A", "B", "C"],
+    r"Timed \/ C": ["A", "B", "C"],
+    r"Nested \/ C": ["A", "B", "C"],
+    r"(A \/ B) /\ (Day \/ Night)": ["A", "B", "Day", "Night"],
+    r"(A /\ Day) \/ (A /\ Night)": ["Day", "Night"],
+    r"(A \/ B) /\ IF x = 0 THEN y' = 1 ELSE y' = 2": ["A", "B"],
+    r"C \/ (y' = 1 /\ IF x = 0 THEN A ELSE B)": ["C", "A", "B"],
+    r"C \/ (y' = 1 /\ Inline)": ["C", "Inline"],
+    r"Left!Next \/ Right!Next": ["Left!Up", "Left!Reset", "Right!Up", "Right!Reset"],
+    r"Left!Next": ["Up", "Reset"],
+    r"Plead": ["Plead"],
+    r"\E i \in 1..2 : Pick(i)": ["Pick"],
+    r"x < 9 /\ Inline": ["x' = 1", "x' = 2"],
+    r"Plead \/ Judge": ["Plead", "Judge"],
+    r"Judge \/ C": ["Judge", "C"],
+    r"Plead \/ Alarm \/ Handle": ["Plead", "Alarm", "Handle"],
+    r"Branching \/ Inline": ["Branching", "Inline"],
+    r"A \/ \A i \in {1} : Post(i)": ["A", "Post"],
+    r"A \/ (y = 0 /\ x = 0 /\ x' = 4) \/ (y = 0 /\ x = 1 /\ x' = 4)": ["A", "x = 0", "x = 1"],
+    r"(A /\ y' = 1) \/ (A /\ y' = 2)": ["y' = 1", "y' = 2"],
+    r"Either \/ UNCHANGED <<x, y>>": ["A", "B", "UNCHANGED <<x, y>>"],
+    r"IF x = 0 THEN x' = 1 ELSE IF x = 1 THEN x' = 1 ELSE FALSE": ["x' = 1", "x' = 1 (2)"],
+}
+
+
+@pytest.fixture(scope="module")
+def till(tmp_path_factory):
+    """Returns the specification with one of the relations. They share a JVM."""
+    path = tmp_path_factory.mktemp("till") / "Till.tla"
+    path.with_name("Counter.tla").write_text(COUNTER)
+
+    def with_relation(relation):
+        path.write_text(TILL % f"Next == {relation}")
+        return Specification(path)
+
+    with one_jvm(path):
+        yield with_relation
+
+
+def result(specification, *steps, untested=(), methods=()):
+    run, coverage = specification.start(), Coverage()
+    for step in steps:
+        run.step(*step)
+    coverage.add(run, methods, [step[0] for step in steps])
+    return coverage.result(specification, untested)
+
+
+@pytest.mark.parametrize("relation", REQUIRED)
+def test_what_was_never_taken_is_named_so_that_untested_accepts_it(till, relation):
+    specification = till(relation)
+    assert result(specification)[1] == REQUIRED[relation]
+    for name in REQUIRED[relation]:
+        assert result(specification, untested=[name])[1] == [each for each in REQUIRED[relation] if each != name]
+
+
+def test_the_actions_of_two_instances_are_counted_apart(till):
+    specification = till(r"Left!Next \/ Right!Next")
+    summary, missing = result(specification, ("Up", {}, {"x": 1}), untested=["Reset"])
+    assert summary == "Till accepts 1 steps: Left!Up 1."
+    assert missing == ["Right!Up"]
+    assert result(specification, ("Right!Up",), untested=["Left!Next"])[1] == ["Right!Reset"]
+
+
+def test_a_step_counts_as_the_action_that_it_takes_in_each_conjunct(till):
+    summary, missing = result(till(r"(A \/ B) /\ (Day \/ Night)"), ("A", {}, {"y": 2}))
+    assert summary == "Till accepts 1 steps: A 1, Night 1."
+    assert missing == ["B", "Day"]
+
+
+def test_an_alternative_without_a_name_is_taken_by_its_label_or_as_the_relation(till):
+    specification = till(r"(A /\ y' = 1) \/ (A /\ y' = 2)")
+    assert result(specification, ("y' = 1",))[1] == ["y' = 2"]
+    assert result(specification, ("A", {}, {"y": 2}))[1] == ["y' = 1"]
+
+
+def test_a_helper_with_a_method_must_be_called_unless_its_actions_are_untested(till):
+    specification = till(r"Plead \/ Alarm \/ Handle")
+    assert result(specification, untested=["Plead", "Alarm"], methods=["Warn"])[1] == ["Handle", "Warn"]
+    assert result(specification, untested=["Alarm", "Handle"], methods=["Warn"])[1] == ["Plead"]
+    with pytest.raises(InputError, match="has no action Alarn"):
+        result(specification, untested=["Alarn"])
