@@ -1,9 +1,9 @@
 """Renames the characters that TLC would not take as they are.
 
-TLC's parser looks only at the lower byte of a character, and thus refuses half of those beyond Latin-1. So each unit of
-UTF-16 outside printable ASCII gets a stand-in whose lower byte is beyond ASCII, alike in the values, the modules and
-the configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the difference. What TLC says about strings
-is translated back.
+TLC's parser looks only at the lower byte of a character, and thus refuses half of those beyond Latin-1. It also refuses
+a backtick. So that, and each unit of UTF-16 outside printable ASCII, gets a stand-in whose lower byte is beyond ASCII,
+alike in the values, the modules and the configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the
+difference. What TLC says about strings is translated back.
 """
 
 import re
@@ -17,7 +17,7 @@ _FIRST_BLOCK: Final = 0x4E
 _END_BLOCK: Final = 0xD8
 """The upper bytes of the stand-ins. These blocks have neither spaces nor surrogates."""
 CHARACTERS_MAX: Final = (_END_BLOCK - _FIRST_BLOCK) * 128
-_UNUSUAL: Final = re.compile(r"[^ -~\t\n\r\f]")
+_UNUSUAL: Final = re.compile(r"[^ -~\t\n\r\f]|`")
 
 
 class Alphabet:

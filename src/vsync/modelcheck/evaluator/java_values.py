@@ -1,53 +1,77 @@
 """Turns packed values into TLC's objects, and back."""
 
 from collections.abc import Iterator, Set
-from functools import lru_cache
+from functools import cache, partial
 from typing import Any, Final
 
 from jpype import JClass, JException
 
+from vsync.errors import InputError
 from vsync.modelcheck.evaluator import values
 from vsync.modelcheck.evaluator.alphabet import Alphabet
-from vsync.modelcheck.evaluator.values import NULL, Packed
+from vsync.modelcheck.evaluator.values import NESTING_MAX, NULL, Packed
 from vsync.modelcheck.tlc.expressions import is_a
 
 _KINDS: Final = ("", "Int", "Bool", "String", "Model", "SetEnum", "Tuple", "Record", "FcnRcd")
-_CACHED_MAX: Final = 50_000
-_SHAPES_MAX: Final = 256
 
 
 class JavaValues:
-    """The values of one model. A string among `model_values` stands for that model value.
+    """The values of one model. A string among `model_values` stands for that model value, except as one of
+    the `fields` of a record.
+
+    Each call of Java takes microseconds, and most parts of a value recur from step to step. So both directions have
+    caches, which grow until `forget` is called.
 
     Attributes:
-        of: Returns TLC's object for a packed value. It has a cache, since each call of Java takes microseconds.
+        of: Returns TLC's object for a packed value.
     """
 
-    def __init__(self, alphabet: Alphabet, model_values: Set[str]) -> None:
-        self._alphabet, self._model_values = alphabet, model_values
+    def __init__(self, alphabet: Alphabet, model_values: Set[str], fields: Set[str]) -> None:
+        self._alphabet, self._model_values, self._field_names = alphabet, model_values, fields
         self._class = {kind: JClass(f"tlc2.value.impl.{kind}Value") for kind in _KINDS}
         self._array = self._class[""][:]
-        self.of = lru_cache(maxsize=_CACHED_MAX)(self._made)
-        self._fields = lru_cache(maxsize=_SHAPES_MAX)(self._sorted_fields)
+        self._no_fingerprint = JClass("tlc2.util.FP64").New()
+        self.of = cache(self._made)
+        self._rank = cache(values.rank)
+        self._fields = cache(self._sorted_fields)
+        self._packed: dict[int, Packed] = {}  # by fingerprint
 
-    def packed(self, value: Any) -> Packed:
-        """Returns the packed form of one of TLC's objects."""
-        if is_a(value, "IntValue"):
+    def forget(self) -> None:
+        """Empties the caches."""
+        for each in (self.of, self._rank, self._fields):
+            each.cache_clear()
+        self._packed.clear()
+
+    def packed(self, value: Any, depth: int = 0) -> Packed:
+        """Returns the packed form of one of TLC's objects. Raises InputError if it is nested too deeply."""
+        if type(value) is self._class["Int"]:
             return int(value.val)
+        try:
+            known_as = int(value.fingerPrint(self._no_fingerprint))
+        except JException:  # it has a set with elements that TLC cannot compare
+            return self._read(value, depth)
+        if known_as not in self._packed:
+            self._packed[known_as] = self._read(value, depth)
+        return self._packed[known_as]
+
+    def _read(self, value: Any, depth: int) -> Packed:
         if is_a(value, "BoolValue"):
             return values.boolean(bool(value.val))
         if is_a(value, "StringValue"):
             return self._alphabet.restored(str(value.val))
         if is_a(value, "ModelValue"):
             return NULL if str(value.val) == NULL[1] else str(value.val)
+        if depth > NESTING_MAX:
+            raise InputError(f"a value is nested more than {NESTING_MAX} deep: leave it out of the method's parameters")
+        inner = partial(self.packed, depth=depth + 1)
         if is_a(value, "RecordValue"):
             names = (self._alphabet.restored(str(name)) for name in value.names)
-            return values.function(dict(zip(names, map(self.packed, value.values), strict=True)))
+            return values.function(dict(zip(names, map(inner, value.values), strict=True)))
         if is_a(value, "TupleValue", "FcnRcdValue", "FcnLambdaValue"):
             pairs = value.toFcnRcd()
             keys = pairs.domain if pairs.intv is None else elements_of(pairs.intv)
-            return values.function(dict(zip(map(self.packed, keys), map(self.packed, pairs.values), strict=True)))
-        return values.set_of(map(self.packed, elements_of(value)))
+            return values.function(dict(zip(map(inner, keys), map(inner, pairs.values), strict=True)))
+        return values.set_of(map(inner, elements_of(value)))
 
     def _made(self, packed: Packed) -> Any:
         if isinstance(packed, int):
@@ -64,12 +88,12 @@ class JavaValues:
         if tag == "sequence":
             return self._class["Tuple"](self._many(content))
         if tag == "set":
-            return self._class["SetEnum"](self._many(sorted(content, key=values.rank)), False)
+            return self._class["SetEnum"](self._many(sorted(content, key=self._rank)), False)
         pairs = dict(content)
         if fields := self._fields(frozenset(pairs)):
             keys, names = fields
             return self._class["Record"](names, self._many([pairs[key] for key in keys]), True)
-        keys = sorted(pairs, key=values.rank)
+        keys = sorted(pairs, key=self._rank)
         return self._class["FcnRcd"](self._many(keys), self._many([pairs[key] for key in keys]), False)
 
     def _sorted_fields(self, keys: frozenset[Packed]) -> tuple[list[Packed], Any] | None:
@@ -77,7 +101,7 @@ class JavaValues:
 
         All records with these keys share that array, which TLC would sort in place if it were in another order.
         """
-        if not all(isinstance(key, str) and key not in self._model_values for key in keys):
+        if not values.is_record(keys, self._model_values, self._field_names):
             return None
         unique = JClass("util.UniqueString")
         names = {key: unique.uniqueStringOf(self._alphabet.in_value(key)) for key in sorted(keys)}

@@ -8,6 +8,7 @@ differs from `("a",)`.
 from collections.abc import Iterable, Mapping, Set
 from typing import Any, Final
 
+from vsync.errors import InputError
 from vsync.modelcheck.tla.values import escaped
 
 Packed = Any
@@ -17,6 +18,8 @@ Named = tuple[tuple[str, Packed], ...]
 NULL: Final = ("model", "Null")
 INTEGERS: Final = range(-(2**31), 2**31)
 """Those that TLC has."""
+NESTING_MAX: Final = 50
+"""How deep a value may be nested. Each level takes several of Python's frames, in both processes."""
 MODEL_VALUE: Final = "Vsync_Value_"
 """With the name of a model value after it, the constant that stands for that in a generated module."""
 
@@ -39,9 +42,10 @@ def sequence(items: Iterable[Packed]) -> Packed:
 def function(pairs: Mapping[Packed, Packed]) -> Packed:
     """Returns the function or record with these pairs. If it is empty or has the domain 1..n, it is a sequence."""
     places = range(1, len(pairs) + 1)
-    if all(place in pairs for place in places):
-        return sequence(pairs[place] for place in places)
-    return "function", frozenset(pairs.items())
+    for place in places:
+        if place not in pairs:
+            return "function", frozenset(pairs.items())
+    return sequence(pairs[place] for place in places)
 
 
 def rank(value: Packed) -> tuple[int, Any]:
@@ -56,7 +60,7 @@ def rank(value: Packed) -> tuple[int, Any]:
     if tag == "set":
         return 3, sorted(map(rank, content))
     if tag == "function":
-        return 4, sorted((rank(key), rank(item)) for key, item in content)
+        return 4, sorted([(rank(key), rank(item)) for key, item in content])
     return 5, value
 
 
@@ -65,7 +69,24 @@ def sorted_pairs(pairs: Iterable[tuple[Packed, Packed]]) -> list[tuple[Packed, P
     return sorted(pairs, key=lambda pair: rank(pair[0]))
 
 
-def in_tla(value: Packed, model_values: Set[str] = frozenset(), prefix: str = MODEL_VALUE) -> str:
+def is_record(keys: Set[Packed], model_values: Set[str], fields: Set[str]) -> bool:
+    """Whether all keys of a function are strings in TLA+. Raises InputError if that cannot be known.
+
+    A key with the name of a model value stands for that, unless all the keys are among the `fields` of records.
+    """
+    if not all(isinstance(key, str) for key in keys):
+        return False
+    if keys <= fields and keys <= model_values:
+        raise InputError(
+            f"a dict with the keys {', '.join(sorted(keys))} could be a record, or a function on the model values of "
+            "those names: give the constant with those model values other values, through `constants`"
+        )
+    return keys <= fields or keys.isdisjoint(model_values)
+
+
+def in_tla(
+    value: Packed, model_values: Set[str] = frozenset(), fields: Set[str] = frozenset(), prefix: str = MODEL_VALUE
+) -> str:
     """Returns the text of a value, for a module. A string among `model_values` stands for that model value."""
     if isinstance(value, int):
         return str(value) if value >= 0 else f"({value + 1} - 1)"  # the smallest has no literal
@@ -73,7 +94,7 @@ def in_tla(value: Packed, model_values: Set[str] = frozenset(), prefix: str = MO
         return prefix + value if value in model_values else '"' + escaped(value).replace('"', '\\"') + '"'
 
     def inner(each: Packed) -> str:
-        return in_tla(each, model_values, prefix)
+        return in_tla(each, model_values, fields, prefix)
 
     tag, content = value
     if tag == "set":
@@ -81,7 +102,8 @@ def in_tla(value: Packed, model_values: Set[str] = frozenset(), prefix: str = MO
     if tag == "sequence":
         return f"<<{', '.join(map(inner, content))}>>"
     if tag == "function":
-        return _merged([f"{inner(key)} :> {inner(item)}" for key, item in sorted_pairs(content)])
+        of_key = in_tla if is_record({key for key, _ in content}, model_values, fields) else inner
+        return _merged([f"{of_key(key)} :> {inner(item)}" for key, item in sorted_pairs(content)])
     return str(content).upper() if tag == "bool" else prefix + content
 
 
