@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import gc
+import io
+import pickle
+import threading
+import time
 import warnings
 import weakref
+from collections import OrderedDict
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from vsync.check.histories.verdict import Undecided
 from vsync.errors import InputError
@@ -15,42 +22,81 @@ from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, Too
 if TYPE_CHECKING:
     from vsync.tla.specification import Run
 
-ANSWERS_MAX: Final = 30_000
-"""After so many, the answers and the states of earlier runs are forgotten."""
+GROWTH_BYTES_MAX: Final = 100_000_000
+"""Whenever the answers and the JVM's heap have grown by so much, the older half of the answers is forgotten.
+
+Together they thus stay below about twice this, beside the model and the states of the runs in progress.
+"""
+SESSIONS_MAX: Final = 3
+"""How many JVMs are kept. There are more only while each of them has a run."""
+_BYTES_OF_OBJECTS: Final = 15
+"""About how much memory each byte of a pickle takes once it is loaded."""
+
+_sessions: Final[weakref.WeakSet[Session]] = weakref.WeakSet()
+
+
+class _Answer(NamedTuple):
+    value: Any
+    size: int  # in bytes, with its question
 
 
 class Session:
     """One JVM with a model, and its answers so far. Most steps recur, in other examples and while one is shrunk.
 
+    Threads take turns in asking it.
+
     Attributes:
-        runs: Those whose states must not be forgotten.
+        runs: Those whose states must not be forgotten, and for which the JVM must stay.
     """
 
     def __init__(self, module: Path, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
         __tracebackhide__ = True
         self.name = source.name
-        self.evaluator = Evaluator(module)
         self.runs: weakref.WeakSet[Run] = weakref.WeakSet()
-        self._answers: dict[tuple[Any, ...], Any] = {}
+        self._asking = threading.Lock()
+        self._answers: OrderedDict[bytes, _Answer] = OrderedDict()  # the one that was used longest ago comes first
+        self._answer_bytes = 0
+        self._last_used = time.monotonic()
+        _close_idle_sessions()
+        self.evaluator = Evaluator(module)
         try:
             self._evaluated(("load_actions", source, relation, unrecorded), "the module")
         except BaseException:
             self.evaluator.close()
             raise
+        self._least_bytes = self._used_bytes  # since answers were last forgotten
+        _sessions.add(self)
 
     def ask(self, *question: Any, about: str = "the module") -> Any:
         """Returns what a method of the evaluator's `Actions` returns. An error says what it is `about`."""
         __tracebackhide__ = True
-        answer = self._answers.get(question)
-        if answer is None:
-            answer = self._answers[question] = self._evaluated(question, about)
-        return answer
+        key = _key(question)
+        with self._asking:
+            self._last_used = time.monotonic()
+            if key in self._answers:
+                self._answers.move_to_end(key)
+            else:
+                value = self._evaluated(question, about)
+                self._answers[key] = _Answer(value, len(key) + _BYTES_OF_OBJECTS * len(pickle.dumps(value)))
+                self._answer_bytes += self._answers[key].size
+            return self._answers[key].value
 
     def forget_if_full(self) -> None:
         """Frees the memory of earlier runs. Call it only between two steps."""
-        if len(self._answers) > ANSWERS_MAX:
-            self._answers.clear()
-            self._evaluated(("keep_only", {state for run in self.runs for state in run._states}), "the module")
+        with self._asking:
+            self._least_bytes = min(self._least_bytes, self._used_bytes)
+            if self._used_bytes - self._least_bytes < GROWTH_BYTES_MAX:
+                return
+            for _ in range(len(self._answers) // 2):
+                self._answer_bytes -= self._answers.popitem(last=False)[1].size
+            needed = {state for run in self.runs for state in run._states}
+            needed.update(_integers_in([answer.value for answer in self._answers.values()]))
+            self._evaluated(("keep_only", needed), "the module")
+            self._least_bytes = self._used_bytes
+
+    @property
+    def _used_bytes(self) -> int:
+        return self._answer_bytes + self.evaluator.heap_bytes
 
     def _evaluated(self, question: tuple[Any, ...], about: str) -> Any:
         __tracebackhide__ = True
@@ -66,3 +112,35 @@ class Session:
         finally:
             while self.evaluator.warnings:
                 warnings.warn(f"TLC warns: {self.evaluator.warnings.pop()}", stacklevel=1)
+
+
+def _key(question: tuple[Any, ...]) -> bytes:
+    """Returns a question as bytes, which take a fifteenth of the memory of its values, and are quick to compare.
+
+    Equal questions may get different bytes, if a set was filled in another order. That only costs an evaluation.
+    """
+    key = io.BytesIO()
+    pickler = pickle.Pickler(key)
+    pickler.fast = True  # otherwise the bytes would depend on which equal strings are one object
+    pickler.dump(question)
+    return key.getvalue()
+
+
+def _integers_in(answer: Any) -> Iterator[int]:
+    """Yields all integers in an answer, and with them each state that it names."""
+    if isinstance(answer, int):
+        yield answer
+    elif isinstance(answer, tuple | list | set | frozenset):
+        for part in answer:
+            yield from _integers_in(part)
+
+
+def _close_idle_sessions() -> None:
+    """Makes room for one more JVM, by ending those without a run that were used longest ago."""
+    running = [each for each in _sessions if each.evaluator.is_running]
+    excess = len(running) + 1 - SESSIONS_MAX
+    if excess > 0:
+        gc.collect()  # a machine is in a cycle of references, which keeps its run for a while after its end
+        idle = sorted((each for each in running if not each.runs), key=lambda each: each._last_used)
+        for each in idle[:excess]:
+            each.evaluator.close()

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import weakref
 from contextlib import suppress
 from pathlib import Path
@@ -31,17 +32,27 @@ LOADING_SECONDS_MAX: Final = 300
 """For parsing the modules, and computing all their constant definitions."""
 HEAP_MB: Final = 1024
 _OUTPUT_SHOWN: Final = 1_000
+_OPTIONS: Final = (
+    "-Xrs",  # signals are left to Python: the JVM would shut down under the thread that evaluates, and crash
+    "-XX:+DisableAttachMechanism",  # with -Xrs, that would open a socket in /tmp
+    "-XX:-CreateCoredumpOnCrash",
+)
 
 
 class Evaluator:
-    """A JVM for the module in this file, for one thread at a time. Raises EngineError if it cannot be started.
+    """A JVM for the module in this file. Raises EngineError if it cannot be started.
+
+    Threads take turns in asking it. What the specification prints goes to standard error.
 
     Attributes:
         warnings: Those that TLC has given so far. The caller may clear them.
+        heap_bytes: How much of Java's heap was in use after the last question, garbage included.
     """
 
     def __init__(self, module: Path) -> None:
         self.warnings: set[str] = set()
+        self.heap_bytes = 0
+        self._asking = threading.Lock()
         self._name = module.stem
         self._owner = os.getpid()
         with disk_needed():
@@ -71,24 +82,32 @@ class Evaluator:
         __tracebackhide__ = True
         if not self.is_running:
             raise EngineError(f"the evaluator for {self._name} has ended since this run began: start another run")
+        with self._asking:
+            answer, problem, warnings, printed, self.heap_bytes = self._exchange(method, arguments)
+            self.warnings.update(warnings)
+            if isinstance(problem, TooSlow):
+                self.close()
+        if printed:
+            print(printed, end="", file=sys.stderr)
+        if problem is not None:
+            raise problem
+        return answer
+
+    def _exchange(self, method: str, arguments: tuple[Any, ...]) -> Any:
+        """Sends a question, and returns the parts of its answer."""
+        __tracebackhide__ = True
         assert self._process.stdin is not None, "it is a pipe"
         assert self._process.stdout is not None, "it is a pipe"
+        seconds_max = LOADING_SECONDS_MAX if method.startswith("load_") else SECONDS_MAX
         try:
-            seconds_max = LOADING_SECONDS_MAX if method.startswith("load_") else SECONDS_MAX
-            pickle.dump((method, arguments, seconds_max), self._process.stdin)
+            pickle.dump((method, pickle.dumps(arguments), seconds_max), self._process.stdin)
             self._process.stdin.flush()
-            answer, problem, warnings = pickle.load(self._process.stdout)
-        except (EOFError, OSError, pickle.UnpicklingError):
+            return pickle.load(self._process.stdout)
+        except (EOFError, OSError, ValueError, pickle.UnpicklingError):  # ValueError: another thread has closed it
             raise self._ended() from None
         except BaseException:
             self.close()  # the next question would get the answer to this one
             raise
-        self.warnings.update(warnings)
-        if isinstance(problem, TooSlow):
-            self.close()
-        if problem is not None:
-            raise problem
-        return answer
 
     def _ended(self) -> EngineError:
         """Closes it, and returns the error with its last words."""
@@ -114,7 +133,7 @@ def _command(module: Path, scratch: Path) -> list[str]:
         raise EngineError(
             f"{find_java()} has no JVM library beside it: set VSYNC_JAVA to a JDK's bin/java, or unset it"
         )
-    options.append(f"-Djava.io.tmpdir={scratch}")
+    options += [*_OPTIONS, f"-Djava.io.tmpdir={scratch}", f"-XX:ErrorFile={scratch / 'crash.log'}"]
     if not is_repaired(jar):
         options.append(NO_CACHE)
     process = [sys.executable, "-P", "-m", "vsync.modelcheck.evaluator.process"]
@@ -125,13 +144,14 @@ def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen
     """Starts it in the module's folder, from which a specification names the files that it reads."""
     # It must find this copy of vsync even if that is not installed.
     imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+    temporary = {"TMPDIR": str(scratch)}  # JPype may copy its jar there, and never removes it
     with disk_needed():
         output = (scratch / "output").open("wb")
     with output:
         return subprocess.Popen(
             command,
             cwd=folder,
-            env=engine_environment() | imports,
+            env=engine_environment() | imports | temporary,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=output,

@@ -4,10 +4,12 @@ Its arguments are its folder, the JVM's library, the class path, and the JVM's o
 """
 
 import contextlib
+import gc
 import os
 import pickle
 import re
 import shutil
+import signal
 import sys
 import threading
 import time
@@ -26,7 +28,11 @@ from vsync.modelcheck.evaluator.model import Model, Output
 from vsync.modelcheck.evaluator.wording import reason_in
 
 _WATCH_SECONDS: Final = 0.25
-_WARNING: Final = re.compile(r"^Warning: (.*?)\(Use the -nowarning option", re.MULTILINE | re.DOTALL)
+_CACHED_BYTES_MAX: Final = 1_000_000
+"""After so many bytes of questions and answers, their values are forgotten. As objects, they take 15 times as much."""
+_ENDING: Final = ("SIGTERM", "SIGHUP", "SIGINT", "SIGQUIT", "SIGUSR1", "SIGALRM")
+_WARNING: Final = re.compile(r"^Warning: (.*?)\(Use the -nowarning option.*?$\n?", re.MULTILINE | re.DOTALL)
+_OF_PARSER: Final = re.compile(r"\AParsing file .*?^Starting\.\.\. .*?\n", re.MULTILINE | re.DOTALL)
 
 
 class Server:
@@ -38,6 +44,7 @@ class Server:
         self._answering = threading.Lock()
         self._evaluation: tuple[float, int] | None = None  # when it began, and how many steps of a log come before it
         self._loaded: Actions | Logs | None = None
+        self._cached_bytes = 0
 
     def load_actions(self, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
         """Loads a model for `Actions`."""
@@ -52,12 +59,16 @@ class Server:
         """Answers the calls."""
         try:
             self._output = Output()
+            runtime = JClass("java.lang.Runtime").getRuntime()
+            gc.freeze()  # JPype has Python collect whenever Java does, which would go through all modules each time
             while True:
                 method, arguments, self._seconds_max = pickle.load(sys.stdin.buffer)
                 self._evaluation_begins()
-                self._answer(*self._result(method, arguments), self._warnings())
+                result, problem = self._result(method, pickle.loads(arguments))
+                heap_bytes = int(runtime.totalMemory() - runtime.freeMemory())
+                self._note_cached(len(arguments) + self._answer(result, problem, *self._remarks(), heap_bytes))
         except (EOFError, BrokenPipeError):
-            self._leave()
+            self.leave()
         except BaseException:
             traceback.print_exc()
             os._exit(1)  # the caller reads the output, and then removes the folder
@@ -71,9 +82,14 @@ class Server:
             if evaluation and time.monotonic() > evaluation[0] + self._seconds_max:
                 problem = TooSlow(f"one evaluation has taken more than {self._seconds_max} seconds")
                 problem.index = evaluation[1]
-                self._answer(None, problem, [])
+                self._answer(None, problem, [], "", 0)
                 break
-        self._leave()
+        self.leave()
+
+    def leave(self) -> NoReturn:
+        """Removes the folder, and ends the process."""
+        shutil.rmtree(self._scratch, ignore_errors=True)
+        os._exit(0)  # TLC leaves threads that the JVM would wait for
 
     def _evaluation_begins(self, index: int = 0) -> None:
         self._evaluation = time.monotonic(), index
@@ -86,27 +102,38 @@ class Server:
         except JException as error:
             return None, CannotEvaluate(self._restored(reason_in(str(error.getMessage() or error))))
 
-    def _warnings(self) -> list[str]:
-        return [self._restored(" ".join(each.split())) for each in _WARNING.findall(self._output.take())]
+    def _remarks(self) -> tuple[list[str], str]:
+        """Returns TLC's warnings since the last call, and what the specification has printed."""
+        text = self._restored(self._output.take())
+        if not text:
+            return [], ""
+        warnings = [" ".join(each.split()) for each in _WARNING.findall(text)]
+        return warnings, _WARNING.sub("", _OF_PARSER.sub("", text))
+
+    def _note_cached(self, size: int) -> None:
+        self._cached_bytes += size
+        if self._cached_bytes > _CACHED_BYTES_MAX and self._loaded:
+            self._loaded.model.values.forget()
+            self._cached_bytes = 0
 
     def _restored(self, text: str) -> str:
         return self._loaded.model.alphabet.restored(text) if self._loaded else text
 
-    def _answer(self, result: Any, problem: Exception | None, warnings: list[str]) -> None:
+    def _answer(self, *parts: Any) -> int:
+        """Sends the parts that `Evaluator.ask` expects, and returns their size in bytes."""
         with self._answering:
             self._evaluation = None
-            pickle.dump((result, problem, warnings), self._answers)
+            size = self._answers.write(pickle.dumps(parts))
             self._answers.flush()
-
-    def _leave(self) -> NoReturn:
-        shutil.rmtree(self._scratch, ignore_errors=True)
-        os._exit(0)  # TLC leaves threads that the JVM would wait for
+        return size
 
 
 def main(scratch: str, library: str, classes: str, *options: str) -> NoReturn:
     """Starts the JVM, and serves in a thread of TLC's kind, since only those have the registers of `TLCSet`."""
     server = Server(Path(scratch), os.fdopen(os.dup(1), "wb"))
     os.dup2(2, 1)  # the JVM writes its own messages there
+    for name in signal.Signals.__members__.keys() & _ENDING:
+        signal.signal(signal.Signals[name], lambda *_: server.leave())
     options += (f"-Duser.dir={os.getcwd()}",)
     with contextlib.chdir(scratch):  # only there does Java accept its archive of classes
         jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
