@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 import warnings
 from collections.abc import Iterable, Mapping
 from pathlib import Path
+from typing import Final
 
 from vsync.errors import InputError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.messages import ModelSource
 from vsync.modelcheck.evaluator.values import NULL, Named
-from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
-from vsync.modelcheck.tla.settable import settable_names
+from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tla.settable import no_such_constant, refuse_unsettable, settable_names
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tla.values import STRING
 from vsync.modelcheck.tlc.pluscal import stale_translations
+
+_FIELD: Final = re.compile(r"[\[,]\s*(\w+)\s*(?:\|->|:(?![>:=]))|(?<!\.)\.(\w+)")
+"""The name of a field, in a record, in a set of records, or after a dot."""
 
 
 def read_source(module: Path, config: Path | None, given: Named) -> tuple[ModelSource, str]:
@@ -32,14 +35,17 @@ def read_source(module: Path, config: Path | None, given: Named) -> tuple[ModelS
 
     constants = {name: value for name, value in configuration.constants.items() if name not in dict(given)}
     sections, relation = _used_sections(configuration)
+    used = Configuration(constants=constants, sections=sections)
+    refuse_unsettable(used, modules, module.stem)
     _refuse_unknown(dict(given), modules, module.stem)
     source = ModelSource(
         name=module.stem,
         modules=modules,
         folders=sources.search_path(library),
-        configuration=Configuration(constants=constants, sections=sections).text(),
+        configuration=used.text(),
         constants=given,
         model_values=_model_values(constants.values(), modules.values()),
+        fields=frozenset("".join(found) for each in modules.values() for found in _FIELD.findall(each.plain)),
     )
     return source, relation
 
@@ -47,18 +53,18 @@ def read_source(module: Path, config: Path | None, given: Named) -> tuple[ModelS
 def _configuration(module: Path, config: Path | None) -> Configuration:
     if config is None and not module.with_suffix(".cfg").exists():
         return Configuration(constants={}, sections={})
-    config = config or module.with_suffix(".cfg")
-    refuse_ignored(config)
-    return Configuration.read(config)
+    return Configuration.read_whole(config or module.with_suffix(".cfg"))
 
 
 def _used_sections(configuration: Configuration) -> tuple[dict[str, tuple[str, ...]], str]:
     """Returns the sections that TLC gets, and the name of the relation unless a SPECIFICATION has that.
 
-    A SYMMETRY or a VIEW would give different states one fingerprint.
+    A SYMMETRY or a VIEW would give different states one fingerprint. Constraints only say how far the invariants are
+    checked.
     """
     given = configuration.sections
-    sections = {name: given[name] for name in ("SPECIFICATION", "INVARIANTS") if name in given}
+    checks = ("INVARIANTS", "CONSTRAINTS", "ACTION_CONSTRAINTS") if "INVARIANTS" in given else ()
+    sections = {name: given[name] for name in ("SPECIFICATION", *checks) if name in given}
     if "SPECIFICATION" in sections:
         return sections, ""
     # TLC demands a NEXT. Given the real one, it would enumerate its constant sets at once, however large.
@@ -77,9 +83,7 @@ def _refuse_unknown(constants: Iterable[str], modules: Mapping[str, Module], roo
     settable = settable_names(modules, root)
     for name in constants:
         if name not in settable:
-            near = difflib.get_close_matches(name, settable, n=1)
-            hint = f"did you mean {near[0]}?" if near else "correct or remove it"
-            raise InputError(f"`constants` sets {name}, but {root} has no such constant: {hint}")
+            raise InputError(f"`constants` sets {name}, but {no_such_constant(name, modules, root)}")
 
 
 def _model_values(assignments: Iterable[str], modules: Iterable[Module]) -> frozenset[str]:

@@ -47,7 +47,7 @@ from vsync.modelcheck.catalog.running import (
     with_warnings_on,
 )
 from vsync.modelcheck.catalog.verdicts import verdict_of
-from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
+from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.library import missing_module
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.newer_features import advice_on
@@ -163,9 +163,9 @@ def _files_of(given: Path) -> tuple[Path, Path]:
 def _model(module: Path, config: Path, directory: Path | None) -> Model:
     if directory and not directory.is_dir():
         raise InputError(f"--spec-directory {directory} is not a directory. Correct the name.")
-    refuse_ignored(config)
+    configuration = Configuration.read_whole(config)
     sources = Sources.below(directory) if directory else Sources.beside(module)
-    configuration, table = Configuration.read(config), table_beside(config)
+    table = table_beside(config)
     library = sources.search_path(module_folders())
     return Model(
         name=config.stem,

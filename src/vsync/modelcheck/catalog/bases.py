@@ -33,7 +33,6 @@ from vsync.modelcheck.tla.configurations import (
     SECTIONS,
     Configuration,
     assignments_in,
-    refuse_ignored,
     refuse_ignored_in,
 )
 from vsync.modelcheck.tla.tla_source import without_comments
@@ -87,8 +86,7 @@ class Configurations:
             raise InputError(f"{name}: the bases form a cycle, {cycle}: give one of these models a .cfg file instead")
         if name not in self._known:
             if path := self._file(name):
-                refuse_ignored(path)
-                self._known[name] = Configuration.read(path)
+                self._known[name] = Configuration.read_whole(path)
             else:
                 self._known[name] = _changed(self.of_base(name, derived), name, self._tables[name][1])
         return self._known[name]

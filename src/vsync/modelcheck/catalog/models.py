@@ -51,7 +51,7 @@ Spec: each `models.toml` below `spec/`, and the configurations beside it.
 
 import difflib
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache, cached_property, partial
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
@@ -66,10 +66,10 @@ from vsync.modelcheck.catalog.deadlocks import checks_deadlock
 from vsync.modelcheck.catalog.results import DEFERRED, MODELS, PREMISES, WITH_CACHE, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
-from vsync.modelcheck.tla.configurations import Configuration, Listed, names_a_module, text_of
-from vsync.modelcheck.tla.settable import declared_in, settable_names
+from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
+from vsync.modelcheck.tla.settable import refuse_unsettable
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
-from vsync.modelcheck.tla.tla_source import modules_used, resolve
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.reached import Premise, kind_of
 from vsync.modelcheck.tlc.tlc import (
     RandomRuns,
@@ -298,32 +298,9 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
 
 
 def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if TLC would ignore what a model gives to a name.
-
-    After a spelling mistake, for example, it would check other bounds, and report that they hold.
-    """
-    root, given = model.module.stem, model.configuration.constants
+    """Raises InputError if TLC would ignore what a model gives to a name."""
     modules = modules_used(model.module, library)
-    settable = cache(partial(settable_names, modules))
-    # TLC itself refuses to replace a name that the module cannot see.
-    replaced = [key for key in given if given[key].startswith("<-") and "!" not in key and resolve(modules, root, key)]
-    for key in (*model.new_constants, *replaced):
-        scope, _, name = key.partition("(")[0].rpartition("!")
-        is_of_instance = scope and not names_a_module(given[key]) and resolve(modules, root, f"{scope}!{name}")
-        if is_of_instance or name in settable(scope or root):
-            continue
-        owner = next((each for each, module in modules.items() if name in declared_in(module.plain)), None)
-        if owner is None:
-            near = difflib.get_close_matches(name, settable(scope or root), n=1)
-            hint = f"did you mean {near[0]}?" if near else "correct or remove it"
-            raise InputError(f"CONSTANTS sets {name}, but {scope or root} has no such constant: {hint}")
-        if not any(other != key and other.endswith(f"!{name}") for other in given):
-            sign = "<-" if key in replaced else "="
-            is_defined = name in modules[owner].definitions
-            hint = (
-                f"write `{name} {sign} [{owner}] ...`" if is_defined else f"set it in `INSTANCE {owner} WITH` instead"
-            )
-            raise InputError(f"CONSTANTS sets {name}, but TLC would not apply that inside the module {owner}: {hint}")
+    refuse_unsettable(model.configuration, modules, model.module.stem, model.new_constants)
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:

@@ -2,7 +2,7 @@
 
 A configuration has sections, each opened by a word such as INVARIANTS. It is divided into them by TLC's grammar, in
 which such a word may also be a name or a value, as in `Kinds = {DATA, VIEW}`. Values are kept as text, and TLC reports
-what is wrong within them. `refuse_ignored` looks for the parts that TLC or vsync would skip in silence.
+what is wrong within them. `refuse_ignored_in` looks for the parts that TLC or vsync would skip in silence.
 
 Order is preserved, because it can change the result of a run. Of several invariants that are false in a state, TLC
 names the first. It also sorts strings and model values by their first mention, which decides each CHOOSE and each
@@ -86,6 +86,13 @@ class Configuration:
         """Returns the configuration in a file. Raises InputError if the file is missing."""
         return cls.parse(text_of(path))
 
+    @classmethod
+    def read_whole(cls, path: Path) -> Self:
+        """Like `read`, for a user's file. It also raises InputError if a part would be skipped."""
+        text = text_of(path)
+        refuse_ignored_in(text, path)
+        return cls.parse(text)
+
     @property
     def listed(self) -> Listed:
         """The invariants and properties to check."""
@@ -151,13 +158,11 @@ def names_a_module(given: str) -> bool:
     return re.match(r"\S+ \[ ?\w+ ?\]", given) is not None
 
 
-def refuse_ignored(config: Path) -> None:
-    """Raises InputError if a part of a configuration would be skipped, and the verdict be on the rest."""
-    refuse_ignored_in(text_of(config), config)
-
-
 def refuse_ignored_in(text: str, config: Path | str) -> None:
-    """Like `refuse_ignored`, for a text. `config` is its file, or the name of the model whose table states it."""
+    """Raises InputError if a part of a configuration would be skipped, and the verdict be on the rest.
+
+    `config` is the file of the text, or the name of the model whose table states it.
+    """
 
     def place(offset: int) -> str:
         line = text.count("\n", 0, offset) + 1

@@ -1,18 +1,59 @@
 """Finds the names that a TLC configuration can set. TLC ignores a value for any other name, and does not say so.
 
+Models, trace modules and tests therefore all pass their constants through `refuse_unsettable`.
+
 `Limit = 5` applies to the module that TLC runs, and to those that it extends. A module that is only instantiated keeps
 its own `Limit`, unless the configuration names that module: `Limit = [Counter] 5`.
 """
 
+import difflib
 import re
-from collections.abc import Mapping
-from functools import lru_cache
+from collections.abc import Iterable, Mapping
+from functools import cache, lru_cache, partial
 from typing import Final
 
+from vsync.errors import InputError
+from vsync.modelcheck.tla.configurations import Configuration, names_a_module
 from vsync.modelcheck.tla.tla_source import Module, resolve, up_to_end, without_lets
 
 _STANDARD: Final = ("Nat", "Int", "Real", "Seq", "IsFiniteSet", "Print", "PrintT", "Assert", "JavaTime", "TLCSet")
 """What a model may set in the standard modules, as in `Nat = {0, 1, 2}`. Those are part of TLC, and are not read."""
+
+
+def refuse_unsettable(
+    configuration: Configuration, modules: Mapping[str, Module], root: str, valued: Iterable[str] | None = None
+) -> None:
+    """Raises InputError if TLC would ignore what a configuration gives to a name.
+
+    After a spelling mistake, for example, it would check other bounds, and report that they hold. Of the names that get
+    a value, only the `valued` ones are examined, by default all.
+    """
+    given = configuration.constants
+    settable = cache(partial(settable_names, modules))
+    # TLC itself refuses to replace a name that the module cannot see.
+    replaced = [key for key in given if given[key].startswith("<-") and "!" not in key and resolve(modules, root, key)]
+    for key in (*(configuration.valued if valued is None else valued), *replaced):
+        scope, _, name = key.partition("(")[0].rpartition("!")
+        is_of_instance = scope and not names_a_module(given[key]) and resolve(modules, root, f"{scope}!{name}")
+        if is_of_instance or name in settable(scope or root):
+            continue
+        owner = next((each for each, module in modules.items() if name in declared_in(module.plain)), None)
+        if owner is None:
+            raise InputError(f"CONSTANTS sets {name}, but {no_such_constant(name, modules, scope or root)}")
+        if not any(other != key and other.endswith(f"!{name}") for other in given):
+            sign = "<-" if key in replaced else "="
+            is_defined = name in modules[owner].definitions
+            hint = (
+                f"write `{name} {sign} [{owner}] ...`" if is_defined else f"set it in `INSTANCE {owner} WITH` instead"
+            )
+            raise InputError(f"CONSTANTS sets {name}, but TLC would not apply that inside the module {owner}: {hint}")
+
+
+def no_such_constant(name: str, modules: Mapping[str, Module], root: str) -> str:
+    """Returns the end of the error for a name that cannot be set, with the remedy."""
+    near = difflib.get_close_matches(name, settable_names(modules, root), n=1)
+    hint = f"did you mean {near[0]}?" if near else "correct or remove it"
+    return f"{root} has no such constant: {hint}"
 
 
 def settable_names(modules: Mapping[str, Module], root: str) -> set[str]:

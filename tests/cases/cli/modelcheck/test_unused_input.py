@@ -22,7 +22,7 @@ from vsync.modelcheck.catalog.theorems import refuse_other_theorem
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.catalog.unread import unlisted_configurations, unread_edits
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of
-from vsync.modelcheck.tla.configurations import Listed, refuse_ignored
+from vsync.modelcheck.tla.configurations import Configuration, Listed
 
 GOOD = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
 
@@ -56,7 +56,7 @@ def test_a_configuration_that_tlc_reads_in_part_is_refused(
 def test_comments_and_strings_may_have_any_character(tmp_path: Path) -> None:
     config = tmp_path / "A.cfg"
     config.write_text(f'(* é; (* " *) *)\n{GOOD}CONSTANTS Limit = 2 Name = "é; \\" (*" \\* why?', encoding="utf-8")
-    refuse_ignored(config)
+    Configuration.read_whole(config)
 
 
 @pytest.mark.java

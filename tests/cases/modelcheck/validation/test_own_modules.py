@@ -502,6 +502,12 @@ def test_a_mistake_in_the_module_is_an_error(vsync, old, new, words):
     assert words in unwrapped(vsync.out + vsync.err)
 
 
+def test_a_name_that_tlc_would_ignore_in_the_configuration_is_an_error(vsync):
+    module("VARIABLE x\nSeats == 9\nInit == x = 0\nStep(e) == x' = Seats", "INIT Init\nCONSTANT Saets = 1")
+    assert check(vsync, log("run.jsonl", step("Book"))) == 2
+    assert "did you mean Seats?" in unwrapped(vsync.err)
+
+
 @pytest.mark.parametrize(
     ("line", "words"),
     [

@@ -12,7 +12,8 @@ from vsync.files.folders import files_below
 from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.messages import ModelSource
 from vsync.modelcheck.evaluator.values import Packed
-from vsync.modelcheck.tla.configurations import Configuration, constants_of, refuse_ignored
+from vsync.modelcheck.tla.configurations import Configuration, constants_of
+from vsync.modelcheck.tla.settable import refuse_unsettable
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import (
     Definition,
@@ -119,8 +120,9 @@ def _read(path: Path, folder: Path) -> TraceModule:
         if name in definitions and len(definitions[name].parameters) not in counts:
             raise InputError(f"{path}: {name} must have one parameter, the line: define it as {name}(e)")
     config = path.with_suffix(".cfg")
-    refuse_ignored(config)
-    sections = Configuration.read(config).sections
+    configuration = Configuration.read_whole(config)
+    refuse_unsettable(configuration, modules, path.stem)
+    sections = configuration.sections
     for section in sections:
         if section not in ("INIT", "NEXT", "CHECK_DEADLOCK"):
             remedy = _REMEDIES.get(section, "remove it")
