@@ -20,7 +20,7 @@ from vsync.modelcheck.evaluator.messages import STATES_MAX, Lineage, Offer, Stat
 from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
 from vsync.modelcheck.evaluator.outline import operator, plain
 from vsync.modelcheck.evaluator.values import Named, Packed, rank
-from vsync.modelcheck.evaluator.ways import Walk, Way
+from vsync.modelcheck.evaluator.ways import Walk, Way, Ways
 from vsync.modelcheck.tlc.expressions import STATE_LEVEL, is_a
 
 States = tuple[State, ...]
@@ -36,6 +36,7 @@ class Actions:
     def __init__(self, model: Model, relation: str, unrecorded: Sequence[str]) -> None:
         self.model = model
         self._branches = Branches(model, *_relation_of(model, relation))
+        self._kept_ways = Ways(model, self._branches)
         self._unrecorded = [branch for action in unrecorded for branch in self._branches_to(action, ())]
         self._unrecorded_steps: dict[State, set[State]] = {}
         self._invariants = dict(zip(map(str, model.tool.getInvNames()), model.tool.getInvariants(), strict=True))
@@ -122,6 +123,7 @@ class Actions:
         """Forgets all other states."""
         self._states = {each: self._states[each] for each in states if each in self._states}
         self._unrecorded_steps.clear()
+        self._kept_ways.forget()
         self._broken = {each: name for each, name in self._broken.items() if each in self._states}
 
     # -- Explanations, as lines
@@ -154,17 +156,17 @@ class Actions:
     def _ways(
         self, branches: list[Branch], state: State, given: Mapping[str, Packed], explanation: Explanation | None = None
     ) -> list[Way]:
-        return Walk(self.model, self._branches, self._states[state], given, explanation).ways(branches)
+        return Walk(self._kept_ways, self._states[state], given, explanation).through(branches)
 
     def _after(self, way: Way, state: State) -> list[State]:
-        return [self._kept(each, state) for each in self.model.next_states(way.conjuncts, self._states[state])]
+        return [self._kept(each, state) for each in self.model.next_states(way.action, self._states[state])]
 
     def _enabled(self, state: State, action: str, names: tuple[str, ...]) -> set[Named]:
         before, packed = self._states[state], self.model.values.packed
         return {
             tuple((name, packed(way.named[name])) for name in names)
             for way in self._ways(self._branches_to(action, names), state, {})
-            if self.model.is_enabled(way.conjuncts, before)
+            if self.model.is_enabled(way.action, before)
         }
 
     def _with_unrecorded(self, states: Iterable[State]) -> list[State]:

@@ -11,7 +11,9 @@ Failing that, it means that of an `\E` in a guard, as the quorum in Paxos, but n
 import difflib
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
+
+import attrs
 
 from vsync.errors import InputError
 from vsync.modelcheck.evaluator.counting import Counting
@@ -28,7 +30,8 @@ _ACTION: Final = ""
 """Stands for the action among the names that a branch must meet."""
 
 
-class Branch(NamedTuple):
+@attrs.frozen(eq=False)
+class Branch:
     r"""How to reach one use of an action.
 
     Attributes:

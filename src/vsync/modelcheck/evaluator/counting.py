@@ -100,7 +100,7 @@ class Counting:
         actions = list(_innermost(found).values())
         if len(actions) > 1 and len(set(actions)) == 1 and not inside.is_top:
             found = {}  # its branches all use one definition, so it does not choose among actions
-        is_only_action = spot.is_top and not spot.is_accompanied and (len(spot.path) == 1 or not inside.is_top)
+        is_only_action = len(spot.path) == 1 and not spot.is_accompanied
         return {part: path} | found if found or spot.is_chosen or is_only_action else {}
 
     def _in_alternatives(self, part: Part, spot: _Spot) -> _Found:

@@ -144,7 +144,7 @@ class Logs:
 
     def _take(self, line: _Line) -> None:
         positions = self._with_unrecorded(line)
-        step = [self.model.applied(self._step, line.record)]
+        step = self.model.action([self.model.applied(self._step, line.record)])
         reached: dict[int, _Position] = {}
         differing, forbidden = [], []
         for position in positions:
@@ -165,7 +165,7 @@ class Logs:
     def _with_unrecorded(self, line: _Line) -> list[_Position]:
         """Returns the positions from which the line may be taken."""
         reached = {each.known_as: each for each in self._positions}
-        unrecorded = [self.model.applied(self._unrecorded, line.record)] if self._unrecorded else []
+        unrecorded = self._unrecorded and self.model.action([self.model.applied(self._unrecorded, line.record)])
         for position in (waiting := list(self._positions)):
             if len(reached) > STATES_MAX:
                 raise _Stopped(Stop(kind="crowded", index=self._index))

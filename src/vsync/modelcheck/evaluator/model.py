@@ -132,13 +132,20 @@ class Model:
         states = self._complete(self.call("getInitStates"), "the initial predicate", "")
         return {fingerprint(each): each for each in states}
 
-    def next_states(self, conjuncts: Sequence[Formula], state: Any) -> list[Any]:
-        """Returns a state for each way in which a conjunction can follow this one. Raises CannotEvaluate."""
-        return self._complete(self._ways(conjuncts, state), "it", "'")
+    def action(self, conjuncts: Sequence[Formula]) -> Any:
+        """Returns TLC's object for a conjunction."""
+        whole = conjuncts[-1]
+        for each in reversed(conjuncts[:-1]):
+            whole = self.applied(self._both, self.tool.getVal(*each, False), self.tool.getVal(*whole, False))
+        return self._action(*whole)
 
-    def is_enabled(self, conjuncts: Sequence[Formula], state: Any) -> bool:
+    def next_states(self, action: Any, state: Any) -> list[Any]:
+        """Returns a state for each way in which an action can follow this one. Raises CannotEvaluate."""
+        return self._complete(self.call("getNextStates", action, state), "it", "'")
+
+    def is_enabled(self, action: Any, state: Any) -> bool:
         """Whether there is such a way, even if it gives values only to some variables."""
-        return bool(self._ways(conjuncts, state).size())
+        return bool(self.call("getNextStates", action, state).size())
 
     def call(self, method: str, *arguments: Any) -> Any:
         """Returns what a method of TLC's evaluator returns. Raises CannotEvaluate, with the place of an error."""
@@ -172,13 +179,6 @@ class Model:
     def _modules(self) -> dict[str, Module]:
         """The modules as TLC has read them. A stand-in may take more columns than its character."""
         return modules_used(self._scratch / f"{ROOT}.tla", ())
-
-    def _ways(self, conjuncts: Sequence[Formula], state: Any) -> Any:
-        whole = conjuncts[-1]
-        for each in reversed(conjuncts[:-1]):
-            whole = self.applied(self._both, self.tool.getVal(*each, False), self.tool.getVal(*whole, False))
-        action = self._action(*whole)
-        return self.call("getNextStates", action, state)
 
     def _complete(self, vector: Any, what: str, prime: str) -> list[Any]:
         states = [vector.elementAt(index) for index in range(vector.size())]

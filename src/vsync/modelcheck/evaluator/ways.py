@@ -3,13 +3,19 @@ r"""Follows a branch in a state.
 Each combination of alternatives and of values for the `\E` on the branch is a *way*. A way that passes its guards ends
 with a list of conjuncts, from which TLC computes the next states. Like TLC, it goes from left to right, and evaluates
 nothing that an earlier conjunct protects.
+
+Each call of Java takes microseconds, and most calls would only bind names and build formulas. Those depend on the
+choices, but not on the state. So a way is extended only once for each choice, and kept for all later states.
 """
 
-from collections.abc import Mapping, Sequence
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from itertools import product
-from typing import Any, NamedTuple
+from typing import Any, Final
 
+import attrs
 from jpype import JException
 
 from vsync.errors import InputError
@@ -20,134 +26,248 @@ from vsync.modelcheck.evaluator.messages import CannotEvaluate, Lineage
 from vsync.modelcheck.evaluator.model import Formula, Model
 from vsync.modelcheck.evaluator.outline import Binder, Part, Variable
 from vsync.modelcheck.evaluator.values import Packed, sequence
+from vsync.modelcheck.tlc.expressions import is_a
+
+WAYS_MAX: Final = 20_000
+"""After so many, the kept ways are forgotten. Each takes about a kilobyte."""
+_SEED: Final = 0x5DEECE66D
+"""Any number but 0, with which a fingerprint would not show leading zeros."""
 
 
-class Way(NamedTuple):
-    """A way through a branch, or its beginning.
+@attrs.define(eq=False)
+class Way:
+    r"""A way through a branch, up to its end or to the next part that depends on the state.
 
     Attributes:
+        waiting: The parts whose conjunction is still to be followed.
+        contexts: TLC's, by the part that has made each.
         named: The values of the named arguments.
         conjuncts: What is left for TLC.
         lineages: What its steps count as.
         entered: The calls that it has opened.
         passed: How many conditions and choices it has passed.
-        failure: Why a named argument has no value. That matters only if the way has a step.
+        has_arguments: Whether it is past the arguments that the action is given.
+        failure: Why one of those has no value. That matters only if the way has a step.
+        action: TLC's object for the conjuncts, or without any, for the guard that comes next.
+        further: Its continuations so far, by what was decided in the first waiting part.
+        latest: If that part is an `\E`, the sets that it last had, and the continuations for all their elements.
     """
 
-    named: Mapping[str, Any]
+    branch: Branch
+    waiting: tuple[Part, ...]
+    contexts: Mapping[Part | None, Any]
+    named: Mapping[str, Any] = attrs.Factory(dict)
     conjuncts: tuple[Formula, ...] = ()
     lineages: tuple[Lineage, ...] = ()
     entered: tuple[Formula, ...] = ()
     passed: int = 0
+    has_arguments: bool = False
     failure: CannotEvaluate | None = None
+    action: Any = attrs.field(default=None, init=False)
+    further: dict[Hashable, Way] = attrs.field(factory=dict, init=False)
+    latest: tuple[list[Any], list[Way]] | None = attrs.field(default=None, init=False)
+
+    @property
+    def needs_arguments(self) -> bool:
+        """Whether the next thing to do is to compute the arguments that the action is given."""
+        return self.waiting[0] is self.branch.action and bool(self.branch.computed) and not self.has_arguments
+
+
+class Ways:
+    """Makes the ways of one relation, and keeps them."""
+
+    def __init__(self, model: Model, branches: Branches) -> None:
+        self.model, self._branches = model, branches
+        self._first: dict[Branch, Way] = {}
+        self._count = 0
+
+    def forget(self) -> None:
+        """Frees the ways, and the values that they hold."""
+        self._first.clear()
+        self._count = 0
+
+    def first(self, branch: Branch) -> Way:
+        """Returns the way with which a branch begins."""
+        if self._count > WAYS_MAX:
+            self.forget()
+        if branch not in self._first:
+            self._first[branch] = self._advanced(Way(branch, (self._branches.root,), {None: self._branches.context}))
+        return self._first[branch]
+
+    def extend(self, way: Way, decision: Hashable, parts: Sequence[Part], **changes: Any) -> Way:
+        """Returns a way with `parts` in place of the first waiting one. It is kept, unless the `decision` is None."""
+        further = self._advanced(attrs.evolve(way, waiting=(*parts, *way.waiting[1:]), **changes))
+        if decision is not None:
+            way.further[decision] = further
+            self._count += 1
+        return further
+
+    def _advanced(self, way: Way) -> Way:
+        """Moves a new way past the parts that need no state, and returns it."""
+        branch = way.branch
+        while way.waiting:
+            part = way.waiting[0]
+            formula = Formula(part.node, way.contexts[part.scope])
+            if part in branch.lineages:
+                way.lineages = _with_lineage(way.lineages, branch.lineages[part])
+            if way.needs_arguments or (part in branch.opened and part.kind in ("one", "choose")):
+                break
+            if part in branch.opened:
+                self._enter(way, part, formula)
+            elif part.has_primes or way.conjuncts:  # a guard may need those conjuncts as its own guard
+                if part.kind in ("unchanged", "changed"):
+                    formula = self.model.subscript(formula, changes=part.kind == "changed")
+                way.conjuncts = (*way.conjuncts, formula)
+                way.waiting = way.waiting[1:]
+            else:
+                way.action = self.model.action([formula])
+                break
+        if way.conjuncts:
+            way.action = self.model.action(way.conjuncts)
+        return way
+
+    def _enter(self, way: Way, part: Part, formula: Formula) -> None:
+        way.waiting = (*part.parts, *way.waiting[1:])
+        if part.kind == "call":  # with TLC's cache, so that a random argument is drawn once
+            inside = self.model.tool.getOpContext(part.definition, part.node.getArgs(), formula.context, True)
+            way.contexts = {**way.contexts, part: inside}
+            way.entered = (*way.entered, formula)
+        elif part.kind != "all":
+            bind = self.model.with_draws if part.kind == "let" else self.model.substituted
+            way.contexts = {**way.contexts, part: bind(*formula)}
 
 
 class Walk:
     """Finds the ways in a state, with some arguments `given`. It tells an `explanation` where each way ends."""
 
     def __init__(
-        self,
-        model: Model,
-        branches: Branches,
-        state: Any,
-        given: Mapping[str, Packed],
-        explanation: Explanation | None = None,
+        self, ways: Ways, state: Any, given: Mapping[str, Packed], explanation: Explanation | None = None
     ) -> None:
-        self._model, self._root, self._state, self._given = model, branches.root, state, given
+        self._ways, self._model, self._state, self._given = ways, ways.model, state, given
         self._explanation = explanation
-        self._contexts: dict[Part | None, Any] = {None: branches.context}  # by the part that has made each
-        self._ways: list[Way] = []
+        self._found: list[Way] = []
 
-    def ways(self, branches: Sequence[Branch]) -> list[Way]:
+    def through(self, branches: Sequence[Branch]) -> list[Way]:
         """Returns the ways through some branches that pass all guards."""
         for branch in branches:
-            self._branch = branch
-            self._follow((self._root,), Way({}))
-        return self._ways
+            self._follow(self._ways.first(branch))
+        return self._found
 
-    def _follow(self, parts: tuple[Part, ...], way: Way) -> None:
-        """Continues a way through the conjunction of some parts."""
-        branch = self._branch
-        while parts:
-            part, parts = parts[0], parts[1:]
-            context = self._contexts[part.scope]
-            if part in branch.lineages:
-                way = way._replace(lineages=_with_lineage(way.lineages, branch.lineages[part]))
-            if part is branch.action and branch.computed:
-                computed = self._with_computed(way, context)
-                if computed is None:
-                    return None
-                way = computed
-            if part not in branch.opened:
-                # After a conjunct for TLC, a guard may need that as its own guard.
-                if part.has_primes or way.conjuncts:
-                    way = way._replace(conjuncts=(*way.conjuncts, self._formula(part, context)))
-                elif self._value(part.node, context).val:
-                    way = way._replace(passed=way.passed + 1)
-                else:
-                    return self._ends(way, [Formula(part.node, context)])
-            elif part.kind in ("one", "choose"):
-                if way.conjuncts and not self._model.is_enabled(way.conjuncts, self._state):
-                    return self._ends(way, way.conjuncts)
-                through = self._through_choices if part.kind == "choose" else self._through_alternatives
-                return through(part, parts, way)
-            else:
-                if part.kind == "call":
-                    way = way._replace(entered=(*way.entered, Formula(part.node, context)))
-                if part.kind != "all":
-                    self._contexts[part] = self._inside(part, context)
-                parts = (*part.parts, *parts)
+    def _follow(self, way: Way) -> None:
+        if not way.waiting:
+            self._finish(way)
+        elif way.needs_arguments:
+            self._through_arguments(way)
+        elif way.waiting[0] not in way.branch.opened:
+            self._through_guard(way)
+        elif way.conjuncts and not self._model.is_enabled(way.action, self._state):  # they may protect what follows
+            self._ends(way, way.conjuncts)
+        elif way.waiting[0].kind == "choose":
+            for each in self._choices(way):
+                self._follow(each)
+        elif way.waiting[0].conditions:
+            self._through_arms(way)
+        else:
+            for part in way.branch.opened[way.waiting[0]]:
+                self._follow(way.further.get(part) or self._ways.extend(way, part, [part]))
+
+    def _finish(self, way: Way) -> None:
         self._ends(way, way.conjuncts)
-        if way.failure and self._model.is_enabled(way.conjuncts, self._state):
+        if way.conjuncts and way.failure is None:
+            self._found.append(way)
+        elif way.conjuncts and way.failure and self._model.is_enabled(way.action, self._state):
             raise way.failure
-        if way.conjuncts and not way.failure:
-            self._ways.append(way)
 
-    def _through_alternatives(self, part: Part, rest: tuple[Part, ...], way: Way) -> None:
-        wanted, context = self._branch.opened[part], self._contexts[part.scope]
-        if not part.conditions:
-            for alternative in wanted:
-                self._follow((alternative, *rest), way)
-            return
-        for condition, arm in zip(part.conditions, part.parts, strict=True):
-            if condition is None or self._value(condition, context).val:  # TLC takes the first arm that applies
-                if arm is not wanted[-1] and self._explanation:
-                    self._explanation.note_true(Formula(condition, context), self._state, way.entered, way.passed)
+    def _through_guard(self, way: Way) -> None:
+        part = way.waiting[0]
+        if self._model.call("isValid", way.action, self._state):
+            self._follow(way.further.get(part) or self._ways.extend(way, part, [], passed=way.passed + 1))
+        else:
+            self._ends(way, [Formula(part.node, way.contexts[part.scope])])
+
+    def _through_arms(self, way: Way) -> None:
+        """Follows the first arm of an IF or a CASE that applies, as TLC does."""
+        part = way.waiting[0]
+        wanted = way.branch.opened[part]
+        for index, arm in enumerate(part.parts[: part.parts.index(wanted[-1]) + 1]):
+            condition = Formula(part.conditions[index], way.contexts[part.scope])
+            passed = way.passed + index
+            if condition.node is None or self._value(*condition).val:
+                if self._explanation and arm is not wanted[-1]:
+                    self._explanation.note_true(condition, self._state, way.entered, passed)
                 if arm in wanted:
-                    self._follow((arm, *rest), way._replace(passed=way.passed + 1))
+                    self._follow(way.further.get(arm) or self._ways.extend(way, arm, [arm], passed=passed + 1))
                 return
-            if arm in wanted:
-                self._ends(way, [Formula(condition, context)])
-            if arm is wanted[-1]:
+            if self._explanation and arm in wanted:
+                self._explanation.follow([condition], self._state, way.entered, passed)
+
+    def _through_arguments(self, way: Way) -> None:
+        """Computes the arguments that the action is given, and goes on unless the caller has given others."""
+        part, computed, failure = way.waiting[0], {}, None
+        for name, node in way.branch.computed.items():
+            formula = Formula(node, way.contexts[part.scope])
+            try:
+                computed[name] = self._value(*formula)
+            except CannotEvaluate as error:  # TLC computes it only when it is used, after the action's guards
+                failure = error
+                continue
+            given = self._model.values.of(self._given[name]) if name in self._given else None
+            if given is not None and not are_equal(computed[name], given):
+                self._note_argument(way, name, given, "=", formula)
                 return
-            way = way._replace(passed=way.passed + 1)
+        decision = None if failure else _decision(list(computed.values()))
+        self._follow(
+            way.further.get(decision)
+            or self._ways.extend(
+                way, decision, [part], named={**way.named, **computed}, has_arguments=True, failure=failure
+            )
+        )
 
-    def _through_choices(self, part: Part, rest: tuple[Part, ...], way: Way) -> None:
-        outer, choices = self._contexts[part.scope], []
-        for binder in part.binders:
-            names = [self._branch.chosen.get(Variable(part, name), "") for name in binder.names]
-            candidates = self._candidates(binder, names, self._value(binder.elements, outer))
-            if not candidates:
-                return self._ends_outside(way, binder, names, outer)
-            choices.append([list(zip(binder.symbols, names, each, strict=True)) for each in candidates])
-            way = way._replace(passed=way.passed + 1)
-        for combination in product(*choices):
-            context, named = outer, dict(way.named)
-            for bindings in combination:
-                for symbol, name, value in bindings:
-                    context = context.cons(symbol, value)
-                    named[name] = value
-            self._contexts[part] = context
-            self._follow((*part.parts, *rest), way._replace(named=named))
+    # -- Quantifiers
 
-    def _candidates(self, binder: Binder, names: Sequence[str], elements: Any) -> list[Sequence[Any]]:
-        """Returns the values to try. A given element need only be in the set, which may be infinite."""
+    def _choices(self, way: Way) -> list[Way]:
+        r"""Returns the continuations of a way for the elements that its `\E` can choose."""
+        part = way.waiting[0]
+        context = way.contexts[part.scope]
+        sets = [self._value(binder.elements, context) for binder in part.binders]
+        # Comparing a set that TLC has not listed, such as SUBSET S, would list it.
+        may_recur = not self._given and all(is_a(each, "SetEnumValue", "IntervalValue") for each in sets)
+        if may_recur and way.latest and all(map(are_equal, sets, way.latest[0])):
+            return way.latest[1]
+        candidates = []
+        for binder, elements in zip(part.binders, sets, strict=True):
+            names = [way.branch.chosen.get(Variable(part, name), "") for name in binder.names]
+            candidates.append(self._candidates(binder, names, elements))
+            if not candidates[-1]:
+                self._ends_outside(way, binder, names, context)
+                return []
+        choices = [self._with_choice(way, each) for each in product(*candidates)]
+        if may_recur:
+            way.latest = sets, choices
+        return choices
+
+    def _with_choice(self, way: Way, elements: Sequence[Any]) -> Way:
+        decision = _decision(elements)
+        if decision in way.further:
+            return way.further[decision]
+        part, named = way.waiting[0], dict(way.named)
+        context = way.contexts[part.scope]
+        for binder, element in zip(part.binders, elements, strict=True):
+            for symbol, name, value in zip(binder.symbols, binder.names, _components(binder, element), strict=True):
+                context = context.cons(symbol, value)
+                if Variable(part, name) in way.branch.chosen:
+                    named[way.branch.chosen[Variable(part, name)]] = value
+        contexts, passed = {**way.contexts, part: context}, way.passed + len(elements)
+        return self._ways.extend(way, decision, part.parts, contexts=contexts, named=named, passed=passed)
+
+    def _candidates(self, binder: Binder, names: Sequence[str], elements: Any) -> list[Any]:
+        """Returns the elements to try. A given one need only be in the set, which may then be infinite."""
         element = self._given_element(binder, names)
         if element is not None:
             with suppress(JException):  # it has met an element of another kind, but a later one may be equal
-                return [_components(binder, element)] if elements.member(element) else []
+                return [element] if elements.member(element) else []
         try:
-            candidates = [_components(binder, each) for each in elements_of(elements)]
+            candidates = list(elements_of(elements))
         except (JException, AttributeError):
             if element is not None:
                 raise InputError(
@@ -161,7 +281,7 @@ class Walk:
         for index, name in enumerate(names):
             if name in self._given:
                 given = self._model.values.of(self._given[name])
-                candidates = [each for each in candidates if are_equal(each[index], given)]
+                candidates = [each for each in candidates if are_equal(_components(binder, each)[index], given)]
         return candidates
 
     def _given_element(self, binder: Binder, names: Sequence[str]) -> Any:
@@ -170,34 +290,6 @@ class Walk:
             return None
         given = [self._given[name] for name in names]
         return self._model.values.of(sequence(given) if binder.is_tuple else given[0])
-
-    def _with_computed(self, way: Way, context: Any) -> Way | None:
-        """Returns a way with the arguments that the action is given; None if the caller has given others."""
-        for name, node in self._branch.computed.items():
-            try:
-                value = self._value(node, context)
-            except CannotEvaluate as failure:  # TLC computes it only when it is used, after the action's guards
-                way = way._replace(failure=failure)
-                continue
-            given = self._model.values.of(self._given[name]) if name in self._given else None
-            if given is not None and not are_equal(value, given):
-                self._note_argument(way, name, given, "=", Formula(node, context))
-                return None
-            way = way._replace(named={**way.named, name: value})
-        return way
-
-    def _inside(self, part: Part, context: Any) -> Any:
-        """Returns the context of the body of a call, a LET or a substitution."""
-        if part.kind == "call":  # with TLC's cache, so that a random argument is drawn once
-            return self._model.tool.getOpContext(part.definition, part.node.getArgs(), context, True)
-        bind = self._model.with_draws if part.kind == "let" else self._model.substituted
-        return bind(part.node, context)
-
-    def _formula(self, part: Part, context: Any) -> Formula:
-        formula = Formula(part.node, context)
-        if part.kind in ("unchanged", "changed"):
-            return self._model.subscript(formula, changes=part.kind == "changed")
-        return formula
 
     def _value(self, node: Any, context: Any) -> Any:
         return self._model.call("eval", node, context, self._state)
@@ -217,6 +309,14 @@ class Walk:
     def _note_argument(self, way: Way, name: str, given: Any, sign: str, allowed: Formula) -> None:
         if self._explanation:
             self._explanation.note_argument(name, given, sign, allowed, self._state, way.entered, way.passed)
+
+
+def _decision(values: Sequence[Any]) -> Hashable:
+    """Returns what tells some values from all others; None if TLC has no fingerprint for one, such as Nat."""
+    try:
+        return tuple(int(each.fingerPrint(_SEED)) for each in values)
+    except JException:
+        return None
 
 
 def _with_lineage(lineages: tuple[Lineage, ...], lineage: Lineage) -> tuple[Lineage, ...]:
