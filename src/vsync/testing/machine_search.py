@@ -17,15 +17,14 @@ from typing import Any, Final
 import hypothesis
 from attrs import evolve
 from hypothesis import strategies as st
-from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
 from vsync.check.histories.verdict import Undecided, evidence_optional, require_no_doubts
 from vsync.jobs.progress import SearchProgress
 from vsync.testing import programs
-from vsync.testing.draws import NotAllowed
 from vsync.testing.failed_runs import FailedRun, FailureReport
 from vsync.testing.failures import kinds, without_warnings
+from vsync.testing.hypothesis_internals import NotAllowed, filtered_output, rules_of
 from vsync.testing.programs import Step
 
 CURRENT: Final[ContextVar[MachineSearch | None]] = ContextVar("search", default=None)
@@ -66,7 +65,6 @@ class MachineSearch:
             suppress_health_check=[*hypothesis.HealthCheck],
         )
         self._shrinks = hypothesis.Phase.shrink in settings.phases
-        self._print = current_reporter()
         self._recorder = programs.Recorder()
         self._progress = SearchProgress(machine.__name__, settings.max_examples, time_limit, is_shown=is_shown)
         self._report = FailureReport(machine, self._progress)
@@ -80,7 +78,7 @@ class MachineSearch:
         __tracebackhide__ = True
         token = CURRENT.set(self)
         try:
-            with without_warnings(), evidence_optional() as evidence, with_reporter(self._pass_on), self._progress:
+            with without_warnings(), evidence_optional() as evidence, filtered_output(self._is_shown), self._progress:
                 self._search()
                 if self._report.run:
                     self.has_found = True
@@ -145,10 +143,9 @@ class MachineSearch:
     def _with_program(self, run: FailedRun, steps: Sequence[Step]) -> FailedRun:
         return evolve(run, how_to_repeat=programs.program_text(self._machine, steps, uses_random=self._uses_random))
 
-    def _pass_on(self, output: object) -> None:
+    def _is_shown(self, output: object) -> bool:
         """Hypothesis takes an early end for an error, and offers a seed that reproduces that."""
-        if "@seed(" not in str(output) or not (self._progress.stopped_by or self._report.run):
-            self._print(output)
+        return "@seed(" not in str(output) or not (self._progress.stopped_by or self._report.run)
 
     def _search(self) -> None:
         __tracebackhide__ = True
@@ -185,5 +182,6 @@ class MachineSearch:
 
     def _initializers(self, steps: Sequence[Step]) -> int:
         """Count the calls without which a run is not one of this machine. Any seed will do, also the default."""
-        rules = [rule for rule in self._machine.setup_state().initializers if rule.function.__name__ != "reseed"]
+        initializers, _, _ = rules_of(self._machine)
+        rules = [rule for rule in initializers if rule.function.__name__ != "reseed"]
         return sum(step.rule is rule for step in steps for rule in rules)

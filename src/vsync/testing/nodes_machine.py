@@ -25,9 +25,9 @@ from vsync.node.client.inputs import OWNER
 from vsync.node.node import Node
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
-from vsync.testing.draws import as_in_a_test
 from vsync.testing.failed_runs import report_failure
 from vsync.testing.failures import OwnFrames, asserted
+from vsync.testing.hypothesis_internals import as_in_a_test, rules_of
 from vsync.testing.machine_search import CURRENT, MachineSearch
 from vsync.testing.processes.exceptions import task_errors
 from vsync.testing.programs import Draws as Draws
@@ -508,9 +508,7 @@ class NodesMachine(RuleBasedStateMachine):
     @classmethod
     def _own_rules(cls) -> list[Any]:
         """Return the rules and invariants that a subclass adds, as Hypothesis describes them."""
-        described = cls.setup_state()
-        rules: list[Any] = [*described.initializers, *described.rules, *described.invariants]
-        return [each for each in rules if each.function.__module__ != __name__]
+        return [each for rules in rules_of(cls) for each in rules if each.function.__module__ != __name__]
 
     @classmethod
     def _has_own_checks(cls) -> bool:

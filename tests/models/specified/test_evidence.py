@@ -4,6 +4,7 @@ from models.specified.test_cbcast import DrivenCbcast
 from models.specified.test_discovery import DrivenDiscovery
 from models.specified.test_view_checks import DrivenViewChecks
 from vsync.files.locate import spec_directory
+from vsync.tla.source import read_source
 from vsync_dev.evidence import Evidence
 
 MACHINES = {each.__name__: each for each in (DrivenCbcast, DrivenDiscovery, DrivenViewChecks)}
@@ -14,6 +15,7 @@ def test_a_machine_that_the_table_names_uses_the_module_and_must_take_the_action
     assert {each.machine for each in behaviours} == MACHINES.keys()
     for behaviour in behaviours:
         machine = MACHINES[behaviour.machine]
-        source, _ = machine.specification._source()
+        given = machine.specification
+        source, *_ = read_source(given._module, given._config, given._constants)
         assert behaviour.module in source.modules
-        assert {*machine.untested, *machine.specification._unrecorded}.isdisjoint(behaviour.actions)
+        assert {*machine.untested, *given._unrecorded}.isdisjoint(behaviour.actions)
