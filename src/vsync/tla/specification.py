@@ -139,8 +139,7 @@ class Run:
     def _offers(self, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
         """Returns the values of these arguments with which an action is enabled in all of the states, sorted."""
         __tracebackhide__ = True
-        offers = self._session.ask("offers", self._states, ((action, names),), about="which steps are enabled")
-        return offers[0][1] if offers else ()
+        return tuple(self._session.ask("offers", self._states, action, names, about="which steps are enabled"))
 
     def _may_take(self, action: str) -> bool:
         """Whether an action is enabled in at least one of the states."""

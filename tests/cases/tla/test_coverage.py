@@ -32,6 +32,8 @@ Keep == UNCHANGED y
 Post(m) == x' = m
 Warn(m) == x' = m
 Guarded(action) == x < 9 /\ action
+Noted(action) == action /\ y' = x
+Both == Noted(Guarded(A)) \/ Noted(B)
 Either == (A \/ B) /\ y' = x
 Plead == Post(1)
 Judge == (x = 0 /\ Post(2)) \/ (x # 0 /\ Post(3))
@@ -54,6 +56,8 @@ REQUIRED = {
     r"Guarded(Either)": ["A", "B"],
     r"Guarded(A) \/ Guarded(B)": ["A", "B"],
     r"Either \/ (C /\ Keep)": ["A", "B", "C"],
+    r"Both \/ C": ["A", "B", "C"],
+    r"C \/ (A /\ y' = [<<x'>> EXCEPT ![1] = @ + 1][1])": ["C", "A"],
     r"Timed \/ C": ["A", "B", "C"],
     r"Nested \/ C": ["A", "B", "C"],
     r"(A \/ B) /\ (Day \/ Night)": ["A", "B", "Day", "Night"],

@@ -437,9 +437,16 @@ IsLinear == sent >= 0 /\ TLCGet(1) <= 2^(sent + 1)
     assert run._counts == {("Next", "Send"): 6}
 
 
-def test_the_advice_for_a_missing_module_is_one_that_a_test_can_follow(tmp_path):
-    (tmp_path / "Top.tla").write_text("---- MODULE Top ----\nEXTENDS Absent\n====\n")
-    with pytest.raises(InputError, match=r"cannot find the module Absent.* name its directory in VSYNC_TLA_LIBRARY"):
+@pytest.mark.parametrize(
+    ("body", "words"),
+    [
+        ("EXTENDS Absent", "cannot find the module Absent.* name its directory in VSYNC_TLA_LIBRARY"),
+        ("ASSUME TRUE", "there is no initial predicate Init: define it"),
+    ],
+)
+def test_a_module_that_lacks_something_gets_advice_that_a_test_can_follow(tmp_path, body, words):
+    (tmp_path / "Top.tla").write_text(f"---- MODULE Top ----\n{body}\n====\n")
+    with pytest.raises(InputError, match=words):
         Specification(tmp_path / "Top.tla").start()
 
 

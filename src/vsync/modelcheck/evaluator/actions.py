@@ -16,7 +16,7 @@ from vsync.modelcheck.evaluator.branches import Branch, Branches
 from vsync.modelcheck.evaluator.constraints import Constraints, count_different, is_checked
 from vsync.modelcheck.evaluator.explanations import Explanation
 from vsync.modelcheck.evaluator.java_values import are_equal
-from vsync.modelcheck.evaluator.messages import STATES_MAX, Lineage, Offer, State, Step
+from vsync.modelcheck.evaluator.messages import STATES_MAX, Lineage, State, Step
 from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
 from vsync.modelcheck.evaluator.outline import operator, plain
 from vsync.modelcheck.evaluator.values import Named, Packed, rank
@@ -96,16 +96,12 @@ class Actions:
         _refuse_crowd(matching)
         return matching
 
-    def offers(self, states: States, signatures: Iterable[tuple[str, tuple[str, ...]]]) -> list[Offer]:
-        """Returns the steps that are enabled in all of the states, given some actions and the names to report."""
-        offers = []
-        for action, names in signatures:
-            common = self._enabled(states[0], action, names)
-            for each in states[1:]:
-                common = common and common & self._enabled(each, action, names)
-            if common:
-                offers.append((action, tuple(_sorted(common))))
-        return offers
+    def offers(self, states: States, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
+        """Returns the values of these arguments with which an action is enabled in all of the states, sorted."""
+        common = self._enabled(states[0], action, names)
+        for each in states[1:]:
+            common = common and common & self._enabled(each, action, names)
+        return tuple(_sorted(common))
 
     def may_take(self, states: States, action: str) -> bool:
         """Whether an action is enabled in at least one of the states."""

@@ -83,7 +83,18 @@ class Counting:
             return self._in_conjunction(part, spot)
         if _name_of(part):
             return self._in_definition(part, spot)
+        if part.kind == "call":
+            return self._found(part.parts[0], spot) or self._in_arguments(part, spot)
         return self._found(part.parts[0], spot) if part.parts else {}
+
+    def _in_arguments(self, part: Part, spot: _Spot) -> _Found:
+        """Counts the actions that a definition is given as if they stood in its place."""
+        given = [each.node for each in part.arguments.values()]
+        found: _Found = {}
+        for below in part.descendants():
+            if below.node in given:
+                found |= self._found(below, spot)
+        return found
 
     def _in_definition(self, part: Part, spot: _Spot) -> _Found:
         name = _name_of(part)

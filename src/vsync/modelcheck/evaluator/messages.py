@@ -24,8 +24,6 @@ Lineage = tuple[str, ...]
 """The definitions that choose an action, and then the action: `("Next", "Receive", "Vote")`."""
 Edge = tuple[State, State, tuple[Lineage, ...]]
 """A step from one state to another, and what it counts as. In `(A \\/ B) /\\ (C \\/ D)`, that is two actions."""
-Offer = tuple[str, tuple[Named, ...]]
-"""An action, and all the arguments with which it is enabled."""
 
 
 class Step(NamedTuple):

@@ -34,6 +34,7 @@ Vsync_CountWay(Vsync_n) ==
     Vsync_SetWays(TLCGet(10000) + Vsync_n) /\ Assert(TLCGet(10000) <= {BRANCHES_MAX}, "{BRANCHING}")
 """
 _GIVEN: Final = "Vsync_Given_"
+_NO_INIT: Final = re.compile(r"The initial predicate (\w+) specified in the configuration file\s+is not defined")
 
 
 class Formula(NamedTuple):
@@ -210,6 +211,10 @@ class Model:
             return Unparsable(missing)
         if complaint := sany_complaint(printed):
             return Unparsable(self.alphabet.restored(complaint) + advice_on(said, modules))
+        if missing_init := _NO_INIT.search(message):  # TLC blames the configuration, also for a name by default
+            return InputError(
+                f"there is no initial predicate {missing_init[1]}: define it, or name another with INIT in a .cfg"
+            )
         return InputError(self.alphabet.restored(failed_placeholder(said) or reason_in(message)))
 
 

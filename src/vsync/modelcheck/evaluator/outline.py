@@ -220,6 +220,8 @@ class _Reader:
             return
         if is_a(node, "LetInNode", "LabelNode", "SubstInNode"):
             return self._note_hidden(part, node.getBody(), context, instances, seen)
+        if not is_passed and not operator(node):  # the @ of an EXCEPT
+            return
         if operator(node) == _EXISTS:
             part.hidden_choices.update(name for binder in _binders(node) for name in binder.names)
         for operand in () if is_passed else node.getArgs():
