@@ -87,6 +87,10 @@ def test_large_states_are_forgotten_although_their_answers_are_small(store, monk
     for number in range(120):
         store.start().step("Fill", {"to": number})
     assert "keep_only" in asked
+    monkeypatch.setattr(session, "GROWTH_BYTES_MAX", 0)
+    for _ in range(8):  # each time, half of the answers go
+        store.start()
+    assert store._running().evaluator.heap_bytes < 15_000_000
 
 
 def test_a_new_jvm_ends_the_oldest_one_without_a_run(store, module, monkeypatch):

@@ -33,6 +33,7 @@ LOADING_SECONDS_MAX: Final = 300
 HEAP_MB: Final = 1024
 _OUTPUT_SHOWN: Final = 1_000
 _OPTIONS: Final = (
+    "-XX:-DisableExplicitGC",  # see `Server.keep_only`
     "-Xrs",  # signals are left to Python: the JVM would shut down under the thread that evaluates, and crash
     "-XX:+DisableAttachMechanism",  # with -Xrs, that would open a socket in /tmp
     "-XX:-CreateCoredumpOnCrash",

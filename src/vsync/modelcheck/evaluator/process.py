@@ -14,6 +14,7 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, BinaryIO, Final, NoReturn
 
@@ -23,7 +24,7 @@ from jpype import JClass, JException
 from vsync.errors import InputError
 from vsync.modelcheck.evaluator.actions import Actions
 from vsync.modelcheck.evaluator.logs import Logs, definitions_for
-from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, TooSlow
+from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, State, TooSlow
 from vsync.modelcheck.evaluator.model import Model, Output
 from vsync.modelcheck.evaluator.wording import reason_in
 
@@ -36,7 +37,7 @@ _OF_PARSER: Final = re.compile(r"\AParsing file .*?^Starting\.\.\. .*?\n", re.MU
 
 
 class Server:
-    """Answers calls of its methods `load_actions` and `load_logs`, and then of the methods of what it has loaded."""
+    """Answers calls of `load_actions` or `load_logs`, and then of `keep_only` and the methods of what it has loaded."""
 
     def __init__(self, scratch: Path, answers: BinaryIO) -> None:
         self._scratch, self._answers = scratch, answers
@@ -54,6 +55,12 @@ class Server:
         """Loads a trace module for `Logs`, in place of the one before."""
         model = Model(source, self._scratch, self._output, definitions_for(source))
         self._loaded = Logs(model, relation, on_step=self._evaluation_begins)
+
+    def keep_only(self, states: Iterable[State]) -> None:
+        """Forgets all other states of `Actions`, and frees their memory. By itself, Java would first fill its heap."""
+        assert isinstance(self._loaded, Actions), "only those keep states"
+        self._loaded.keep_only(states)
+        JClass("java.lang.System").gc()
 
     def run(self) -> None:
         """Answers the calls."""
@@ -96,7 +103,7 @@ class Server:
 
     def _result(self, method: str, arguments: tuple[Any, ...]) -> tuple[Any, Exception | None]:
         try:
-            return getattr(self if method.startswith("load_") else self._loaded, method)(*arguments), None
+            return getattr(self if hasattr(self, method) else self._loaded, method)(*arguments), None
         except InputError as problem:
             return None, problem
         except JException as error:
