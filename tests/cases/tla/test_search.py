@@ -129,7 +129,7 @@ def test_a_rule_gets_the_arguments_of_earlier_calls_and_most_turns_in_some_runs(
             self.step("Press", key=key)
             self.calls[-1] = name
 
-    run_test_case(Named, max_examples=30)
+    run_test_case(Named, max_examples=80)
     names = [[call for call in run if not isinstance(call, int | str)] for run in safe.runs[10:]]
     assert any(len(set(run)) < len(run) / 2 for run in names)
     assert min(map(len, names)) < 5
