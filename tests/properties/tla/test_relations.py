@@ -11,6 +11,7 @@ from support.random_relations import ACTIONS, Relation, edges_of, write_module
 from vsync.errors import InputError
 from vsync.tla import Specification
 from vsync.tla.coverage import Coverage
+from vsync.tla.specification import Run
 from vsync.tla.values import named
 
 pytestmark = [pytest.mark.java, pytest.mark.filterwarnings("ignore:TLC warns. The variable . was changed")]
@@ -52,8 +53,12 @@ def begin(specification, start):
 
 
 def states_after(specification, start, action, arguments):
-    states = begin(specification, start)._states
-    return specification._running().ask("step", states, action, named(arguments))[0]
+    run = Run(specification._running(), named({"x": start[0], "y": start[1]}), explains=False)
+    try:
+        run.step(action, arguments)
+    except AssertionError:
+        return ()
+    return run._states
 
 
 def check_steps(specification, relation, start, edges, chance):

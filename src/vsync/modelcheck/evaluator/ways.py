@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from itertools import product
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import attrs
 from jpype import JException
@@ -30,8 +30,17 @@ from vsync.modelcheck.tlc.expressions import is_a
 
 WAYS_MAX: Final = 20_000
 """After so many, the kept ways are forgotten. Each takes about a kilobyte."""
+LISTED_MAX: Final = 64
+"""How many sets are kept with their elements. Most quantifiers of a state go through the same few."""
 _SEED: Final = 0x5DEECE66D
 """Any number but 0, with which a fingerprint would not show leading zeros."""
+
+
+class _Element(NamedTuple):
+    """An element of a set, after its fingerprint if it has one."""
+
+    known_as: int | None
+    value: Any
 
 
 @attrs.define(eq=False)
@@ -50,7 +59,6 @@ class Way:
         failure: Why one of those has no value. That matters only if the way has a step.
         action: TLC's object for the conjuncts, or without any, for the guard that comes next.
         further: Its continuations so far, by what was decided in the first waiting part.
-        latest: If that part is an `\E`, the sets that it last had, and the continuations for all their elements.
     """
 
     branch: Branch
@@ -65,7 +73,6 @@ class Way:
     failure: CannotEvaluate | None = None
     action: Any = attrs.field(default=None, init=False)
     further: dict[Hashable, Way] = attrs.field(factory=dict, init=False)
-    latest: tuple[list[Any], list[Way]] | None = attrs.field(default=None, init=False)
 
     @property
     def needs_arguments(self) -> bool:
@@ -79,11 +86,13 @@ class Ways:
     def __init__(self, model: Model, branches: Branches) -> None:
         self.model, self._branches = model, branches
         self._first: dict[Branch, Way] = {}
+        self._listed: dict[int, list[_Element]] = {}  # by the fingerprint of the set
         self._count = 0
 
     def forget(self) -> None:
         """Frees the ways, and the values that they hold."""
         self._first.clear()
+        self._listed.clear()
         self._count = 0
 
     def first(self, branch: Branch) -> Way:
@@ -94,13 +103,26 @@ class Ways:
             self._first[branch] = self._advanced(Way(branch, (self._branches.root,), {None: self._branches.context}))
         return self._first[branch]
 
-    def extend(self, way: Way, decision: Hashable, parts: Sequence[Part], **changes: Any) -> Way:
-        """Returns a way with `parts` in place of the first waiting one. It is kept, unless the `decision` is None."""
+    def extend(self, way: Way, decision: tuple[Hashable, ...], parts: Sequence[Part], **changes: Any) -> Way:
+        """Returns a way with `parts` in place of the first waiting one. It is kept, unless a decision is None."""
         further = self._advanced(attrs.evolve(way, waiting=(*parts, *way.waiting[1:]), **changes))
-        if decision is not None:
+        if None not in decision:
             way.further[decision] = further
             self._count += 1
         return further
+
+    def listed(self, elements: Any) -> list[_Element]:
+        """Returns the elements of a set. Raises JException if TLC cannot enumerate it."""
+        # The fingerprint of a set that TLC has only as a formula, such as SUBSET S, would make it store all elements.
+        known_as = _fingerprint(elements) if is_a(elements, "SetEnumValue", "IntervalValue") else None
+        if known_as in self._listed:
+            return self._listed[known_as]
+        listed = [_Element(_fingerprint(each), each) for each in elements_of(elements)]
+        if len(self._listed) >= LISTED_MAX:
+            self._listed.clear()
+        if known_as is not None:
+            self._listed[known_as] = listed
+        return listed
 
     def _advanced(self, way: Way) -> Way:
         """Moves a new way past the parts that need no state, and returns it."""
@@ -169,7 +191,7 @@ class Walk:
             self._through_arms(way)
         else:
             for part in way.branch.opened[way.waiting[0]]:
-                self._follow(way.further.get(part) or self._ways.extend(way, part, [part]))
+                self._follow(way.further.get((part,)) or self._ways.extend(way, (part,), [part]))
 
     def _finish(self, way: Way) -> None:
         self._ends(way, way.conjuncts)
@@ -181,7 +203,7 @@ class Walk:
     def _through_guard(self, way: Way) -> None:
         part = way.waiting[0]
         if self._model.call("isValid", way.action, self._state):
-            self._follow(way.further.get(part) or self._ways.extend(way, part, [], passed=way.passed + 1))
+            self._follow(way.further.get(()) or self._ways.extend(way, (), [], passed=way.passed + 1))
         else:
             self._ends(way, [Formula(part.node, way.contexts[part.scope])])
 
@@ -196,7 +218,7 @@ class Walk:
                 if self._explanation and arm is not wanted[-1]:
                     self._explanation.note_true(condition, self._state, way.entered, passed)
                 if arm in wanted:
-                    self._follow(way.further.get(arm) or self._ways.extend(way, arm, [arm], passed=passed + 1))
+                    self._follow(way.further.get((arm,)) or self._ways.extend(way, (arm,), [arm], passed=passed + 1))
                 return
             if self._explanation and arm in wanted:
                 self._explanation.follow([condition], self._state, way.entered, passed)
@@ -215,7 +237,7 @@ class Walk:
             if given is not None and not are_equal(computed[name], given):
                 self._note_argument(way, name, given, "=", formula)
                 return
-        decision = None if failure else _decision(list(computed.values()))
+        decision = (None,) if failure else tuple(map(_fingerprint, computed.values()))
         self._follow(
             way.further.get(decision)
             or self._ways.extend(
@@ -229,45 +251,37 @@ class Walk:
         r"""Returns the continuations of a way for the elements that its `\E` can choose."""
         part = way.waiting[0]
         context = way.contexts[part.scope]
-        sets = [self._value(binder.elements, context) for binder in part.binders]
-        # Comparing a set that TLC has not listed, such as SUBSET S, would list it.
-        may_recur = not self._given and all(is_a(each, "SetEnumValue", "IntervalValue") for each in sets)
-        if may_recur and way.latest and all(map(are_equal, sets, way.latest[0])):
-            return way.latest[1]
         candidates = []
-        for binder, elements in zip(part.binders, sets, strict=True):
+        for binder in part.binders:
             names = [way.branch.chosen.get(Variable(part, name), "") for name in binder.names]
-            candidates.append(self._candidates(binder, names, elements))
+            candidates.append(self._candidates(binder, names, self._value(binder.elements, context)))
             if not candidates[-1]:
                 self._ends_outside(way, binder, names, context)
                 return []
-        choices = [self._with_choice(way, each) for each in product(*candidates)]
-        if may_recur:
-            way.latest = sets, choices
-        return choices
+        decisions = product(*([each.known_as for each in elements] for elements in candidates))
+        choices = zip(decisions, product(*candidates), strict=True)
+        return [way.further.get(decision) or self._with_choice(way, decision, each) for decision, each in choices]
 
-    def _with_choice(self, way: Way, elements: Sequence[Any]) -> Way:
-        decision = _decision(elements)
-        if decision in way.further:
-            return way.further[decision]
+    def _with_choice(self, way: Way, decision: tuple[Hashable, ...], elements: Sequence[_Element]) -> Way:
         part, named = way.waiting[0], dict(way.named)
         context = way.contexts[part.scope]
         for binder, element in zip(part.binders, elements, strict=True):
-            for symbol, name, value in zip(binder.symbols, binder.names, _components(binder, element), strict=True):
+            values = _components(binder, element.value)
+            for symbol, name, value in zip(binder.symbols, binder.names, values, strict=True):
                 context = context.cons(symbol, value)
                 if Variable(part, name) in way.branch.chosen:
                     named[way.branch.chosen[Variable(part, name)]] = value
         contexts, passed = {**way.contexts, part: context}, way.passed + len(elements)
         return self._ways.extend(way, decision, part.parts, contexts=contexts, named=named, passed=passed)
 
-    def _candidates(self, binder: Binder, names: Sequence[str], elements: Any) -> list[Any]:
+    def _candidates(self, binder: Binder, names: Sequence[str], elements: Any) -> list[_Element]:
         """Returns the elements to try. A given one need only be in the set, which may then be infinite."""
         element = self._given_element(binder, names)
         if element is not None:
             with suppress(JException):  # it has met an element of another kind, but a later one may be equal
-                return [element] if elements.member(element) else []
+                return [_Element(_fingerprint(element), element)] if elements.member(element) else []
         try:
-            candidates = list(elements_of(elements))
+            candidates = self._ways.listed(elements)
         except (JException, AttributeError):
             if element is not None:
                 raise InputError(
@@ -281,7 +295,7 @@ class Walk:
         for index, name in enumerate(names):
             if name in self._given:
                 given = self._model.values.of(self._given[name])
-                candidates = [each for each in candidates if are_equal(_components(binder, each)[index], given)]
+                candidates = [each for each in candidates if are_equal(_components(binder, each.value)[index], given)]
         return candidates
 
     def _given_element(self, binder: Binder, names: Sequence[str]) -> Any:
@@ -311,10 +325,10 @@ class Walk:
             self._explanation.note_argument(name, given, sign, allowed, self._state, way.entered, way.passed)
 
 
-def _decision(values: Sequence[Any]) -> Hashable:
-    """Returns what tells some values from all others; None if TLC has no fingerprint for one, such as Nat."""
+def _fingerprint(value: Any) -> int | None:
+    """Returns what tells a value from all others; None if TLC has no fingerprint for it, as for Nat."""
     try:
-        return tuple(int(each.fingerPrint(_SEED)) for each in values)
+        return int(value.fingerPrint(_SEED))
     except JException:
         return None
 
