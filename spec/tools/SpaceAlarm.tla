@@ -56,8 +56,7 @@ IsFull(p)   == Headroom(p) < 0
 
 Refuses(p, grows) == grows /\ raised[p] # {}
 
-(* A report counts, whichever view it was sent in. Only beside members of   *)
-(* release 0.13.0 is an alarm of an earlier view ignored, and sent again.   *)
+(* A report counts, whichever view it was sent in.                          *)
 RaisedAfter(alarms, p, message) == IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
 
 (* The alarms that a joiner gets with the state.                            *)

@@ -12,7 +12,14 @@ ForgetsLocks == NoClaim
 BeginsAtOnce(p) == TRUE
 
 (* The holder stops repeating its release before the log has it.            *)
-ReleasesOnce(p) == TRUE
+ReleasesOnce(p) == isUp
+
+(* A holder takes the end of the service for proof that the log has its     *)
+(* release, as in 0.14.0.                                                   *)
+EndsWithService(p) == isUp => (own[p].isKept => IsLogged)
+
+(* A worker can give back only a lock whose token it knows, as in 0.14.0.   *)
+NeedsToken(p) == own[p].token # 0 /\ claim.token = own[p].token
 
 (* A release names only the lock, so a repetition frees the next holder's.  *)
 ReleasesAnyClaim(p) == TRUE

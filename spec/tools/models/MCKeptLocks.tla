@@ -1,12 +1,12 @@
 ----------------------------- MODULE MCKeptLocks -----------------------------
 (****************************************************************************)
-(* Bounds for model checking KeptLocks: the number of grants.               *)
+(* Bounds for model checking KeptLocks: the number of requests.             *)
 (****************************************************************************)
 EXTENDS KeptLocks
 
-CONSTANT GrantsMax
+CONSTANT RequestsMax
 
-Next == KeptLocksNext /\ tokens' <= GrantsMax
+Next == KeptLocksNext /\ requests' <= RequestsMax
 
 Spec == KeptLocksInit /\ [][Next]_vars
 

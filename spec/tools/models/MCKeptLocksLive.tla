@@ -11,9 +11,11 @@ VARIABLE crashes    \* how often all members have failed
 
 allVars == <<vars, crashes>>
 
-Progress == Write \/ Restart \/ \E p \in Worker : Begin(p) \/ Finish(p) \/ GiveBack(p) \/ End(p)
+Progress ==
+    \/ Write \/ Restart
+    \/ \E p \in Worker : Grant(p) \/ Begin(p) \/ Finish(p) \/ GiveBack(p) \/ End(p) \/ \E m \in sent : Receive(p, m)
 
-Acquires == \E p \in Worker, isKept \in BOOLEAN : tokens < GrantsMax /\ Grant(p, isKept)
+Acquires == \E p \in Worker : Raise(p) \/ \E isKept \in BOOLEAN : requests < RequestsMax /\ Ask(p, isKept)
 
 LiveNext ==
     \/ (Progress \/ Acquires) /\ UNCHANGED crashes
