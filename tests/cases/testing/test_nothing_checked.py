@@ -52,7 +52,7 @@ async def hangs_until_it_is_killed(*_) -> None:
 @pytest.mark.parametrize("main", [hangs, hangs_until_it_is_killed])
 def test_a_simulation_without_a_time_fails_if_no_main_returns(main, faults) -> None:
     """The test can only be waiting for ``main``."""
-    with pytest.raises(TimeoutError, match=r"main has not returned at any node after 60 s.* pass seconds="):
+    with pytest.raises(TimeoutError, match=r"main has not returned at node 1 after 60 s.* pass seconds="):
         simulate(main, nodes=1, faults=faults)
 
 
@@ -68,9 +68,21 @@ def test_a_simulation_whose_faults_stop_every_node_waits_for_no_main() -> None:
     assert simulate(hangs, nodes=1, faults=stop).results == {}
 
 
-def test_one_main_that_returns_is_enough() -> None:
-    """The others may be its servers."""
-    assert simulate(lambda node: returns() if node.number == 1 else hangs(), nodes=2).results == {1: None}
+def test_one_main_that_returns_is_not_enough() -> None:
+    with pytest.raises(TimeoutError, match="main has not returned at node 2 after"):
+        simulate(lambda node: returns() if node.number == 1 else hangs(), nodes=2)
+
+
+def test_a_main_that_has_returned_before_a_restart_is_not_enough() -> None:
+    starts = iter([returns, hangs])
+
+    async def restart(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.crash(1)
+        cluster.start(1)
+
+    with pytest.raises(TimeoutError, match="main has not returned at node 1 after"):
+        simulate(lambda node: next(starts)(), nodes=1, faults=restart)
 
 
 def test_the_assertion_for_which_main_waits_in_vain_is_reported_first() -> None:

@@ -87,7 +87,7 @@ def test_a_changed_step_of_a_node_fails_its_folder(logs: Path, capsys) -> None:
 
 def test_steps_that_cannot_be_checked_are_named_and_fail_nothing(tmp_path: Path, capsys) -> None:
     """Those of the lifecycle need the file of another node, which is missing. The trace beside them has no steps."""
-    simulate(shop, nodes=2, directories=True, record=str(tmp_path / "all"))
+    simulate(shop, nodes=2, directories=True, seconds=5, record=str(tmp_path / "all"))
     (tmp_path / "some").mkdir()
     shutil.copy(max((tmp_path / "all").rglob("*.steps")), tmp_path / "some")
     (tmp_path / "some" / "n.jsonl").write_text(WITHOUT_STEPS)
@@ -181,7 +181,7 @@ def test_an_invalid_step_is_named_by_its_line_in_the_file(vsync, tmp_path):
 
 def test_a_missing_log_does_not_hide_an_invalid_step(vsync, tmp_path):
     """It excuses the steps of the lifecycle, and no others."""
-    simulate(shop, nodes=2, directories=True, record=str(tmp_path / "all"))
+    simulate(shop, nodes=2, directories=True, seconds=5, record=str(tmp_path / "all"))
     steps = max((tmp_path / "all").rglob("*.steps")).read_text()
     (tmp_path / "some").mkdir()
     (tmp_path / "some/n.jsonl.steps").write_text(steps.replace("Watermarks!Enter", "Durability!Enter"))
