@@ -19,15 +19,14 @@ from vsync.node.storage.disk_space import DiskSpace
 from vsync.node.storage.headroom import Budget
 from vsync.node.values.watermark_names import STARTS, VIEW
 from vsync.tools.durability import health, lobby, log_space, recovery
-from vsync.tools.durability.log_writer import WRITTEN
 from vsync.tools.logs import log
 from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, write_log
 from vsync.tools.members.interface import MemberInterface
-from vsync.tools.members.interface.level import LEVEL
+from vsync.tools.members.interface.level import LOWEST
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.states import ToolStates
-from vsync.tools.rpc.envelopes import LOGGED
+from vsync.tools.rpc.envelopes import LOGGED, WRITTEN
 from vsync.tools.rpc.replies import Replies, Reply
 from vsync.types import Address
 
@@ -353,7 +352,7 @@ class ScriptedMember(MemberInterface):
         self._world, self.group, self.watch = world, world.group, None
         self.states = _ScriptedStates(self, world)
         self.dispatcher = SimpleNamespace(applied=0)
-        self.level = SimpleNamespace(value=LEVEL)
+        self.level = SimpleNamespace(value=LOWEST, adopt=noting("level"))
         self.log = SimpleNamespace(
             warning=lambda event, **fields: world.note("warning", event, fields),
             info=noting("info"),

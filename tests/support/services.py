@@ -6,6 +6,7 @@ import vsync
 from support.node_clusters import Live, until
 from vsync.tools import Client, Recovery, Service
 from vsync.tools.members.interface import level
+from vsync.tools.rpc.entries import Entry
 
 VIRTUAL = ("virtual", "virtual daemons")
 
@@ -18,17 +19,27 @@ def serving(node: vsync.Node, build, **named) -> Service:
     return service
 
 
-def without_level(service: Service) -> None:
-    """Let a service that has not joined yet pose as a member of 0.13.0, which knows no level."""
-    member = service._member
-    del member.entries.required[level.HIGHEST], member.states.transient[level.STATE]
-    member.hooks.on_create.remove(member.level._begin)
-    member.hooks.background.remove(member.level._keep_raising)
+def pose_as_last_release(service: Service, at: int = level.LOWEST) -> None:
+    """Let a service that has not joined yet pose as a member of the last release, which begins at this level."""
+    member, own = service._member, service._member.level
+
+    async def begin() -> None:
+        own.value = at
+
+    def adopt(value: int) -> None:
+        if value > level.LOWEST:
+            raise vsync.Refused("upgrade this member")
+        own.value = value
+
+    own.adopt = adopt
+    member.entries._entries[level.HIGHEST] = Entry(handler=lambda request: level.LOWEST, body=None)
+    member.hooks.on_create[member.hooks.on_create.index(own._begin)] = begin
+    member.hooks.background.remove(own._keep_raising)
 
 
-def of_0_13(build):
-    """Return a function that builds the same tools at a member ``without_level``."""
-    return lambda service: (without_level(service), build(service))[1]
+def of_last_release(build, at: int = level.LOWEST):
+    """Return a function that builds the same tools at a member that poses as one of the last release."""
+    return lambda service: (pose_as_last_release(service, at), build(service))[1]
 
 
 async def services(live: Live, build, how_many: int = 3) -> tuple[list[Service], Client]:

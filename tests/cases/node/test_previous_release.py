@@ -193,7 +193,7 @@ def test_a_cluster_is_upgraded_node_by_node_and_rolled_back_only_before_the_last
             await cluster.kill(1)
             cluster.commands[1] = old
             await cluster.start(1)
-            await until(lambda: b"so upgrade this member" in cluster.errors[1], 100)
+            await until(lambda: b": upgrade this member" in cluster.errors[1], 100)
 
     asyncio.run(run())
 
@@ -281,7 +281,7 @@ def test_daemons_and_their_applications_are_upgraded_under_load(tmp_path, key, d
                 await each_draws(applications, {1, 2, 3}, drawn)
             assert not any(b"Traceback" in each for each in (*daemons.errors.values(), *applications.errors.values()))
             await restart(1, old, with_daemon=False)
-            await until(lambda: b"so upgrade this member" in applications.errors[1], 100)
+            await until(lambda: b": upgrade this member" in applications.errors[1], 100)
 
     asyncio.run(run())
     assert len(set(drawn)) == len(drawn)

@@ -58,6 +58,32 @@ async def as_a_worker(client):
         pass
 
 
+async def as_a_subscriber(client):
+    async with tools.News(client.node, "receipts").subscribe():
+        await client.call("pay")
+
+
+async def polling(client):
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(0.2):
+            await entered(tools.Queue(client, "q").take())
+    await asyncio.sleep(0.1)
+
+
+async def after_polling(client):
+    await client.call("pay")
+    await polling(client)
+
+
+async def while_waiting_for_a_job(client):
+    """Another task hears of the exclusion, so the wait only sees a cancellation."""
+    await client.call("pay")
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(entered(tools.Queue(client, "q").take()))
+        await asyncio.sleep(0.2)
+        raise vsync.Excluded("a partition")
+
+
 async def as_a_launcher(client):
     async with tools.Launcher(client.node, {}):
         await client.call("pay")
@@ -86,6 +112,8 @@ WRITERS = {
     "hold": under_a_lock,
     "acquire": after_acquire,
     "hold in a session": under_the_lock_of_a_session,
+    "subscriber": as_a_subscriber,
+    "take without a job": after_polling,
 }
 OTHERS = {
     "reader": reading,
@@ -93,6 +121,8 @@ OTHERS = {
     "leader": as_a_leader,
     "leader on semaphores": as_a_leader_on_semaphores,
     "worker": as_a_worker,
+    "waiting worker": while_waiting_for_a_job,
+    "polling reader": polling,
     "launcher": as_a_launcher,
     "member": as_a_member,
     "key": lambda client: tools.Map(client, "m").put("a", 1, ephemeral=True),

@@ -213,6 +213,11 @@ class Life:
         if self.left == NEVER and not self._scope.expired():
             self._scope.reschedule(0)
 
+    def terminate(self):
+        """As at SIGTERM, its work is cancelled, and its process then closes. The models take that as a death."""
+        self.killed = self.history.now()
+        self.cancel()
+
     def abort(self):
         """The process dies, and its node lives on. If this life is over, the process may have begun its next."""
         latest = self.program.life if self.program.life.node is self.node else self

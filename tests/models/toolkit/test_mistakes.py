@@ -12,6 +12,7 @@ from vsync import tools
 from vsync.node.supervision.running_groups import RunningGroups
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.claims import SemaphoresMachine
+from vsync.tools.locking.kept_locks import KeptLocks
 from vsync.tools.members.interface.own_work import OwnWork
 from vsync.tools.members.replica import Replica
 from vsync.tools.rpc.block_owners import _Owner
@@ -59,10 +60,22 @@ MISTAKES = {
         "if False:",
         ["start(logs=True)", "restart_under_a_holder()"],
     ),
+    "members stop before they have logged a release": (
+        KeptLocks._log_releases,
+        "if not (self or releases):",
+        "if True:",
+        ["start(logs=True)", "stop_all_under_a_holder(3)"],
+    ),
+    "a grant whose token is lost stays taken": (
+        KeptLocks._take_back,
+        "if not origin.is_at_site(request.sender)",
+        "if True",
+        ["start(logs=True)", "isolate_an_acquire(4)"],
+    ),
     "a block stays with a task that has ended": (
         _Owner._bequeath,
-        "if task is None:",
-        "if True:",
+        "if each and not each.done()",
+        "if False",
         ["start()", "isolate_an_heir(1)"],
     ),
     "a node is ready before its application has the state": (

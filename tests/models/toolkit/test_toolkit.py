@@ -30,6 +30,7 @@ import vsync
 from models.api.searching import RUNS_PER_SEARCH, search
 from support import effort
 from vsync.node.supervision import running_groups
+from vsync.tools.members.keeping.keeper import CLOSE_SECONDS
 
 from .deployment import NODES, Deployment
 from .history import NEVER, SESSION_SECONDS, History
@@ -203,6 +204,20 @@ class Toolkit(RuleBasedStateMachine):
                 self.system.wait(donor_dies)
                 self.system.tell(self._members("a")[0], Life.abort)
 
+    @fault_rule(service=services, after=st.sampled_from([0, 0.003, 0.006, 0.01, 0.015, 0.02, 0.03]))
+    def leave_during_a_join(self, service="a", after=0, **calls):
+        """The newest member restarts. So many seconds ``after`` the oldest is asked for the state, that stops."""
+        self.call(**calls)
+        oldest, *others = self._members(service)
+        membership = oldest.service.group._membership
+        with self.system.fault(f"{oldest} stops while another member joins"):
+            self.system.tell(others[-1], Life.stop)
+            assert self.system.wait_until(lambda: others[-1].left < NEVER, 0.001), f"{others[-1]} does not stop"
+            self.system.wait_until(lambda: membership.owes_work, 0.001)
+            self.system.wait(after)
+            self.system.tell(oldest, Life.terminate)
+        self._look()
+
     # -- Failures -------------------------------------------------------------------------------
 
     @fault_rule(service=services, newest=sometimes)
@@ -305,6 +320,40 @@ class Toolkit(RuleBasedStateMachine):
         for name in held:
             self._members(holders.service)[-1].begin(holders, "compete", name=name)
         self._let_the_holders_finish(after="compete")
+        self._look()
+
+    @precondition(lambda self: self.design.logs)
+    @fault_rule(program=st.sampled_from([1, 0, 3, 4]))
+    def stop_all_under_a_holder(self, program=1, before=(), **calls):
+        """All members of a logged service get SIGTERM, and so does a holder, which releases its lock in a `finally`."""
+        holders, name = self.system.tools["holder"], f"lock {len(self.history.calls)}"
+        self.call(before)
+        holder = self.system.programs[program].life
+        holder.begin(holders, "work_until_stopped", name=name)
+        self.system.wait(BRIEF)
+        self.call(**calls)
+        lives = dict.fromkeys([*self._members(holders.service), holder])
+        with self.system.fault("all members are terminated", down=holders.service + (holder.serves or "")):
+            for life in lives:
+                life.program.may_start.clear()
+                self.system.tell(life, Life.terminate)
+            assert self.system.wait_until(lambda: all(life.left < NEVER for life in lives)), f"{[*lives]} do not stop"
+            self.system.wait(CLOSE_SECONDS)  # so that the holder's process does not outlast the restart
+        self._find_free(name)
+
+    @precondition(lambda self: self.design.logs)
+    @fault_rule(milliseconds=st.sampled_from([4, 2, 6, 3, 5, 1, 8, 12]))
+    def isolate_an_acquire(self, milliseconds=4, before=(), during=(), lag=0, **calls):
+        """A client's node is partitioned so long after it has asked for a lock. The lock has to end up free."""
+        name = f"lock {len(self.history.calls)}"
+        take = 4, "holder.take_briefly", {"name": name}
+        self.isolate(3, before=[*before, take], during=[*during, take], lag=milliseconds / 1000, **calls)
+        self._find_free(name)
+
+    def _find_free(self, name):
+        holders = self.system.tools["holder"]
+        self._members(holders.service)[0].begin(holders, "find_free", name=name)
+        self._let_the_holders_finish()
         self._look()
 
     @fault_rule(node=nodes, entrance=st.sampled_from(["gather", "wait"]))

@@ -39,6 +39,7 @@ class Content(Struct, frozen=True, omit_defaults=True):
     # Only for the checkpoint of a clean stop: whether the members that stayed are known to have all its updates.
     is_agreed: bool | None = None
     unused: tuple[str, ...] = ()  # the items of pending tools that have only their initial data; a restart skips them
+    level: int = 0  # the release whose rules the members follow; logs name it from 15 on
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):

@@ -23,7 +23,7 @@ The list of nodes:
 Reports:
 
 - ``readiness``: why the node is not ready, and what the operator can do about it.
-- ``running_groups``: the groups for which a node without the setting ``services`` waits after its start.
+- ``running_groups``: the groups for which a node without the setting ``services`` waits before it is ready.
 - ``disk_gauge``: the space at the data directory.
 - ``status``: the fields of ``vsync status``, on which the gauges and counters of the metrics are based.
 

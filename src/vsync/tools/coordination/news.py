@@ -65,7 +65,6 @@ class News(Generic[T]):
         Raises:
             Excluded: This process has failed.
         """
-        self.node._conduct.note_belonging()
         async with contextlib.AsyncExitStack() as block:
             async with until_next_loss(self.node):
                 caller = Caller.of(await self.node._running())

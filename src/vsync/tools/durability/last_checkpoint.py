@@ -94,7 +94,7 @@ def _content(mark: Mark) -> object:
 
 async def _stage_from_log(member: MemberInterface, stored: Batch, staging: Staging) -> None:
     """The replicas have later updates, which only a member may log. So make the data again, as a restart would."""
-    for name, chunks, changes in items_of(stored, member.states.optional):
+    for name, chunks, changes in items_of(stored):
         replica = member.states.replicas.get(name)
         if (changes or chunks[0] != CHECKPOINT) and replica and replica.has_checkpoint:
             copy = replica.blank()

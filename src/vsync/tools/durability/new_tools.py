@@ -56,7 +56,8 @@ class NewTools:
     def register(self) -> None:
         """Have each item told of the era when it is enabled. Call this once the service has all its tools."""
         for state, replica in self._replicas().items():
-            self._member.rollout.starts[state] = Start(partial(self._era_for, replica), partial(self._begin, replica))
+            start = Start(partial(self._era_for, replica), partial(self._begin, replica))
+            self._member.rollout.starts.setdefault(state, start)  # the semaphores have one of their own
 
     def wait_for_more(self, survey: Survey, seconds: float) -> bool:
         """Whether to stay in a lobby that is too small to enable a new tool, whose clients would be refused."""

@@ -11,7 +11,7 @@ Without its tool, an item's changes cannot be folded into its checkpoint. It is 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from vsync.node.client.state import Chunks, paced
@@ -94,10 +94,10 @@ def retained_name(item: str) -> str:
     return f"{RETAINED} {item}"
 
 
-def items_of(stored: Batch, optional: Collection[str]) -> Iterator[tuple[str, list[bytes], list[bytes]]]:
+def items_of(stored: Batch) -> Iterator[tuple[str, list[bytes], list[bytes]]]:
     """Yield the name, the chunks and the changes of each item of a log."""
-    # The results of sessions have no checkpoint before they are used, so their changes may stand alone.
-    unsaved = {item: [CHECKPOINT] for item, _ in stored.changes if item in optional}
+    # The results of sessions and the kept locks have no checkpoint before they are used, so changes may stand alone.
+    unsaved = {item: [CHECKPOINT] for item, _ in stored.changes}
     for name, chunks in (unsaved | (stored.checkpoint or {})).items():
         yield name, chunks, [change for item, change in stored.changes if item == name]
 

@@ -2,7 +2,8 @@
 
 That is the task which has entered it. But in ``await wait_for(stack.enter_async_context(locks.hold(name)), 5)``, that
 task ends at once, and the one that was awaiting it does the work. So the blocks of a task that ends pass to its first
-*heir* that still runs: the tasks that were awaiting it, and after them the task that opened the node.
+*heir* that still runs: the tasks that were awaiting it, then the task that called ``hold``, ``lead`` or ``take``, and
+last the task that opened the node.
 
 asyncio forgets who awaits a task as soon as that ends. So the heirs are noted earlier, when the task enters a block.
 """
@@ -10,14 +11,18 @@ asyncio forgets who awaits a task as soon as that ends. So the heirs are noted e
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import functools
 import weakref
-from collections.abc import Iterable
-from typing import Any, Final
+from collections.abc import AsyncIterator, Callable, Iterable
+from typing import Any, Final, ParamSpec, TypeVar
 
 from vsync.node.host.log import Log
 from vsync.node.host.task_graph import tasks_awaiting
 from vsync.tools.rpc.interruptions import interrupt
 
+P = ParamSpec("P")
+T = TypeVar("T")
 Task = asyncio.Task[Any]
 Heirs = dict[weakref.ref[Task], None]
 """In their order. The references are weak, since a task that awaits another keeps that alive."""
@@ -34,7 +39,8 @@ class OpenBlock:
     def __init__(self) -> None:
         self.error: Exception | None = None
         self._is_open = True
-        self._is_orphan = False  # whether it has passed to a task that was not awaiting its own
+        self._callers: Heirs = {}  # the task that has made the call for it, if another one has entered it
+        self._is_orphan = False  # whether it has passed to a task that has only opened the node
         self._pass_to(_Owner.of(_running_task()))
         self._owner.note_heirs()
 
@@ -70,6 +76,31 @@ class OpenBlock:
             interrupt(task)  # if it has just ended, its heir is cancelled when that gets the block
 
 
+def block_of_caller(
+    block: Callable[P, contextlib._AsyncGeneratorContextManager[T]],
+) -> Callable[P, contextlib._AsyncGeneratorContextManager[T]]:
+    """Decorate an ``asynccontextmanager``, so that the task that calls it is an heir of what another task enters."""
+
+    @contextlib.asynccontextmanager
+    async def entered(callers: Heirs, /, *arguments: P.args, **named: P.kwargs) -> AsyncIterator[T]:
+        task = _running_task()
+        is_for_another = bool(callers) and weakref.ref(task) not in callers
+        before = set(_Owner.of(task).blocks) if is_for_another else set()
+        async with block(*arguments, **named) as held:
+            for each in _Owner.of(task).blocks.keys() - before if is_for_another else ():
+                each._callers = callers
+            yield held
+
+    @functools.wraps(block)
+    def call(*arguments: P.args, **named: P.kwargs) -> contextlib._AsyncGeneratorContextManager[T]:
+        caller = None
+        with contextlib.suppress(RuntimeError):  # no event loop is running
+            caller = asyncio.current_task()
+        return entered(_references([caller] if caller else []), *arguments, **named)
+
+    return call
+
+
 def note_heirs(openers: Iterable[Task]) -> None:
     """Let the running task's open blocks pass to those who await it now, or else to those who have opened the node."""
     owner = _Owner.of(_running_task())
@@ -84,20 +115,20 @@ class _Owner:
         self.task = weakref.ref(task)
         self.awaiting: Heirs = {}
         self.openers: Heirs = {}
-        self._blocks: dict[OpenBlock, None] = {}
+        self.blocks: dict[OpenBlock, None] = {}
 
     @classmethod
     def of(cls, task: Task) -> _Owner:
         return _OWNERS.get(task) or _OWNERS.setdefault(task, cls(task))
 
     def add(self, block: OpenBlock) -> None:
-        if not self._blocks and (task := self.task()):
+        if not self.blocks and (task := self.task()):
             task.add_done_callback(self._bequeath)
-        self._blocks[block] = None
+        self.blocks[block] = None
 
     def remove(self, block: OpenBlock) -> None:
-        del self._blocks[block]
-        if not self._blocks and (task := self.task()):
+        del self.blocks[block]
+        if not self.blocks and (task := self.task()):
             task.remove_done_callback(self._bequeath)
             del _OWNERS[task]
 
@@ -107,23 +138,31 @@ class _Owner:
 
     def _bequeath(self, ended: Task) -> None:
         is_killed = getattr(ended.get_loop(), "is_killed", lambda: False)
-        if not self._blocks or is_killed():  # a simulated crash parks a task inside its blocks
+        if not self.blocks or is_killed():  # a simulated crash parks a task inside its blocks
             return
-        heirs = (each() for each in self.awaiting | self.openers)
-        task = next((each for each in heirs if each and not each.done()), None)
-        if task is None:
+        blocks, self.blocks = self.blocks, {}
+        by_heir: dict[Task | None, list[OpenBlock]] = {}
+        for block in blocks:
+            heirs = (each() for each in self.awaiting | block._callers | self.openers)
+            by_heir.setdefault(next((each for each in heirs if each and not each.done()), None), []).append(block)
+        if left := by_heir.pop(None, None):
+            self.blocks = dict.fromkeys(left)
             Log("").warn_once(
                 "the task that has entered a block has ended, so no exclusion or lost lock can interrupt that block",
                 remedy="enter it in the task that runs it, or in one that this task awaits",
             )
-            return
-        heir, blocks, self._blocks = _Owner.of(task), self._blocks, {}
+        for task, some in by_heir.items():
+            assert task is not None
+            self._pass_on(some, task)
+
+    def _pass_on(self, blocks: list[OpenBlock], task: Task) -> None:
+        heir = _Owner.of(task)
         heir.awaiting |= self.awaiting
         heir.openers |= self.openers
         heir.note_heirs()
         for block in blocks:
             block._pass_to(heir)
-            block._is_orphan |= weakref.ref(task) not in self.awaiting
+            block._is_orphan |= weakref.ref(task) not in self.awaiting | block._callers
         for block in blocks:
             if block.error:  # the task has ended without passing its interruption on
                 block._cancel()

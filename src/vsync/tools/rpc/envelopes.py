@@ -24,6 +24,8 @@ from vsync.types import Address
 ENTRIES: Final = OWN + "entries"
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""
+OLDER, WRITTEN = "older", "written"
+"""With these bodies, ``LOGGED`` is answered after the write, even in an uncovered view: by older members, or all."""
 LOGGED_SOON: Final = OWN + "logged soon"
 """In a list of entries, this stands for ``LOGGED`` while ``Recovery`` is being added to a running service."""
 TOOLS: Final = OWN + "tools"
@@ -44,7 +46,7 @@ class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True
 
 
 class ErrorAnswer(Answer, frozen=True, tag=OWN + "answer"):
-    """An ``Answer`` that is an error, followed by its code; see ``refusal_codes``. That is empty from 0.13.0.
+    """An ``Answer`` that is an error, followed by its code; see ``refusal_codes``. That is empty in old journals.
 
     It has the same tag, so whoever decodes it as an ``Answer`` skips the code.
     """

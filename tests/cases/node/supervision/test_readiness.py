@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 import pytest
 
@@ -227,8 +228,8 @@ def test_a_node_is_ready_only_once_its_member_could_serve_alone(daemons: bool) -
 # -- Without the setting services ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize("daemons", [False, True])
-def test_a_rolling_restart_that_waits_for_readiness_keeps_a_map_in_memory(daemons) -> None:
+@pytest.mark.parametrize(("daemons", "only"), [(False, None), (True, None), (True, "application")])
+def test_a_rolling_restart_that_waits_for_readiness_keeps_a_map_in_memory(daemons, only) -> None:
     maps, found = {}, []
 
     async def main(node) -> None:
@@ -240,7 +241,7 @@ def test_a_rolling_restart_that_waits_for_readiness_keeps_a_map_in_memory(daemon
         await asyncio.sleep(7)
         await cluster.run_at(1, maps[1].put("apples", 3))
         for number in (1, 2, 3):
-            await cluster.stop(number)
+            await cluster.stop(number, only=only)
             cluster.start(number)
             await asyncio.sleep(1)
             await until(lambda number=number: cluster.sites[number].status()["ready"], seconds=10)
@@ -265,7 +266,7 @@ async def restarted_beside_a_group(live: Live, **own):
 async def test_a_voter_waits_for_a_member_of_a_running_group_for_a_minute(live: Live) -> None:
     await restarted_beside_a_group(live)
     await asyncio.sleep(50)
-    assert waits_for(live, 3).startswith("a member of 'g' at this node, for up to 60 s after its start: start the")
+    assert waits_for(live, 3).startswith("a member of 'g' at this node, for up to 60 s: start the")
     await asyncio.sleep(10)
     assert not waits_for(live, 3)
 
@@ -278,6 +279,24 @@ async def test_a_node_that_was_ready_stays_so_when_a_member_leaves_or_a_group_is
     async with live.nodes[1].join("later"):
         await asyncio.sleep(1)
         assert not any(waits_for(live, number) for number in (1, 2, 3))
+
+
+@cluster_test(worlds=("virtual",), seconds=90)
+async def test_a_node_waits_for_a_minute_after_the_process_with_its_last_member_has_died(live: Live) -> None:
+    await live.members(1)
+    first, second = [await live.nodes[3].spawn().__aenter__() for _ in range(2)]
+    async with contextlib.AsyncExitStack() as groups:
+        for node, name in (first, "g"), (second, "g"), (second, "only here"):
+            await groups.enter_async_context(node.join(name, state=Log()))
+        await asyncio.sleep(2)
+        first.abort()
+        await asyncio.sleep(2)
+        assert not waits_for(live, 3)
+        second.abort()
+        await asyncio.sleep(50)
+        assert waits_for(live, 3).startswith("a member of 'g' at this node")
+        await asyncio.sleep(11)
+        assert not waits_for(live, 3)
 
 
 @cluster_test(worlds=VIRTUAL)

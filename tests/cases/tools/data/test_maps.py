@@ -412,24 +412,32 @@ async def test_a_ttl_does_not_count_between_the_loading_of_its_key_and_the_join(
 
 
 @cluster_test(1, worlds=("virtual",))
-async def test_keys_expire_after_a_running_member_has_loaded_a_saved_state(live: Live) -> None:
+async def test_keys_expire_in_a_service_that_has_loaded_a_saved_state(live: Live) -> None:
     """Both those of that state, and later ones."""
-    (member,), _ = await services(live, lambda service: tools.Map(service, "m", int), 1)
-    await member.tool.put("saved", 1, ttl=1)
-    saved = member.save()
-    await asyncio.sleep(2)
-    member.load(saved)
+    (earlier,), client = await services(live, lambda service: tools.Map(service, "m", int), 1)
+    await earlier.tool.put("saved", 1, ttl=1)
+    saved = earlier.save()
+    earlier.stop()
+    await earlier.task
+    member = serving(client.node, lambda service: (tools.Map(service, "m", int), service.load(saved))[0])
+    await until(lambda: member.is_open)
+    assert await member.tool.scan() == {"saved": 1}
     await member.tool.put("later", 1, ttl=1)
     await asyncio.sleep(3)
     assert await member.tool.scan() == {}
 
 
 @cluster_test(1, worlds=("virtual",))
-async def test_lifetimes_are_counted_down_after_a_running_member_has_loaded_a_saved_state(live: Live) -> None:
+async def test_lifetimes_are_counted_down_in_a_service_that_has_loaded_a_saved_state(live: Live) -> None:
     """So that they can continue after a restart."""
-    (member,), _ = await services(live, lambda each: (tools.Map(each, "m", int), tools.Queue(each, "q", int)), 1)
+
+    def loading(service: tools.Service):
+        both = tools.Map(service, "m", int), tools.Queue(service, "q", int)
+        service.load(service.save())
+        return both
+
+    (member,), _ = await services(live, loading, 1)
     keys, jobs = member.tool
-    member.load(member.save())
     await keys.put("key", 1, ttl=3600)
     await jobs.put(1, delay=3600)
     await asyncio.sleep(5)

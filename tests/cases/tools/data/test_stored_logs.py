@@ -88,7 +88,7 @@ def test_the_log_of_a_member_that_ran_beside_a_newer_one_has_all_its_data(releas
     async def main(node):
         map, queue = every_change.build(service := tools.Service(node, "s"))
         states = service._member.states
-        for name, chunks, changes in items_of(log, states.optional):
+        for name, chunks, changes in items_of(log):
             await load_item(states.replicas[name], chunks, changes)
         keys, data = map._hosted.data.rows.values(), queue._hosted.data
         jobs = [*data.ready.values(), *(each.job for each in data.delayed.values()), *data.failed.values()]

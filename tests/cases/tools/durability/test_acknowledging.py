@@ -13,9 +13,8 @@ from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.node.durability.marks import Mark, position
 from vsync.node.values.events import TOO_FEW
 from vsync.node.values.watermark_names import STARTS, VIEW
-from vsync.tools.durability.log_writer import OLDER, WRITTEN
 from vsync.tools.members.rollout import RECOVERY
-from vsync.tools.rpc.envelopes import LOGGED
+from vsync.tools.rpc.envelopes import LOGGED, OLDER, WRITTEN
 from vsync.tools.rpc.replies import Unanswered
 
 durable = pytest.mark.guarantee("DurableInv")

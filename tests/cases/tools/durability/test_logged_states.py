@@ -73,7 +73,7 @@ def test_each_state_of_a_tool_is_logged_or_listed_as_ending_with_the_members() -
         states = service.states | member.states.logged
         return {name for name, state in states.items() if state not in member.states.replicas.values()}
 
-    assert simulate(main, nodes=1).results[1] == {"semaphores", "locks Store", "migration", "sensors", "past readings"}
+    assert simulate(main, nodes=1).results[1] == {"locks Store", "migration", "sensors", "past readings"}
 
 
 # -- Removed tools ------------------------------------------------------------------------------

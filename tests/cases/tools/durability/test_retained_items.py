@@ -97,4 +97,4 @@ def test_all_retained_items_are_forgotten_before_another_state_is_loaded():
 
 def test_each_item_of_a_log_has_all_its_changes_and_an_optional_one_needs_no_checkpoint():
     stored = Batch(checkpoint={"a": [CHECKPOINT, b"0"]}, changes=[("a", b"1"), ("b", b"2"), ("a", b"3")])
-    assert sorted(items_of(stored, {"b"})) == [("a", [CHECKPOINT, b"0"], [b"1", b"3"]), ("b", [CHECKPOINT], [b"2"])]
+    assert sorted(items_of(stored)) == [("a", [CHECKPOINT, b"0"], [b"1", b"3"]), ("b", [CHECKPOINT], [b"2"])]

@@ -56,6 +56,17 @@ BLOCKS = {
 }
 
 
+def called_on_entry(block):
+    """Let the task that enters a block also make the call."""
+
+    @contextlib.asynccontextmanager
+    async def late(*arguments):
+        async with block(*arguments):
+            yield
+
+    return late
+
+
 def two_holders(enter, block, *, by_main=False):
     """Node 3 enters the block, and is partitioned. Return what it and the next holder have noted."""
     events = []
@@ -122,8 +133,14 @@ def test_each_kind_of_block_does(block):
 
 
 @pytest.mark.parametrize("block", BLOCKS)
-def test_without_such_a_task_it_passes_to_the_one_that_opened_the_node(block, caplog):
-    check_is_interrupted(two_holders(unawaited, BLOCKS[block], by_main=True))
+def test_without_such_a_task_it_passes_to_the_one_that_made_the_call(block, caplog):
+    check_is_interrupted(two_holders(unawaited, BLOCKS[block]))
+    assert "cancelling the task that opened the node" not in caplog.text
+
+
+@pytest.mark.parametrize("block", BLOCKS)
+def test_if_that_has_ended_too_it_passes_to_the_one_that_opened_the_node(block, caplog):
+    check_is_interrupted(two_holders(unawaited, called_on_entry(BLOCKS[block]), by_main=True))
     assert "cancelling the task that opened the node" in caplog.text
 
 
@@ -133,7 +150,7 @@ def test_a_node_that_is_opened_under_wait_for_counts_as_opened_by_the_task_that_
             (node,) = await asyncio.gather(stack.enter_async_context(parent.spawn()))
             with contextlib.suppress(tools.LockLost):
                 async with contextlib.AsyncExitStack() as leading:
-                    await unawaited(leading.enter_async_context(tools.Election(node, "e").lead()))
+                    await unawaited(leading.enter_async_context(called_on_entry(tools.Election(node, "e").lead)()))
                     node.abort()
                     await asyncio.Event().wait()
         return "interrupted"

@@ -10,10 +10,10 @@ import vsync
 from support.paths import of_each_release
 from support.released_files import record_log_of_locks
 from support.releases import unpack_files
-from support.services import without_level
+from support.services import pose_as_last_release
 from vsync import tools
 from vsync.testing import simulate
-from vsync.tools.locking.kept_locks import KEPT, KeptData, Taken
+from vsync.tools.locking.kept_locks import KEPT, KeptData, Origin, Taken, TakenWithOrigin
 from vsync.tools.logs.log import LogFile
 
 HOLDER, OTHER = 4, 5
@@ -24,7 +24,8 @@ class World:
 
     def __init__(self, **options):
         self.locks, self.services, self.logs = {}, {}, {}
-        self.old = set()  # the nodes whose members pose as 0.13.0
+        self.old = set()  # the nodes whose members pose as 0.14.0
+        self.has_locks = True  # whether the members that start now have semaphores
         self._options = options
 
     async def main(self, node):
@@ -32,10 +33,10 @@ class World:
             self.locks[node.number] = tools.Semaphores(tools.Client(node, "s", wait=True))
             await asyncio.Event().wait()
         service = tools.Service(node, "s")
-        locks = tools.Semaphores(service)
+        locks = tools.Semaphores(service) if self.has_locks else None
         self.logs[node.number] = tools.Recovery(service, nodes=node.cluster[:2], **self._options).path
         if node.number in self.old:
-            without_level(service)
+            pose_as_last_release(service)
         async with service:
             self.locks[node.number], self.services[node.number] = locks, service
             await service.serve()
@@ -247,8 +248,8 @@ async def test_an_ordinary_lock_logs_nothing(world):
     assert KEPT not in log.checkpoint
 
 
-def test_logging_begins_with_the_last_upgrade():
-    """A lock from before is logged then, too. Until then, all logs count the same updates."""
+def test_origins_are_logged_from_the_last_upgrade_on():
+    """Until then, all members log the same changes."""
     world = World()
     world.old = {1, 2}
 
@@ -261,12 +262,154 @@ def test_logging_begins_with_the_last_upgrade():
     async def rolling_upgrade():
         await upgrade(2)
         await world.at(HOLDER, lambda locks: locks.acquire("x"))
-        assert KEPT not in world.services[2]._member.states.replicas_in_use
         await upgrade(1)
+        await world.at(HOLDER, lambda locks: locks.acquire("y"))
+        await world.restart()
+        taken = world.services[2]._member.states.replicas[KEPT].data.taken.values()
+        assert {each.name: isinstance(each, TakenWithOrigin) for each in taken} == {"x": False, "y": True}
+
+    world.run(rolling_upgrade)
+
+
+@pytest.mark.parametrize("how", ["stop", "power"])
+def test_a_lock_is_retained_while_its_tool_is_missing(how):
+    """After a power failure, the logs have it only as a change."""
+    world = World()
+
+    async def deploy_by_mistake():
+        await world.at(HOLDER, lambda locks: locks.acquire("x"))
+        world.has_locks = False
+        await world.restart(how)
+        world.has_locks = True
+        for number in 1, 2:
+            await world.cluster.stop(number)
+            world.cluster.start(number)
+            await asyncio.sleep(2)
+        assert await world.is_taken()
         await world.restart()
         assert await world.is_taken()
 
-    world.run(rolling_upgrade)
+    world.run(deploy_by_mistake)
+
+
+async def take_and_revoke(locks):
+    assert await locks.revoke("x", await locks.acquire("x"))
+
+
+async def hold_and_release(locks):
+    await entered(locks.hold("x", free_on_failure=False))
+
+
+async def hold_in_a_session(locks):
+    session = await tools.Session(locks.service.node, timeout=1).__aenter__()
+    await entered(locks.hold("x", free_on_failure=False, session=session))
+
+
+@pytest.mark.parametrize("number", [1, HOLDER], ids=["member", "client"])
+@pytest.mark.parametrize("call", [take_and_revoke, hold_and_release, hold_in_a_session])
+def test_a_release_that_a_call_awaits_is_in_the_logs_when_that_returns(call, number):
+    world = World()
+
+    async def lose_power():
+        world.cluster.slow_disk(1, 0.1)
+        world.cluster.slow_disk(2, 0.1)
+        await world.at(number, call)
+        world.cluster.crash(HOLDER)
+        await world.restart()
+        assert not await world.is_taken()
+
+    world.run(lose_power)
+
+
+@pytest.mark.parametrize("number", [2, HOLDER], ids=["member", "client"])
+def test_members_that_stop_log_the_release_of_a_holder_that_is_stopped_with_them(number, caplog):
+    class Working(World):
+        has_worked = False
+
+        async def main(self, node):
+            if node.number != number or self.has_worked:
+                return await super().main(node)
+            self.has_worked = True
+            service = tools.Service(node, "s") if number == 2 else tools.Client(node, "s", wait=True)
+            locks = tools.Semaphores(service)
+            if number == 2:
+                tools.Recovery(service, nodes=node.cluster[:2])
+            async with service if number == 2 else contextlib.nullcontext():
+                await locks.acquire("x")
+                try:
+                    await asyncio.Event().wait()
+                finally:
+                    await asyncio.sleep(0.1)
+                    locks.release("x")
+
+    world = Working()
+
+    async def stop_together():
+        assert await world.is_taken("y") is False
+        await world.cluster.stop(*{1, 2, number})
+        await world.start()
+        assert not await world.is_taken()
+
+    world.run(stop_together)
+    assert "may stay taken" not in caplog.text
+
+
+@pytest.mark.parametrize("in_session", [False, True])
+@pytest.mark.parametrize("waits", [False, True], ids=["it is free", "it is in line"])
+def test_a_grant_whose_token_is_lost_is_given_back(in_session, waits):
+    """The logs get the grant, and no message of the members reaches the caller before they restart."""
+    world = World()
+
+    async def take(locks):
+        with contextlib.suppress(tools.Unanswered, vsync.Excluded):
+            await (in_a_session(locks) if in_session else locks.acquire("x"))
+            if not in_session:
+                pytest.fail("the token has arrived")
+
+    def logged(number):
+        return world.services[number]._member.states.replicas[KEPT].data.taken
+
+    async def lose_the_token():
+        if waits:
+            await world.at(OTHER, lambda locks: locks.acquire("x", free_on_failure=True, detached=True))
+        await world.at(HOLDER, lambda locks: entered(locks.hold("attach")))
+        taking = asyncio.create_task(world.at(HOLDER, take))
+        if waits:
+            await asyncio.sleep(0.5)
+            await world.at(OTHER, lambda locks: locks.release("x"))
+        while not (logged(1) or logged(2)):
+            await asyncio.sleep(0.0001)
+        world.cluster.cut(HOLDER)
+        await asyncio.sleep(0.3 if in_session else 3)
+        await world.restart("kill")
+        world.cluster.heal()
+        await taking
+        await asyncio.sleep(5)
+        assert not await world.is_taken()
+
+    world.run(lose_the_token)
+
+
+@scenario
+async def test_taking_a_lock_does_not_wait_for_the_logs_to_have_the_last_release(world):
+    async def seconds_for_a_round(locks):
+        await locks.acquire("x")
+        began = asyncio.get_running_loop().time()
+        for _ in range(10):
+            locks.release("x")
+            await locks.acquire("x")
+        return (asyncio.get_running_loop().time() - began) / 10
+
+    world.cluster.slow_disk(1, 0.1)
+    assert await world.at(HOLDER, seconds_for_a_round) < 0.19
+
+
+def test_the_second_format_is_read_and_written():
+    chunks = [b"\xadvsync locks 2", b"\x96\x02\x07\xa1x\x02\xa54.1.1\x93\xa1s\x03\xc0"]
+    data = KeptData()
+    data.restore(chunks)
+    assert data.taken[7].origin == Origin("s", 3)
+    assert list(data.checkpoint()) == chunks
 
 
 def test_the_first_format_is_read_and_written():
@@ -309,7 +452,7 @@ def test_the_locks_in_the_log_of_a_release_are_still_taken(release, tmp_path):
 
 def test_a_later_format_is_refused():
     with pytest.raises(ValueError, match="upgrade it"):
-        KeptData().restore([b"\xadvsync locks 2"])
+        KeptData().restore([b"\xadvsync locks 3"])
 
 
 async def entered(block):

@@ -35,5 +35,5 @@ async def test_a_member_that_has_used_each_tool_saves_what_it_has_loaded(live: L
             transaction = await block.enter_async_context(store.transaction())
             await transaction.put("k", 1)
     assert member.save() != first
-    member.load(first)
+    await member._member.states.transferable.load_whole(first)
     assert member.save() == first

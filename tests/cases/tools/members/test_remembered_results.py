@@ -120,14 +120,14 @@ async def test_replicas_stay_equal_if_that_one_is_a_successor_without_a_rank_yet
 @pytest.mark.guarantee("AtMostOnceInv")
 @one_node
 async def test_the_memories_are_compared_although_the_service_has_a_level(live: Live) -> None:
-    """A member that has loaded a state no longer knows the session, though no member is of an older release."""
+    """One member no longer knows the session, though no member is of an older release."""
     (knowing,), client = await services(live, notes, 1)
     loading = await join(client.node)
     assert knowing._member.level
     with contextlib.suppress(tools.LockLost):
         async with tools.Session(client.node):
             await notes(client).update("before")
-            loading.load(loading.save())
+            loading._member.share(results.ResultMemory).clear()
             await join(client.node)
             await notes(client).update("after")
     assert knowing.tool.data.notes == loading.tool.data.notes == ["before"]

@@ -12,7 +12,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
-from vsync.tools.members import presence, results, sessions, upgrades
+from vsync.tools.members import presence, results, sessions
 from vsync.tools.members.session_expiry import SessionExpiry
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=30)
@@ -63,7 +63,7 @@ async def test_a_lock_outlasts_an_exclusion_while_another_service_does_not_answe
     async with service, tools.Session(node, timeout=2) as session, healthy.locks.hold("a", session=session):
         async with slow.locks.hold("b", session=session):
             await slow.keys.put("k", 1)
-        with unanswered(member, upgrades.CONFIRM), unanswered(member, presence.RENEW):
+        with unanswered(member, presence.RENEW):
             serving(await node.spawn().__aenter__(), build)
             await asyncio.sleep(3)
             await be_away(node, 0.2)

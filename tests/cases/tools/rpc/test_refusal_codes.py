@@ -1,4 +1,4 @@
-"""A tool tells why a member has refused by a code, and by the text only if that member is of 0.13.0."""
+"""A tool tells why a member has refused by a code, and by the text only if an old journal has no code."""
 
 import pytest
 from msgspec.msgpack import decode
@@ -16,7 +16,7 @@ from vsync.types import Address
 
 one_node = cluster_test(1, worlds=("virtual",))
 MEMBER = Address(1, 1)
-TEXTS_OF_0_13 = {
+STORED_TEXTS = {
     "unknown entry 'vsync.admit'. The entries are: none": Code.UNKNOWN_OWN_ENTRY,
     "unknown entry 'update x'. The entries are: none": Code.OTHER,
     "'add' requires abcast, not cbcast": Code.WRONG_MULTICAST,
@@ -28,8 +28,6 @@ TEXTS_OF_0_13 = {
     "the members do not remember the earlier writes of this session": Code.FORGOTTEN,
     "an earlier write of this session has not arrived": Code.OUT_OF_ORDER,
     "the session has withdrawn this write": Code.WITHDRAWN,
-    "not all members are known to support this change": Code.CHANGE_UNCONFIRMED,
-    "not all members are known to support locks in a session": Code.CLAIM_UNCONFIRMED,
     "the service refuses 'use locks': 1.1 is not trusted": Code.FILTERED,
     "'order' requires a customer": Code.OTHER,
     "'put' of 's' is refused: the disk is nearly full": Code.OTHER,
@@ -44,7 +42,7 @@ def code_after(sent: Answer) -> Code:
     return codes_of(call.replies)[MEMBER]
 
 
-@pytest.mark.parametrize(("text", "code"), TEXTS_OF_0_13.items())
+@pytest.mark.parametrize(("text", "code"), STORED_TEXTS.items())
 def test_an_error_without_a_code_is_known_by_its_text(text, code):
     assert code_after(Answer(MEMBER, 1, "error", raw(text))) is code
 
@@ -53,7 +51,7 @@ def test_a_code_of_a_later_release_is_an_ordinary_error():
     assert code_after(ErrorAnswer(MEMBER, 1, "error", raw("the disk is nearly full"), code="new")) is Code.OTHER
 
 
-def test_the_code_follows_the_fields_that_0_13_reads():
+def test_the_code_follows_the_fields_of_a_plain_answer():
     plain = Answer(MEMBER, 1, "error", raw("no"))
     sent = encoded(ErrorAnswer(MEMBER, 1, "error", raw("no"), code=Code.NO_SPACE.value))
     assert decode(sent) == [*decode(encoded(plain)), "no space"]
@@ -77,7 +75,7 @@ async def test_no_error_of_the_application_is_taken_for_that_of_a_tool(live: Liv
     for caller in (client, tools.Destinations(client.node, ["s"])):
         with pytest.raises(tools.NoSpace):
             await caller.call("as_tool", by="abcast")
-        for text in TEXTS_OF_0_13:
+        for text in STORED_TEXTS:
             with pytest.raises(tools.EntryFailed) as failed:
                 await caller.call("as_application", text)
             assert type(failed.value) is tools.EntryFailed
@@ -85,7 +83,7 @@ async def test_no_error_of_the_application_is_taken_for_that_of_a_tool(live: Liv
 
 
 @one_node
-async def test_a_request_that_fits_no_entry_gets_a_code_and_the_text_that_0_13_looks_for(live: Live) -> None:
+async def test_a_request_that_fits_no_entry_gets_a_code_and_its_text(live: Live) -> None:
     (member,), client = await services(live, refusing, 1)
     caller = Caller.of(await client.node._running())
     watch = await caller.watches.of("s")

@@ -1,8 +1,9 @@
-"""Holders that live through a fault. Two moves of the model need them, whatever the other tools of a run are."""
+"""Holders that live through a fault. Some moves of the model need them, whatever the other tools of a run are."""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 from models.toolkit.reference import Tool, check_holders, may_lose_lease, raising, rule
 from vsync import tools
@@ -41,6 +42,30 @@ class Holders(Tool):
         with raising(tools.Abandoned):
             async with locks.hold(name):
                 pass
+
+    @rule(weight=0)
+    async def work_until_stopped(self, call, locks, name):
+        token = await locks.acquire(name)
+        try:
+            with self.working(call.life, call, name, token):
+                await asyncio.Event().wait()
+        finally:
+            locks.release(name)
+
+    @rule(weight=0)
+    async def take_briefly(self, call, locks, name):
+        await locks.acquire(name)
+        locks.release(name)
+
+    @rule(weight=0)
+    async def find_free(self, call, locks, name):
+        """The release of a node that has just come back may still be on its way."""
+        for _ in range(10):
+            with contextlib.suppress(tools.Abandoned):
+                async with locks.hold(name):
+                    return
+            await asyncio.sleep(0.2)
+        assert self.history.closures, f"{name!r} stays taken, although nobody holds it"
 
     def allows(self, call, error):
         if isinstance(error, tools.Abandoned):

@@ -14,6 +14,13 @@ from models.toolkit.reference import Mistake, Tool, rule
 from vsync import tools
 
 
+def saved_states(service):
+    """All that a joiner would get, by name. `Service.save` leaves out the optional states."""
+    states = service._member.states
+    optional = {name: states.transient[name].save() for name in states.optional if states.transient[name]}
+    return msgspec.msgpack.decode(service.save()) | optional
+
+
 class Membership(Tool):
     is_repeated = False
 
@@ -33,7 +40,7 @@ class Membership(Tool):
             self.sizes[life] = len(service.group.view.members)
             restarts = sum(self.service in fault.down and fault.began < life.created for fault in self.history.faults)
             key = restarts, service.group.view.number, service.group.view.members  # the last two repeat after a restart
-            self.states[key].setdefault(life, msgspec.msgpack.decode(service.save()))
+            self.states[key].setdefault(life, saved_states(service))
 
         def reject(request):
             life.has_rejected.set()
@@ -77,7 +84,8 @@ class Membership(Tool):
                 assert life.service.me not in call.result.failed, f"{work} is never answered"
         members = self.history.members(self.service)
         assert len({life.service.members for life in members}) == 1, f"{members} disagree on their ranks"
-        for states in self.states.values():
+        at_rest = {life: saved_states(life.service) for life in members}
+        for states in (*self.states.values(), at_rest):
             for (one, first), (other, second) in itertools.pairwise(states.items()):
                 for name in sorted(first | second):
                     assert first.get(name) == second.get(name), (
