@@ -61,8 +61,9 @@ class Outcome:
 
     def add(self, example: Example, obstacles: Obstacles) -> None:
         """Counts a run that has passed."""
+        assert example.run is not None, "it has been compared"
         called = {action for action, _ in example.steps}
-        self._coverage.add(example.begin(), example.methods, called)
+        self._coverage.add(example.run, example.methods, called)
         self._called |= called
         self._has_checked |= example.has_told
         self._causes.update(obstacles.causes)

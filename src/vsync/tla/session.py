@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import io
 import pickle
 import threading
@@ -140,7 +139,6 @@ def _close_idle_sessions() -> None:
     running = [each for each in _sessions if each.evaluator.is_running]
     excess = len(running) + 1 - SESSIONS_MAX
     if excess > 0:
-        gc.collect()  # a machine is in a cycle of references, which keeps its run for a while after its end
         idle = sorted((each for each in running if not each.runs), key=lambda each: each._last_used)
         for each in idle[:excess]:
             each.evaluator.close()

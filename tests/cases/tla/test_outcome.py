@@ -138,6 +138,13 @@ def test_a_pasted_run_must_call_the_initializers_after_which_it_compares(worker)
         state.take_step("Count", n=1)
 
 
+def test_a_run_ends_once_and_then_takes_no_step(worker):
+    with worker() as state:
+        state.teardown()
+    with pytest.raises(InputError, match="the run has ended"):
+        state.step("Count", n=1)
+
+
 def test_threads_may_tell_their_steps(worker):
     with worker() as state:
         state.take_step("Init", done=0)
