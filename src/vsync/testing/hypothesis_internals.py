@@ -22,7 +22,7 @@ from hypothesis import currently_in_test_context, stateful
 from hypothesis import strategies as st
 from hypothesis.control import BuildContext, cleanup, current_build_context
 from hypothesis.core import reproduction_decorator
-from hypothesis.errors import HypothesisException, StopTest
+from hypothesis.errors import HypothesisException, StopTest, UnsatisfiedAssumption
 from hypothesis.internal.conjecture.data import ConjectureData, DataObserver
 from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine
@@ -71,10 +71,21 @@ def set_function(rule: Rule, function: Callable[..., Any]) -> None:
     object.__setattr__(rule, "function", function)
 
 
+def set_preconditions(rule: Rule, conditions: Sequence[Callable[[Any], object]]) -> None:
+    """Replace the preconditions that Hypothesis asks, in the same way."""
+    object.__setattr__(rule, "preconditions", tuple(conditions))
+
+
 def may_call(rule: Rule, state: RuleBasedStateMachine) -> bool:
     """Return whether a rule's bundles have values, and its preconditions hold."""
     has_values = all(state.bundles.get(bundle.name) for bundle in rule.bundles)
     return has_values and all(condition(state) for condition in rule.preconditions)
+
+
+def drops_run(error: BaseException) -> bool:
+    """Return whether this is how ``assume`` or a filter drops a run. A ``TaskGroup`` may have wrapped it."""
+    _, others = BaseExceptionGroup("", [error]).split((UnsatisfiedAssumption, StopTest))
+    return others is None
 
 
 def values_in(result: Any) -> tuple[Sequence[Any], bool]:
@@ -228,12 +239,13 @@ class Choosing:
         self._data.length = length
         return number
 
-    def excuse_from_deadline(self) -> None:
-        """Call this at the end of the run. The settings are fixed by then, and may be shared with other tests.
+    def end(self) -> None:
+        """Excuse the run from the deadline, and keep Hypothesis from optimizing a ``target``, which needs its choices.
 
-        The deadline leaves out the time for draws, so all time counts as that, until the deadline has been checked.
-        The health check for slow draws comes later, and sees none.
+        The settings are fixed by now, and may be shared with other tests. But the deadline leaves out the time for
+        draws, so all time counts as that until it has been checked. The health check for slow draws then sees none.
         """
+        self._data.target_observations.clear()
         self._data.draw_times["vsync"] = time.perf_counter() - self._data.start_time
         cleanup(self._data.draw_times.clear)
 

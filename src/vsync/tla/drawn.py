@@ -75,10 +75,12 @@ class DrawnRun:
             if error is None:
                 self._search.example_passed(self._example, self._obstacles)
             else:
+                if self._move is not None and internals.drops_run(error):
+                    self._chooser.note_drop(self._move.kind)
                 calls, is_of_step = self._recorder.steps, not self._is_choosing
                 self._search.example_failed(self._example, calls, self._choosing, error, is_of_step=is_of_step)
         finally:
-            self._choosing.excuse_from_deadline()
+            self._choosing.end()
 
     def _begin(self) -> None:
         __tracebackhide__ = True

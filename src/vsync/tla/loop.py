@@ -11,13 +11,15 @@ import asyncio
 import math
 import threading
 from collections.abc import Callable, Coroutine
-from typing import Any, Final, NoReturn
+from typing import Any, Final, NoReturn, TypeVar
 
 from vsync.errors import InputError
 from vsync.testing.virtual_loop import CLEANUPS_MAX, RESOLUTION_SECONDS, VirtualLoop
 
 ITERATIONS_MAX: Final = 100_000
 """How often callbacks may be ready again while no time passes."""
+
+T = TypeVar("T")
 
 
 def _refusing(what: str, remedy: str) -> Any:
@@ -41,10 +43,10 @@ class SteppedLoop(VirtualLoop):
         self._until = 0.0
         self._is_in_callback = False
 
-    def run(self, function: Callable[[], Any]) -> Any:
+    def run(self, function: Callable[[], T]) -> T:
         """Calls a function on the loop, runs all that has become ready, and returns the function's result."""
         __tracebackhide__ = True
-        results = []
+        results: list[T] = []
         self._function = lambda: results.append(function())
         self.run_forever()
         return results[0]
@@ -63,8 +65,13 @@ class SteppedLoop(VirtualLoop):
             self._run_until_idle()
 
     def end(self) -> None:
-        """Cancels the pending tasks, and closes the loop. A task that keeps catching that is left behind."""
+        """Cancels the pending tasks, and closes the loop. A task that keeps catching that is left behind.
+
+        Errors from then on do not count, since the specification need not allow a cancellation.
+        """
         __tracebackhide__ = True
+        self.report_unretrieved()
+        self._on_failure = self.assertions.on_failure = lambda error: None
         try:
             for _ in range(CLEANUPS_MAX):
                 if not self.run(lambda: [task.cancel() for task in self._tasks if not task.done()]):
@@ -83,6 +90,10 @@ class SteppedLoop(VirtualLoop):
         error = InputError(f"a test with async has no {what}, since its runs could not be repeated: {remedy}")
         self._on_failure(error)
         raise error
+
+    def call_later(self, delay: float, *arguments: Any, **options: Any) -> asyncio.TimerHandle:  # type: ignore[override]
+        """Code that sleeps for the rest of a period, such as 1e-17 seconds, needs the clock to move by that too."""
+        return super().call_later(max(delay, math.ulp(self.time())) if delay > 0 else delay, *arguments, **options)
 
     def call_soon_threadsafe(self, *arguments: Any, **options: Any) -> asyncio.Handle:  # type: ignore[override]
         self.require_own_thread()
@@ -105,7 +116,11 @@ class SteppedLoop(VirtualLoop):
     sock_recv = sock_recv_into = sock_recvfrom = sock_recvfrom_into = sock_sendfile = getaddrinfo
 
     def _new_task(self, *arguments: Any, **options: Any) -> asyncio.Task[Any]:
-        self._tasks.append(super()._new_task(*arguments, **options))
+        task: Any = super()._new_task(*arguments, **options)
+        cancel = task.cancel
+        # Otherwise asyncio would forget the error of a task that is cancelled after its end, as by a `close`.
+        task.cancel = lambda msg=None: not task.done() and cancel(msg)
+        self._tasks.append(task)
         return self._tasks[-1]
 
     def _check(self, task: asyncio.Task[Any]) -> None:
@@ -126,20 +141,26 @@ class SteppedLoop(VirtualLoop):
         self._is_in_callback = True
         try:
             self._run_due()
-            while self.time() < self._until:
-                timer = self._timers[0][0] if self._timers else math.inf
-                self.set_time(min(timer, self._until))
+            while self._next_timer < self._until + RESOLUTION_SECONDS:
+                self.set_time(self._next_timer)
                 self._run_due()
+            self.set_time(max(self.time(), self._until))
         finally:
             self._is_in_callback = False
 
+    @property
+    def _next_timer(self) -> float:
+        return self._timers[0][0] if self._timers else math.inf
+
     def _run_due(self) -> None:
+        """Runs callbacks until none is ready, with the timers that differ from now only by rounding."""
         __tracebackhide__ = True
         for _ in range(ITERATIONS_MAX):
-            super()._run_once()
-            is_timer_due = self._timers and self._timers[0][0] < self.time() + RESOLUTION_SECONDS
-            if not self._ready and not is_timer_due:
+            if self._next_timer < self.time() + RESOLUTION_SECONDS:
+                self.set_time(max(self.time(), self._next_timer))
+            elif not self._ready:
                 return
+            super()._run_once()
         raise InputError(
             "some task never waits, as in a loop around `await asyncio.sleep(0)`, so the variables cannot be compared: "
             "let it wait for an event, or sleep for a time"

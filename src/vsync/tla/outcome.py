@@ -43,7 +43,8 @@ class Outcome:
     def __init__(self, specification: Specification, untested: Iterable[str], *, compares: bool) -> None:
         self._specification, self._untested = specification, untested
         self.passed = self.dropped = 0
-        self._has_checked = compares
+        self._compares, self._has_checked = compares, False
+        self._has_returned: dict[str, bool] = {}  # for each async function that was called
         self._coverage = Coverage()
         self._called: set[str] = set()
         self._causes: dict[str, str] = {}
@@ -65,7 +66,9 @@ class Outcome:
         called = {action for action, _ in example.steps}
         self._coverage.add(example.run, example.methods, called)
         self._called |= called
-        self._has_checked |= example.has_told
+        self._has_checked |= example.has_checked
+        for name, task in example.tasks:
+            self._has_returned[name] = self._has_returned.get(name) or (task.done() and not task.cancelled())
         self._causes.update(obstacles.causes)
         self.passed += 1
         if obstacles.is_stuck:
@@ -98,9 +101,15 @@ class Outcome:
                 f"`assume` or a filter has dropped {self.dropped} of {self.dropped + self.passed} runs. "
                 "Use `@precondition`, or return from the rule, to leave out only one step."
             )
-        if self.passed and not self._has_checked:
+        if self.passed and not self._has_checked and not self._compares:
             doubts.append(
                 "the test has compared nothing: it neither overrides `variables` nor calls `step`. "
                 "Check the spelling. If its methods assert all that matters, let `variables` return {}."
+            )
+        waiting = [name for name, has_returned in self._has_returned.items() if not has_returned]
+        if waiting and not self._has_checked:
+            doubts.append(
+                f"the test checks only in its methods, but {', '.join(waiting)} has never returned. "
+                "If the code sleeps, add a rule that calls advance_time."
             )
         return doubts

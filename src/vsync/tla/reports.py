@@ -23,7 +23,7 @@ from vsync.errors import EngineError, InputError
 from vsync.modelcheck.evaluator.values import Named
 from vsync.testing import programs
 from vsync.testing.failures import cause_of, kinds, numbered, smallest, with_own_frames
-from vsync.testing.hypothesis_internals import Choices, NotAllowed, how_to_reproduce
+from vsync.testing.hypothesis_internals import Choices, NotAllowed, drops_run, how_to_reproduce
 from vsync.tla.example import Example
 from vsync.tla.methods import INIT, name_in_python
 from vsync.tla.specification import call_text
@@ -104,7 +104,7 @@ def error_of(failure: Failure, settings: hypothesis.settings) -> BaseException:
     error, steps, calls = failure.error, failure.example.steps, failure.calls
     if steps and len(steps) != sum(isinstance(call, ChosenStep) for call in calls):
         error.add_note(numbered([call_text(*step) for step in steps]).replace("The run:", "The steps:", 1))
-    if settings.print_blob:
+    if settings.print_blob and failure.choices:
         error.add_note(f"To repeat the search's run, decorate the class with {how_to_reproduce(failure.choices)}")
     if calls or not isinstance(error, NO_VERDICT):
         text = programs.program_text(type(failure.example.machine), calls, uses_random=failure.uses_random)
@@ -123,7 +123,7 @@ def error_of(failure: Failure, settings: hypothesis.settings) -> BaseException:
 
 def is_failure(error: BaseException) -> bool:
     """Whether it is a failure of the run, and not Hypothesis's way to drop the run."""
-    return isinstance(error, kinds()) and not isinstance(error, HypothesisException)
+    return isinstance(error, kinds()) and not isinstance(error, HypothesisException) and not drops_run(error)
 
 
 def _fail(state: SpecificationMachine, error: BaseException) -> NoReturn:

@@ -5,10 +5,12 @@ import threading
 from contextlib import suppress
 
 import pytest
-from hypothesis.stateful import Bundle, precondition, rule
+from hypothesis import HealthCheck, assume
+from hypothesis.stateful import Bundle, invariant, precondition, rule
 
-from cases.tla.machines import failure_of, run_test_case
+from cases.tla.machines import failure_of, run_plainly, run_test_case
 from vsync.errors import InputError
+from vsync.testing import Undecided
 from vsync.tla import SpecificationMachine
 
 pytestmark = pytest.mark.java
@@ -121,6 +123,71 @@ def test_no_time_passes_while_callbacks_run_and_a_task_may_let_it_pass(door):
         assert times == [0, 1e-6, 2]
 
 
+def test_code_that_sleeps_for_the_rest_of_a_period_is_not_held_up_by_rounding(door):
+    grants = []
+
+    async def limit_rate(machine):
+        loop, tokens, last = asyncio.get_running_loop(), 0, 0
+        while True:
+            while (tokens := tokens + (loop.time() - last) * 10) < 1:
+                last = loop.time()
+                await asyncio.sleep((1 - tokens) / 10)
+            tokens, last = tokens - 1, loop.time()
+            grants.append(last)
+
+    with with_body(door, limit_rate)() as state:
+        state.act()
+        for _ in range(30):
+            state.advance_time(0.1)
+    assert len(grants) == 30
+
+
+def test_all_functions_of_the_test_see_the_clock_of_the_loop(door):
+    def is_virtual(machine):
+        return asyncio.get_running_loop().time() % 6 == 0
+
+    class Timed(door):
+        Leave = precondition(is_virtual)(door.Leave)
+
+        def variables(self):
+            assert is_virtual(self)
+            return super().variables()
+
+        @precondition(is_virtual)
+        @invariant()
+        def has_clock(self):
+            assert is_virtual(self)
+
+    run_test_case(Timed)
+
+
+def test_a_test_whose_assertions_are_never_reached_is_undecided(door):
+    class Sleeps(SpecificationMachine):
+        specification, untested = door.specification, ("Enter", "GiveUp", "Leave")
+
+        def variables(self):
+            return {}
+
+        async def Request(self, p):
+            await asyncio.sleep(0.001)
+            await fail()
+
+    with pytest.raises(Undecided, match="Request has never returned"):
+        run_test_case(Sleeps)
+
+
+def test_a_run_that_is_dropped_within_a_task_group_is_no_failure(door):
+    async def reject():
+        assume(False)
+
+    async def body(machine):
+        async with asyncio.TaskGroup() as group:
+            group.create_task(reject())
+
+    with pytest.raises(AssertionError, match="no example took Leave"):
+        run_plainly(type("Stays", (with_body(door, body),), {"Leave": None}), suppress_health_check=list(HealthCheck))
+
+
 async def fail():
     raise KeyError("lost")
 
@@ -138,14 +205,13 @@ async def fail_in_callback(machine):
     asyncio.get_running_loop().call_soon({}.pop, "lost")
 
 
-async def fail_when_cancelled(machine):
-    try:
-        await asyncio.Future()
-    finally:
-        await fail()
+async def fail_before_close(machine):
+    task = asyncio.create_task(fail())
+    await asyncio.sleep(0)
+    task.cancel()
 
 
-@pytest.mark.parametrize("body", [fail_later, fail_in_background, fail_in_callback, fail_when_cancelled])
+@pytest.mark.parametrize("body", [fail_later, fail_in_background, fail_in_callback, fail_before_close])
 def test_an_error_of_a_task_or_a_callback_fails_the_run(door, body):
     _, calls = failure_of(with_body(door, body), KeyError)
     assert calls == ["act()", *["wait()"] * (body is fail_later)]
@@ -163,7 +229,7 @@ def test_an_error_that_the_code_retrieves_in_a_later_step_is_none_of_the_run(doo
         state.retrieve()
 
 
-def test_pending_tasks_are_cancelled_after_the_teardown_and_their_last_steps_do_not_count(door):
+def test_pending_tasks_are_cancelled_after_the_teardown_and_what_they_then_do_does_not_count(door):
     events = []
 
     async def body(machine):
@@ -172,6 +238,7 @@ def test_pending_tasks_are_cancelled_after_the_teardown_and_their_last_steps_do_
         finally:
             events.append("cancelled")
             machine.step("Leave", p=1)
+            await fail()
 
     class Ends(with_body(door, body)):
         async def teardown(self):

@@ -191,6 +191,13 @@ def test_a_step_that_a_precondition_declines_is_not_offered(choosy):
     run_test_case(choosy)
 
 
+def test_a_further_precondition_keeps_those_of_the_base(choosy):
+    class Choosier(choosy):
+        Count = precondition(lambda self, n: n != 3)(choosy.Count)
+
+    run_test_case(Choosier)
+
+
 def test_take_step_obeys_a_precondition(choosy):
     with pytest.raises(InputError, match=r"declines the step Count\(n=1\)"), choosy() as state:
         state.take_step("Count", n=1)

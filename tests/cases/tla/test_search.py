@@ -6,13 +6,13 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from hypothesis import Phase, reproduce_failure, seed
+from hypothesis import Phase, assume, reproduce_failure, seed, target
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import initialize, rule
 
 import vsync
-from cases.tla.machines import run_plainly, run_test_case
+from cases.tla.machines import failure_of, run_plainly, run_test_case
 from vsync.tla import SpecificationMachine, chooser
 
 # A wrong key leads back to the start, so a random run is hardly ever far from there.
@@ -134,6 +134,31 @@ def test_a_rule_gets_the_arguments_of_earlier_calls_and_most_turns_in_some_runs(
     assert any(len(set(run)) < len(run) / 2 for run in names)
     assert min(map(len, names)) < 5
     assert max(map(len, names)) > 10  # of 20
+
+
+@pytest.mark.java
+def test_a_rule_that_needs_new_arguments_gets_them_and_may_have_a_target(safe):
+    class Registers(safe):
+        @rule(name=st.binary(min_size=8, max_size=8))
+        def register(self, name):
+            assume(name not in self.calls)
+            if b"aimed" not in self.calls:
+                target(name[0])
+            self.calls += [name, b"aimed"]
+
+    run_plainly(Registers, max_examples=40, suppress_health_check=())
+    assert len(safe.runs) < 60
+
+
+@pytest.mark.java
+def test_a_failure_of_a_rule_that_draws_its_own_values_is_shrunk_and_confirmed(safe):
+    class Guesses(safe):
+        @rule(data=st.data())
+        def guess(self, data):
+            assert data.draw(st.integers(0, 100)) < 50
+
+    _, calls = failure_of(Guesses)
+    assert calls == ["guess(data=Draws(50))"]
 
 
 def test_the_search_remembers_only_so_many_marks(monkeypatch):

@@ -89,7 +89,7 @@ class DrivenCbcast(SpecificationMachine):
 
 
 def test_the_class_follows_its_module():
-    search(DrivenCbcast, gate=20, long=300)
+    search(DrivenCbcast, gate=50, long=300)
 
 
 def test_a_message_that_is_forgotten_too_early_is_found(monkeypatch):

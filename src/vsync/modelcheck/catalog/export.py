@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.tla.library import may_lack_one, missing_module
+from vsync.modelcheck.tla.library import may_be_missing, missing_module
 from vsync.modelcheck.tlc.newer_features import for_tlc
 from vsync.modelcheck.tlc.repairs.class_path import plain_class_path
 from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java, sany
@@ -22,7 +22,7 @@ def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
 def missing_from(model: Model, library: Sequence[Path]) -> str:
     """Returns which module an export of this model lacks, and where to get it; or an empty string."""
     modules = model.sources.modules(model.module, library)
-    if not may_lack_one(modules):
+    if not may_be_missing(modules):
         return ""
     parsed = sany(model.module, library=model.sources.search_path(library))
     return missing_module(parsed.output, model.module.stem, modules.values())

@@ -92,9 +92,9 @@ def is_library(folder: Path) -> bool:
     return any(place.resolve() == folder.resolve() for place in _settings()[0])
 
 
-def may_lack_one(modules: Mapping[str, Module]) -> bool:
-    """Whether these modules use a further one that not every TLC has. Only the parser knows if it is missing."""
-    return not {name for module in modules.values() for name in module.uses} <= {*modules, *_STANDARD.split()}
+def may_be_missing(modules: Mapping[str, Module]) -> set[str]:
+    """Returns the further modules that these use, and that not every TLC has. Only the parser knows if one is there."""
+    return {name for module in modules.values() for name in module.uses} - {*modules, *_STANDARD.split()}
 
 
 def original_of(path: Path) -> Path:
