@@ -42,6 +42,8 @@ Handle == (x = 0 /\ Post(2)) \/ (x # 0 /\ Warn(3))
 Branching == y' = 0 /\ IF x = 0 THEN A ELSE B
 Inline == (x' = 1 \/ x' = 2) /\ Keep
 Pick(i) == x' = i \/ x' = 0
+Case(i) == CASE x = i -> A [] OTHER -> B
+Node(i) == (Day /\ x = i) \/ (Night /\ x' = x)
 Timed == (A /\ y' = 1) \/ (B /\ y' = 2)
 Nested == ((x = 0 /\ A) \/ B) /\ UNCHANGED y
 %s
@@ -73,7 +75,12 @@ REQUIRED = {
     r"Plead \/ Judge": ["Plead", "Judge"],
     r"Judge \/ C": ["Judge", "C"],
     r"Plead \/ Alarm \/ Handle": ["Plead", "Alarm", "Handle"],
-    r"Branching \/ Inline": ["Branching", "Inline"],
+    r"Branching \/ Inline": ["A", "B", "Inline"],
+    r"(A /\ Keep) \/ (Day /\ x' = x) \/ (B /\ Day)": ["A", "x' = x", "B"],
+    r"(Day /\ UNCHANGED x) \/ (B /\ Day)": ["Day", "B"],
+    r"(\E i \in 1..2 : Case(i)) /\ y' = x": ["A", "B"],
+    r"(\E i \in 1..2 : Node(i)) /\ x' = x": ["Day", "Night"],
+    r"(Node(1) \/ Node(2)) /\ UNCHANGED x": ["Day", "Night"],
     r"A \/ \A i \in {1} : Post(i)": ["A", "Post"],
     r"A \/ (y = 0 /\ x = 0 /\ x' = 4) \/ (y = 0 /\ x = 1 /\ x' = 4)": ["A", "x = 0", "x = 1"],
     r"(A /\ y' = 1) \/ (A /\ y' = 2)": ["y' = 1", "y' = 2"],
@@ -130,6 +137,22 @@ def test_an_alternative_without_a_name_is_taken_by_its_label_or_as_the_relation(
     specification = till(r"(A /\ y' = 1) \/ (A /\ y' = 2)")
     assert result(specification, ("y' = 1",))[1] == ["y' = 2"]
     assert result(specification, ("A", {}, {"y": 2}))[1] == ["y' = 1"]
+
+
+def test_an_action_may_also_stand_in_a_condition_beside_itself(till):
+    specification = till(r"(A \/ B) /\ y' = IF A THEN y + 1 ELSE y")
+    assert result(specification, ("A", {}, {"y": 1}), ("B", {}, {"y": 1}))[1] == []
+
+
+def test_a_name_means_the_choice_of_a_guard_in_a_branch_that_has_no_other(till):
+    specification = till(r"y' = y /\ ((\E m \in {1} : x' = m) \/ ((\E m \in {3} : m > x) /\ x' = 9))")
+    specification.start().step("Next", {"m": 3}, {"x": 9})
+
+
+def test_no_method_is_taken_for_an_alternative_without_a_name(till):
+    specification = till(r"(A /\ Keep) \/ (TRUE /\ x' = 1 /\ y' = 1)")
+    assert result(specification)[1] == ["A", "TRUE"]
+    assert specification._running().ask("actions_among", ("A", "TRUE")) == ["A"]
 
 
 def test_a_helper_with_a_method_must_be_called_unless_its_actions_are_untested(till):

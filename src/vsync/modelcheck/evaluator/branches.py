@@ -5,7 +5,8 @@ be *opened*, so that the bounds and guards around the action apply. Whatever has
 one piece, for TLC to evaluate. There is one branch for each place where the relation uses the action.
 
 The name of an argument means the action's parameter. If there is none, it means the variable of an `\E` with primes.
-Failing that, it means that of an `\E` in a guard, as the quorum in Paxos, but never in a definition without primes.
+In a step without one, it means that of an `\E` in a guard, as the quorum in Paxos, but never in a definition without
+primes.
 """
 
 import difflib
@@ -64,9 +65,10 @@ class Branches:
         self.of = cache(self._branches_of)
 
     def knows(self, action: str) -> bool:
-        """Whether a name is that of an action, even of one that cannot be taken."""
+        """Whether a name is that of an action, even of one that cannot be taken. A label is no such name."""
         defined = self._model.definition(action)
-        return any(self._uses(action)) or bool(is_definition(defined) and defined.getLevel() == STEP_LEVEL)
+        is_used = action not in self.counting.labels.values() and any(self._uses(action))
+        return is_used or bool(is_definition(defined) and defined.getLevel() == STEP_LEVEL)
 
     def places_of(self, action: str) -> set[Lineage]:
         """Returns for each use of an action the definitions around it, and then its own name."""
@@ -80,8 +82,12 @@ class Branches:
 
     def _branches_of(self, action: str, names: frozenset[str], counts: bool) -> list[Branch]:
         uses = self._known_uses(action)
-        for *_, part in uses:
-            if action != self.name and any(_is_called(each, action) for each in part.hidden_actions):
+        hiding = [path[-1] for path in uses if action != self.name]
+        hiding = [part for part in hiding if any(_is_called(each, action) for each in part.hidden_actions)]
+        uses = [path for path in uses if path[-1] not in hiding]
+        for part in hiding:
+            # In `(Crash \/ Restart) /\ crashes' = IF Crash THEN ...`, the second use adds no step.
+            if not any(self.root.joins(part, path[-1]) for path in uses):
                 raise InputError(
                     f"{self.name} uses {action} in {_LEFT_WHOLE} ({self._model.place(part.node)}). Name the "
                     "definition around that part"
@@ -155,7 +161,8 @@ class Branches:
                     "Leave that argument out"
                 )
         quantifiers = [part for part in parts if any(name in binder.names for binder in part.binders)]
-        return [part for part in quantifiers if part.has_primes] or quantifiers
+        primed = [part for part in quantifiers if part.has_primes]
+        return [part for part in quantifiers if part in primed or not any(target.joins(part, each) for each in primed)]
 
 
 class _Pruning:

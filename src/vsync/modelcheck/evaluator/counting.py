@@ -54,7 +54,8 @@ class Counting:
 
     def __init__(self, model: Model, root: Part, name: str) -> None:
         self._model = model
-        self._uses = Counter(each for part in (root, *root.descendants()) for each in _names_of(part))
+        places = {(each, part.node) for part in (root, *root.descendants()) for each in _names_of(part)}
+        self._uses = Counter(name for name, _ in places)  # in the text, however often the tree has each place
         self._namesakes = Counter(map(plain, {*self._uses, name}))
         top = _Spot((name,), is_top=True, has_labels=True)
         self._helpers: set[str] = set()
@@ -106,7 +107,7 @@ class Counting:
         elif spot.has_labels and not part.arguments:  # it may be a relation, which has no parameters
             inside = spot._replace(path=path)
         else:
-            inside = _Spot(path, is_accompanied=spot.is_accompanied)
+            inside = _Spot(path, is_accompanied=spot.is_accompanied and not spot.is_top)
         found = self._found(part.parts[0], inside) if part.parts else {}
         actions = list(_innermost(found).values())
         if len(actions) > 1 and len(set(actions)) == 1 and not inside.is_top:
@@ -116,8 +117,6 @@ class Counting:
 
     def _in_alternatives(self, part: Part, spot: _Spot) -> _Found:
         is_branch = bool(part.conditions) and spot.is_accompanied
-        if is_branch and not spot.is_top:
-            return {}
         has_labels = spot.has_labels and not is_branch
         chosen = spot._replace(has_labels=has_labels, is_chosen=True, is_bare=not part.conditions)
         effects = _effects(part)
@@ -153,11 +152,11 @@ class Counting:
         unique = [name for name in names if self._uses[name] == 1]
         if not spot.is_top:
             return tuple(unique[:1]) if spot.is_bare and not spot.is_accompanied else ()
-        shared = [name for name in names if name not in unique]
         further = [name for each in choosing for below in (each, *each.descendants()) for name in _names_of(below)]
-        if unique or not spot.has_labels or any(self._uses[name] == 1 for name in further):
-            return (*shared, *reversed(unique))
-        return (*shared, part)
+        # A name that other alternatives have too would be taken with this one, and would excuse it.
+        if unique or any(self._uses[name] == 1 for name in further):
+            return tuple(reversed(unique))
+        return (part,) if spot.has_labels else tuple(names)
 
     # -- Labels
 

@@ -87,6 +87,13 @@ class Part:
             yield part
             yield from part.descendants()
 
+    def joins(self, one: Part, other: Part) -> bool:
+        """Whether a step can go through both of these parts below it, because they are not alternatives."""
+        for part in self.parts:
+            if {one, other} <= {part, *part.descendants()}:
+                return part.joins(one, other)
+        return self.kind != "one"
+
 
 class _Place(NamedTuple):
     r"""Where a node stands.

@@ -85,7 +85,7 @@ def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
 
 def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
     """Yields two texts, each with who has it. If they begin alike for long, they are shown from where they differ."""
-    alike = len(commonprefix([one, other]))
+    alike = len(commonprefix([one, other]))  # noqa: RUF071 (these are no paths)
     start = alike - _LEAD_LENGTH if alike > WHOLE_LENGTH_MAX else 0
     for who, text in (first, one), (second, other):
         yield f"{who} has {'...' * bool(start)}{cut(text[start:])}"
