@@ -86,6 +86,7 @@ class Life:
         self.system, self.history, design = program.system, program.system.history, program.system.design
         self.created = self.history.now()
         self.loading = self.began = self.stopped = self.killed = self.ended = self.left = NEVER
+        self.is_terminated = False
         self.error = self.session = self.service = None
         self.tasks: dict[Call, asyncio.Task] = {}
         self.outlasting: set[Call] = set()  # those that go on while it leaves
@@ -134,6 +135,11 @@ class Life:
     @property
     def is_running(self):
         return self.began < NEVER and self.ended == self.killed == NEVER
+
+    @property
+    def died(self):
+        """When it was killed without a chance to give anything back."""
+        return NEVER if self.is_terminated else self.killed
 
     def isolations(self, span):
         return [fault for fault in self.history.faults_in(span) if self.program.node in fault.isolated]
@@ -193,7 +199,8 @@ class Life:
         finally:
             self.ended = self.history.now()
             starter.cancel()
-            if self.service or self.system.design.variant % 2:  # else the session closes under its calls
+            # Otherwise the session closes under its calls.
+            if self.service or self.is_terminated or self.system.design.variant % 2:
                 await self._cancel_calls(but=self.outlasting)
 
     async def _cancel_calls(self, but=()):
@@ -214,8 +221,8 @@ class Life:
             self._scope.reschedule(0)
 
     def terminate(self):
-        """As at SIGTERM, its work is cancelled, and its process then closes. The models take that as a death."""
-        self.killed = self.history.now()
+        """As at SIGTERM, its work is cancelled, and its process then closes. It may lose what a dead one would."""
+        self.killed, self.is_terminated = self.history.now(), True
         self.cancel()
 
     def abort(self):

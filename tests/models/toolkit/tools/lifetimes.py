@@ -133,5 +133,5 @@ class Lifetimes(Exercised, Linearizable):
         if not owner.is_hit(Span(began=owner.ended, ended=owner.left)):
             return Span(began=owner.ended, ended=deadline(owner.ended, 0.5))
         silent = min([owner.killed, *(fault.began for fault in owner.isolations(Span(began=writer.began)))])
-        earliest = min(silent + SESSION_SECONDS - SLACK_SECONDS, owner.ended if owner.ended < owner.killed else NEVER)
+        earliest = min(silent + SESSION_SECONDS - SLACK_SECONDS, owner.ended if owner.ended < owner.died else NEVER)
         return Span(began=earliest, ended=deadline(owner.ended, SESSION_SECONDS + SLACK_SECONDS))

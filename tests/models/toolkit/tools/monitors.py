@@ -109,4 +109,4 @@ class Monitors(Tool):
         """A joiner whose donor fails leaves, and joins again."""
         has_lost_a_donor = any(life.created < each.killed < life.began for each in self.history.lives)
         is_excluded = isinstance(life.error, vsync.Excluded) and not life.session  # after `LockLost`, it leaves
-        return (min(life.ended, life.left) < life.killed and not is_excluded) or has_lost_a_donor
+        return (min(life.ended, life.left) < life.died and not is_excluded) or has_lost_a_donor

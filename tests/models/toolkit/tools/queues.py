@@ -105,7 +105,7 @@ class Queues(Exercised):
         attempts = [each for each in self._attempts_at(id) if each.began < before]
         doubtful = {take for take in self.calls("take") if take.began < before and self._is_doubtful(take)}
         raised = {each.call for each in attempts if isinstance(each.error, Mistake)}
-        killed = {each.call for each in attempts if each.life.killed < each.ended}
+        killed = {each.call for each in attempts if each.life.died < each.ended}
         return len((raised - doubtful) | killed), len(raised | doubtful)
 
     def _check_failed(self, job):
