@@ -36,12 +36,20 @@ class SteppedLoop(VirtualLoop):
 
     def __init__(self, on_failure: Callable[[BaseException], None]) -> None:
         super().__init__()
+        if asyncio._get_running_loop() is not None:
+            self.close()
+            raise InputError("a test with async has an event loop of its own: run it from a plain def")
         self._on_failure = self.assertions.on_failure = on_failure
         self._thread = threading.current_thread()
         self._tasks: list[asyncio.Task[Any]] = []  # so that the garbage collector has no say in a run
         self._function: Callable[[], object] = lambda: None
         self._until = 0.0
         self._is_in_callback = False
+
+    @property
+    def has_waited_in_vain(self) -> bool:
+        """Whether a timer is set, although the test has never let time pass."""
+        return self._until == 0 and any(not timer.cancelled() for _, _, timer in self._timers)
 
     def run(self, function: Callable[[], T]) -> T:
         """Calls a function on the loop, runs all that has become ready, and returns the function's result."""

@@ -14,7 +14,7 @@ from vsync.tla.specification import Specification
 
 DROPPED_MIN: Final = 200
 """From so many dropped runs on, nine in ten are too many. Hypothesis gives up only later, and then without a word."""
-_NOTHING_ENABLED: Final = "no action with a method was enabled, and no rule took a step."
+_NOTHING_ENABLED: Final = "the specification was at its end, or allowed only actions without a method."
 
 
 @frozen(kw_only=True)

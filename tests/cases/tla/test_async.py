@@ -161,6 +161,26 @@ def test_all_functions_of_the_test_see_the_clock_of_the_loop(door):
     run_test_case(Timed)
 
 
+def test_a_failure_beside_a_sleeping_task_names_advance_time(door):
+    class Slow(door):
+        async def Leave(self, p):
+            await asyncio.sleep(0.01)
+            super().Leave(p)
+
+    with pytest.raises(AssertionError) as caught:
+        run_test_case(Slow)
+    assert "call advance_time" in caught.value.__notes__[0]
+
+
+def test_a_run_within_another_loop_is_refused(door):
+    async def paste():
+        with door() as state:
+            state.take_step("Request", p=1)
+
+    with pytest.raises(InputError, match="run it from a plain def"):
+        asyncio.run(paste())
+
+
 def test_a_test_whose_assertions_are_never_reached_is_undecided(door):
     class Sleeps(SpecificationMachine):
         specification, untested = door.specification, ("Enter", "GiveUp", "Leave")
