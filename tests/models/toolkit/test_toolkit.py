@@ -514,3 +514,19 @@ def _is_own_timeout(error):
 def test_the_toolkit(start):
     """Every promise of every tool holds in every run."""
     search(Toolkit, effort.seed() + start, min(RUNS_PER_TEST, RUNS - start))
+
+
+@pytest.mark.main
+def test_an_action_may_run_again_if_its_member_dies_before_it_repeats_a_refused_report():
+    """A member comes back just as the first action ends. The oldest dies half a second later."""
+    state = Toolkit()
+    state.start(jitter=7, tools=["map", "scheduler"])
+    slow = 2, "scheduler.set", {"delay": 0.5, "action": "slow"}
+    state.isolate(2, how="freeze", before=[slow], busy=(0, 1, 2), lag=0.04)
+    repeating = 0, "scheduler.set", {"delay": 0.5, "action": "repeats", "key": "key"}
+    state.crash(1, unheard_by=2, before=[(4, "map.look", {}), repeating], lag=0.005)
+    state.teardown()
+    scheduler = state.system.tools["scheduler"]
+    first, _ = runs = scheduler.work(scheduler.calls("set")[0])
+    assert [run.life.program.node for run in runs] == [1, 3]
+    assert not first.life.is_hit(scheduler.until_settled(first)), "the first report is still on its way at the crash"

@@ -6,8 +6,10 @@ import asyncio
 import itertools
 
 import vsync
+from models.toolkit.history import Span
 from models.toolkit.reference import WRITE, Tool, member_or_client, rule
 from vsync import tools
+from vsync.tools.rpc.background import REFUSED_SECONDS
 
 from .clocks import clock_of
 
@@ -91,12 +93,17 @@ class Schedulers(Tool):
 
     def check(self):
         healthy = [run for run in self.work() if not run.life.is_hit(self.until_settled(run))]
+        done = [run for run in healthy if not run.life.is_hit(self._until_reported(run))]
+
+        def repetitions_before(run):
+            return sum(each.call is run.call and each.began < run.began for each in done)
+
         for first, second in itertools.pairwise(healthy):
             assert first.ended < second.began, f"{second} begins beside {first}"
         for first, second in itertools.combinations(healthy, 2):
             was_set = second.call.has_returned and second.call.ended < first.began
             if was_set and second is self.work(second.call)[0]:
-                repetitions = [run for run in healthy if run.call is first.call].index(first)
+                repetitions = repetitions_before(first)
                 assert _periods(second.call.seen[0], first.call) > repetitions - 1e-9, f"{first} overtakes {second}"
         for run in self.work():
             assert run.subject >= run.call.seen[0], f"{run} is early"
@@ -111,13 +118,24 @@ class Schedulers(Tool):
                 assert len(runs) > repeats, f"{call} does not repeat"
                 (probe,) = self.calls("probe")
                 assert not repeats or _key_of(call) in probe.seen, f"{call} stops repeating"
-            for count, run in enumerate(run for run in runs if run in healthy):
+            for run in (run for run in runs if run in healthy):
                 assert not run.error, f"{run} is cut off"
-                assert _periods(run.subject, call) >= count, f"{run} is early, or a repetition"
-                assert repeats or run is runs[-1], f"{call} runs again after {run}"
+                assert _periods(run.subject, call) >= repetitions_before(run), f"{run} is early, or a repetition"
+                assert repeats or run not in done or run is runs[-1], f"{call} runs again after {run}"
                 for each in rivals:
                     is_replaced = call.has_returned and each.has_returned and call.ended < each.began
                     assert not is_replaced or run.began < each.ended, f"{run} begins after {each}"
+
+    def _until_reported(self, run):
+        """Extend a run until the others know that it is done. If its member fails before that, it may run again.
+
+        A change of the view refuses the report, which is repeated after a pause. No other action begins meanwhile.
+        """
+        report = self.until_settled(Span(began=run.ended, ended=run.ended))
+        if any(fault.overlaps(report) for fault in self.history.faults):
+            report.ended = self.history.deadline(report.ended, REFUSED_SECONDS)
+        later = [each.began for each in self.work() if each.life is run.life and each.began > run.began]
+        return Span(began=run.began, ended=min([report.ended, *later]))
 
     def _check_cancel(self, cancel):
         """It finds no action that nobody has set, and misses none that has yet to run."""
