@@ -149,7 +149,7 @@ class SteppedLoop(VirtualLoop):
         self._is_in_callback = True
         try:
             self._run_due()
-            while self._next_timer < self._until + RESOLUTION_SECONDS:
+            while self._next_timer <= self._until + RESOLUTION_SECONDS:
                 self.set_time(self._next_timer)
                 self._run_due()
             self.set_time(max(self.time(), self._until))
@@ -164,7 +164,7 @@ class SteppedLoop(VirtualLoop):
         """Runs callbacks until none is ready, with the timers that differ from now only by rounding."""
         __tracebackhide__ = True
         for _ in range(ITERATIONS_MAX):
-            if self._next_timer < self.time() + RESOLUTION_SECONDS:
+            if self._next_timer <= self.time() + RESOLUTION_SECONDS:
                 self.set_time(max(self.time(), self._next_timer))
             elif not self._ready:
                 return

@@ -67,8 +67,8 @@ class Outcome:
         self._coverage.add(example.run, example.methods, called)
         self._called |= called
         self._has_checked |= example.has_checked
-        for name, task in example.tasks:
-            self._has_returned[name] = self._has_returned.get(name) or (task.done() and not task.cancelled())
+        for name, has_returned in example.has_returned.items():
+            self._has_returned[name] = self._has_returned.get(name) or has_returned
         self._causes.update(obstacles.causes)
         self.passed += 1
         if obstacles.is_stuck:

@@ -105,6 +105,20 @@ def test_a_timeout_fires_only_when_its_time_has_passed(door):
         assert state._example.steps[-1] == ("GiveUp", (("p", 2),))
 
 
+def test_a_timer_fires_after_years_too_and_an_invariant_may_let_time_pass(door):
+    class Ticks(door):
+        @invariant()
+        def tick(self):
+            self.advance_time(10)
+
+    with Ticks() as state:
+        state.advance_time(1e9)
+        state.take_step("Request", p=1)
+        state.take_step("Request", p=2)
+        state.tick()
+        assert state._example.steps[-1] == ("GiveUp", (("p", 2),))
+
+
 def test_no_time_passes_while_callbacks_run_and_a_task_may_let_it_pass(door):
     times = []
 
@@ -189,7 +203,8 @@ def test_a_test_whose_assertions_are_never_reached_is_undecided(door):
             return {}
 
         async def Request(self, p):
-            await asyncio.sleep(0.001)
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(0.001)
             await fail()
 
     with pytest.raises(Undecided, match="Request has never returned"):

@@ -44,6 +44,8 @@ Inline == (x' = 1 \/ x' = 2) /\ Keep
 Pick(i) == x' = i \/ x' = 0
 Case(i) == CASE x = i -> A [] OTHER -> B
 Node(i) == (Day /\ x = i) \/ (Night /\ x' = x)
+Early == y' = 1 /\ IF x = 0 THEN Post(1) ELSE Warn(1)
+Late == y' = 2 /\ IF x = 1 THEN Post(2) ELSE Warn(2)
 Timed == (A /\ y' = 1) \/ (B /\ y' = 2)
 Nested == ((x = 0 /\ A) \/ B) /\ UNCHANGED y
 %s
@@ -60,6 +62,7 @@ REQUIRED = {
     r"Either \/ (C /\ Keep)": ["A", "B", "C"],
     r"Both \/ C": ["A", "B", "C"],
     r"C \/ (A /\ y' = [<<x'>> EXCEPT ![1] = @ + 1][1])": ["C", "A"],
+    r"Early \/ Late": ["Early", "Late"],
     r"Timed \/ C": ["A", "B", "C"],
     r"Nested \/ C": ["A", "B", "C"],
     r"(A \/ B) /\ (Day \/ Night)": ["A", "B", "Day", "Night"],

@@ -99,7 +99,8 @@ class Counting:
 
     def _in_definition(self, part: Part, spot: _Spot) -> _Found:
         name = _name_of(part)
-        if spot.is_chosen and name in self._helpers and not spot.is_top and (spot.is_accompanied or not spot.is_bare):
+        is_helper = name in self._helpers or (spot.is_accompanied and self._uses[name] > 1)
+        if spot.is_chosen and is_helper and not spot.is_top and (spot.is_accompanied or not spot.is_bare):
             return {}
         path = (*spot.path, name)
         if spot.is_chosen:

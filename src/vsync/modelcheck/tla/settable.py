@@ -14,7 +14,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.configurations import Configuration, names_a_module
-from vsync.modelcheck.tla.library import SETTING, may_be_missing
+from vsync.modelcheck.tla.library import may_be_missing
 from vsync.modelcheck.tla.tla_source import Module, resolve, up_to_end, without_lets
 
 _STANDARD: Final = ("Nat", "Int", "Real", "Seq", "IsFiniteSet", "Print", "PrintT", "Assert", "JavaTime", "TLCSet")
@@ -55,9 +55,7 @@ def no_such_constant(name: str, modules: Mapping[str, Module], root: str) -> str
     near = difflib.get_close_matches(name, settable_names(modules, root), n=1)
     hint = f"did you mean {near[0]}?" if near else "correct or remove it"
     if missing := sorted(may_be_missing(modules)):
-        return (
-            f"the module {missing[0]} was not found: name its folder in {SETTING}. If {name} is not from there, {hint}"
-        )
+        return f"{root} has no such constant, unless it is from the module {missing[0]}, which was not found: {hint}"
     return f"{root} has no such constant: {hint}"
 
 
