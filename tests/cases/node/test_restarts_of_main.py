@@ -75,15 +75,6 @@ async def after_polling(client):
     await polling(client)
 
 
-async def while_waiting_for_a_job(client):
-    """Another task hears of the exclusion, so the wait only sees a cancellation."""
-    await client.call("pay")
-    async with asyncio.TaskGroup() as tasks:
-        tasks.create_task(entered(tools.Queue(client, "q").take()))
-        await asyncio.sleep(0.2)
-        raise vsync.Excluded("a partition")
-
-
 async def as_a_launcher(client):
     async with tools.Launcher(client.node, {}):
         await client.call("pay")
@@ -121,7 +112,6 @@ OTHERS = {
     "leader": as_a_leader,
     "leader on semaphores": as_a_leader_on_semaphores,
     "worker": as_a_worker,
-    "waiting worker": while_waiting_for_a_job,
     "polling reader": polling,
     "launcher": as_a_launcher,
     "member": as_a_member,
@@ -153,6 +143,93 @@ def test_only_a_mere_writer_is_not_restarted(name):
     with pytest.raises(vsync.Excluded, match="restart=True") if name in WRITERS else contextlib.nullcontext():
         simulate(main, nodes=2, seconds=2)
     assert len(starts) == (1 if name in WRITERS else 2)
+
+
+async def waiting(client):
+    await entered(tools.Queue(client, "q").take())
+
+
+async def paying(client):
+    while True:
+        await client.call("pay")
+        await asyncio.sleep(0.5)
+
+
+async def beside_a_writer(client):
+    await asyncio.gather(waiting(client), paying(client))
+
+
+async def in_a_spawned_process(client):
+    async with client.node.spawn() as other:
+        await beside_a_writer(tools.Client(other, "s"))
+
+
+async def in_a_session_with_cleanup(client):
+    async with tools.Session(client.node, timeout=0.2):
+        try:
+            await waiting(client)
+        finally:
+            await tools.Map(client, "m").put("a", 1)
+
+
+async def under_a_lock_with_cleanup(client):
+    try:
+        async with tools.Semaphores(client).hold("lock"):
+            await waiting(client)
+    except tools.LockLost:
+        await paying(client)
+
+
+async def polling_too_late(client):
+    try:
+        await paying(client)
+    finally:
+        await polling(client)
+
+
+async def closing_things_during_a_poll(client):
+    async with asyncio.TaskGroup() as tasks:
+        wait = tasks.create_task(waiting(client))
+        await in_session(client)
+        async with client.node.spawn() as other:
+            await under_a_lock(tools.Client(other, "s"))
+        await asyncio.sleep(0.1)
+        wait.cancel()
+    await paying(client)
+
+
+WORKERS = beside_a_writer, in_a_spawned_process, in_a_session_with_cleanup, under_a_lock_with_cleanup
+PAYERS = polling_too_late, closing_things_during_a_poll
+
+
+@pytest.mark.parametrize("program", [*WORKERS, *PAYERS])
+def test_a_writer_is_a_worker_if_a_take_waits_when_the_loss_comes(program):
+    starts = []
+
+    async def main(node):
+        if node.number == 1:
+            service = tools.Service(node, "s")
+            service.entry(lambda request: True, name="pay")
+            tools.Map(service, "m")
+            tools.Semaphores(service)
+            tools.Queue(service, "q")
+            await service.serve()
+        if node.number == 3:
+            starts.append(node.number)
+            client = tools.Client(node, "s", wait=True)
+            await client.call("pay")
+            await program(client)
+        await asyncio.Event().wait()
+
+    async def partition(cluster):
+        await asyncio.sleep(1.5)
+        cluster.cut(3)
+        await asyncio.sleep(3)
+        cluster.heal()
+
+    with pytest.raises(vsync.Excluded, match="restart=True") if program in PAYERS else contextlib.nullcontext():
+        simulate(main, faults=partition, seconds=7)
+    assert (len(starts) > 1) == (program in WORKERS)
 
 
 def excluded_once(starts, *, writes):

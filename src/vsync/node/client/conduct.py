@@ -4,13 +4,14 @@ A member, a leader, a worker or the owner of an ephemeral key has lost its role 
 it back. A client that only reads can repeat its reads. But a client whose whole program is one payment would pay twice.
 A lock is no such role: that client may well take one around its payment.
 
-A program that waits in ``take`` is a worker, and one that has given up without a job is not. Either wait may end with
-a cancellation. So what decides is whether the error that ends ``main`` was there before the wait ended.
+A program that waits in ``take`` is a worker, and one that has given up without a job is not. By the time that ``main``
+ends, all its waits have ended too. So what decides is whether one was waiting at the moment of the loss.
 """
 
 from __future__ import annotations
 
-from vsync.node.values.events import MOMENTS, Excluded
+import contextlib
+from collections.abc import Iterator
 
 
 class Conduct:
@@ -25,14 +26,13 @@ class Conduct:
         self._spawner = spawner
         self._has_written = False
         self._has_belonged = False
-        self._take_ended = 0  # the moment at which its last ``take`` has ended
+        self._takes = 0  # how many are running
 
-    def why_not_restart(self, error: BaseException) -> str:
-        """Return the reason why ``main`` may not be called again after this error; nothing if it may."""
+    def why_not_restart(self) -> str:
+        """Return the reason why ``main`` may not be called again; nothing if it may."""
         if self.restart is not None:
             return "" if self.restart else "restart=False was passed"
-        was_waiting = isinstance(error, Excluded) and error._moment < self._take_ended
-        if self._has_belonged or was_waiting or not self._has_written:
+        if self._has_belonged or not self._has_written:
             return ""
         return "it would repeat a write or the call of an entry. If that is harmless, pass restart=True to vsync.run"
 
@@ -48,8 +48,19 @@ class Conduct:
         if self._spawner:
             self._spawner.note_belonging()
 
-    def note_end_of_take(self) -> None:
-        """Note that a task no longer waits for a job."""
-        self._take_ended = next(MOMENTS)
+    def note_loss(self) -> None:
+        """Note that a process is excluded, or a session is lost. A ``take`` that waits makes a worker for good."""
+        if self._takes:
+            self._has_belonged = True
         if self._spawner:
-            self._spawner.note_end_of_take()
+            self._spawner.note_loss()
+
+    @contextlib.contextmanager
+    def taking(self) -> Iterator[None]:
+        """Count a ``take`` during the block."""
+        self._takes += 1
+        try:
+            with self._spawner.taking() if self._spawner else contextlib.nullcontext():
+                yield
+        finally:
+            self._takes -= 1

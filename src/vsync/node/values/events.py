@@ -6,7 +6,6 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import AsyncIterator, Awaitable, Iterator
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
 
@@ -131,10 +130,6 @@ class WrongCredentials(Refused):
     """The group does not accept the credentials of this process."""
 
 
-MOMENTS = itertools.count(1)
-"""Tells whether an ``Excluded`` was made before or after something else in this program."""
-
-
 class Excluded(VsyncError):
     """The other members consider this process failed, and have removed it from all its groups.
 
@@ -144,7 +139,6 @@ class Excluded(VsyncError):
 
     def __init__(self, *args: object, **keywords: object) -> None:
         super().__init__(*args, **keywords)
-        self._moment = next(MOMENTS)
         ON_CALL_ERROR.get()(self)
 
 
