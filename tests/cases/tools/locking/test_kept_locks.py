@@ -300,13 +300,19 @@ async def hold_and_release(locks):
     await entered(locks.hold("x", free_on_failure=False))
 
 
+async def hold_and_raise(locks):
+    with contextlib.suppress(ValueError):
+        async with locks.hold("x", free_on_failure=False):
+            raise ValueError
+
+
 async def hold_in_a_session(locks):
     session = await tools.Session(locks.service.node, timeout=1).__aenter__()
     await entered(locks.hold("x", free_on_failure=False, session=session))
 
 
 @pytest.mark.parametrize("number", [1, HOLDER], ids=["member", "client"])
-@pytest.mark.parametrize("call", [take_and_revoke, hold_and_release, hold_in_a_session])
+@pytest.mark.parametrize("call", [take_and_revoke, hold_and_release, hold_and_raise, hold_in_a_session])
 def test_a_release_that_a_call_awaits_is_in_the_logs_when_that_returns(call, number):
     world = World()
 
@@ -319,6 +325,24 @@ def test_a_release_that_a_call_awaits_is_in_the_logs_when_that_returns(call, num
         assert not await world.is_taken()
 
     world.run(lose_power)
+
+
+@pytest.mark.parametrize(("error", "seconds"), [(ValueError, 2), (asyncio.CancelledError, 0)])
+def test_a_slow_disk_holds_up_an_error_for_two_seconds_and_a_cancellation_not_at_all(error, seconds):
+    world = World()
+
+    async def seconds_for_the_end(locks):
+        with contextlib.suppress(error):
+            async with locks.hold("x", free_on_failure=False):
+                world.cluster.slow_disk(1, 4)
+                began = asyncio.get_running_loop().time()
+                raise error
+        return asyncio.get_running_loop().time() - began
+
+    async def end_a_block():
+        assert await world.at(HOLDER, seconds_for_the_end) == pytest.approx(seconds, abs=0.01)
+
+    world.run(end_a_block)
 
 
 @pytest.mark.parametrize("number", [2, HOLDER], ids=["member", "client"])
