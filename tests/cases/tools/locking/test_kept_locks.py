@@ -345,6 +345,27 @@ def test_a_slow_disk_holds_up_an_error_for_two_seconds_and_a_cancellation_not_at
     world.run(end_a_block)
 
 
+@pytest.mark.parametrize("old", [{1, 2}, set()], ids=["level 14", "level 15"])
+def test_a_member_warns_of_a_grant_that_it_cannot_take_back(old, caplog):
+    world = World()
+    world.old = old
+
+    async def give_up_after_the_grant():
+        taking = asyncio.create_task(world.at(HOLDER, lambda locks: locks.acquire("x")))
+        while not world.services[1]._member.states.replicas[KEPT].data.taken:
+            await asyncio.sleep(0.0001)
+        world.cluster.cut(HOLDER)
+        await asyncio.sleep(3)
+        world.cluster.heal()
+        with pytest.raises(vsync.Excluded):
+            await taking
+        await asyncio.sleep(3)
+        assert await world.is_taken() == bool(old)
+
+    world.run(give_up_after_the_grant)
+    assert ("call free" in caplog.text) == bool(old)
+
+
 @pytest.mark.parametrize("number", [2, HOLDER], ids=["member", "client"])
 def test_members_that_stop_log_the_release_of_a_holder_that_is_stopped_with_them(number, caplog):
     class Working(World):
