@@ -232,6 +232,65 @@ def test_a_writer_is_a_worker_if_a_take_waits_when_the_loss_comes(program):
     assert (len(starts) > 1) == (program in WORKERS)
 
 
+def test_a_poll_that_has_survived_one_exclusion_makes_no_worker_at_the_next():
+    payments = []
+
+    async def main(node):
+        if node.number == 1:
+            service = tools.Service(node, "s")
+            service.entry(lambda request: payments.append(request) or True, name="pay")
+            tools.Queue(service, "q")
+            tools.Map(service, "m")
+            await service.serve()
+        if node.number == 3:
+            client = tools.Client(node, "s", wait=True)
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(waiting(client), 5)
+            await client.call("pay")
+            while True:
+                await tools.Map(client, "m").put("alive", 1)
+                await asyncio.sleep(0.5)
+        await asyncio.Event().wait()
+
+    async def partitions(cluster):
+        for pause in (1, 3):
+            await asyncio.sleep(pause)
+            cluster.cut(3)
+            await asyncio.sleep(3)
+            cluster.heal()
+
+    with pytest.raises(vsync.Excluded, match="restart=True"):
+        simulate(main, faults=partitions, seconds=17)
+    assert len(payments) == 1
+
+
+@pytest.mark.parametrize("has_session", [False, True])
+def test_a_waiting_worker_whose_lock_is_revoked_is_restarted(has_session):
+    tokens = []
+
+    async def main(node):
+        if node.number == 1:
+            service = tools.Service(node, "s")
+            service.entry(lambda request: True, name="pay")
+            tools.Queue(service, "q")
+            locks = tools.Semaphores(service)
+            async with service:
+                await asyncio.sleep(2)
+                await locks.revoke("lock", tokens[0])
+                await service.serve()
+        if node.number == 3:
+            client = tools.Client(node, "s", wait=True)
+            await client.call("pay")
+            session = tools.Session(node) if has_session else contextlib.nullcontext()
+            async with session, tools.Semaphores(client).hold("lock") as token:
+                tokens.append(token)
+                await waiting(client)
+        await asyncio.Event().wait()
+
+    simulate(main, seconds=7)
+    assert len(tokens) == 2
+
+
 def excluded_once(starts, *, writes):
     async def main(node):
         starts.append(node.number)

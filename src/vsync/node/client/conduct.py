@@ -11,7 +11,11 @@ ends, all its waits have ended too. So what decides is whether one was waiting a
 from __future__ import annotations
 
 import contextlib
+import itertools
 from collections.abc import Iterator
+
+MOMENTS = itertools.count(1)
+"""Tells whether a process has started before or after a loss."""
 
 
 class Conduct:
@@ -26,12 +30,14 @@ class Conduct:
         self._spawner = spawner
         self._has_written = False
         self._has_belonged = False
+        self._waited_at = 0  # the moment of the last loss at which a ``take`` was waiting
         self._takes = 0  # how many are running
 
     def why_not_restart(self) -> str:
         """Return the reason why ``main`` may not be called again; nothing if it may."""
         if self.restart is not None:
             return "" if self.restart else "restart=False was passed"
+        self._has_belonged |= bool(self._waited_at)  # its next start is a worker even before it gets to its ``take``
         if self._has_belonged or not self._has_written:
             return ""
         return "it would repeat a write or the call of an entry. If that is harmless, pass restart=True to vsync.run"
@@ -48,12 +54,17 @@ class Conduct:
         if self._spawner:
             self._spawner.note_belonging()
 
-    def note_loss(self) -> None:
-        """Note that a process is excluded, or a session is lost. A ``take`` that waits makes a worker for good."""
+    def note_loss(self, started_at: int) -> None:
+        """Note that the process which has started at this moment is excluded, or has lost a session or a lock.
+
+        A loss of a later process shows that ``main`` has survived this one, which then no longer counts.
+        """
         if self._takes:
-            self._has_belonged = True
+            self._waited_at = next(MOMENTS)
+        elif self._waited_at < started_at:
+            self._waited_at = 0
         if self._spawner:
-            self._spawner.note_loss()
+            self._spawner.note_loss(started_at)
 
     @contextlib.contextmanager
     def taking(self) -> Iterator[None]:
