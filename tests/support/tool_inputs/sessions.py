@@ -115,7 +115,7 @@ class _Session:
     async def write(self, number: int, floor: int, withdraws: bool):
         before = self.state() | {"attempts": [{"number": number, "floor": floor, "withdraws": withdraws}]}
         entry = results.NO_ENTRY if withdraws else "update counter"
-        answer = await self.ask(results.WRITE, results.Write(self.name, number, floor, entry, raw(number), True))
+        answer = await self.ask(results.WRITE, results.Write(self.name, number, floor, entry, raw(number)))
         if answer is Code.OUT_OF_ORDER:
             return "SessionWrites!TurnAway", {}, before, self.state()
         result = {Code.FORGOTTEN: REFUSED, Code.WITHDRAWN: WITHDRAWN}.get(answer, answer)
