@@ -153,7 +153,8 @@ async def test_an_operator_forces_quorum_for_the_survivors(live: Live) -> None:
     await lose(live, e, 1, 2, 3)
     coming = asyncio.create_task(come_back(live, e, 1, 2, 3))
     await asyncio.sleep(12 if live.wires else 0.5)
-    await until(lambda: len(live.nodes[5].status()["suspected"]) == 3)  # on a busy host, that takes longer
+    # On a busy host, that takes longer. The operator asks both survivors.
+    await until(lambda: all(len(live.nodes[number].status()["suspected"]) == 3 for number in (4, 5)))
     loss = await find_quorum_loss(live.addresses[4], network)
     assert loss.left == live.addresses[3:]
     assert await loss.force_quorum(network)
