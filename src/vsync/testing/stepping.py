@@ -81,13 +81,7 @@ class SteppedCluster:
         if self._is_closed:
             raise InputError("this SteppedCluster is closed: make a new one")
         with OwnFrames():
-            try:
-                result = self._simulation.run(lambda: self._step(action, seconds))
-            except BaseException:
-                if not self.cluster._errors:  # else this only follows from the first, and must not seem its cause
-                    raise
-            self.cluster._raise_first_error()
-            return result
+            return self._simulation.step(lambda: self._step(action, seconds))
 
     def wait(self, seconds: float) -> None:
         """Run the nodes for so many seconds of virtual time."""

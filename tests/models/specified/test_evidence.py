@@ -1,13 +1,14 @@
 """The table of evidence counts exactly the machines of this folder."""
 
-from models.specified.test_cbcast import DrivenCbcast
-from models.specified.test_discovery import DrivenDiscovery
-from models.specified.test_view_checks import DrivenViewChecks
+import importlib
+from pathlib import Path
+
 from vsync.files.locate import spec_directory
 from vsync.tla.source import read_source
 from vsync_dev.evidence import Evidence
 
-MACHINES = {each.__name__: each for each in (DrivenCbcast, DrivenDiscovery, DrivenViewChecks)}
+FILES = [importlib.import_module(f"models.specified.{each.stem}") for each in Path(__file__).parent.glob("test_*.py")]
+MACHINES = {name: each for file in FILES for name, each in vars(file).items() if name.startswith("Driven")}
 
 
 def test_a_machine_that_the_table_names_uses_the_module_and_must_take_the_actions():
