@@ -22,6 +22,7 @@ from attrs import define, field
 from vsync.errors import InputError
 from vsync.node import Configured, Excluded, Group, Message, Node, Refused, View
 from vsync.node.client.process import Process
+from vsync.node.storage.database import StorageError
 from vsync.sim.campaign import GuaranteeVerdict
 from vsync.testing.campaign.progress import Progress, now
 from vsync.types import Address
@@ -101,6 +102,7 @@ class GroupCalls:
         async with asyncio.TaskGroup() as tasks:
             for _ in range(self.processes):
                 tasks.create_task(self._keep_running(node))
+        await node.ready()  # it raises the error with which the node has stopped, so that its process exits
 
     async def finish(self) -> None:
         """Make no more calls, and wait until all have ended and all is delivered. Raises Stuck if that fails."""
@@ -124,9 +126,13 @@ class GroupCalls:
 
     async def _keep_running(self, node: Node) -> None:
         while True:
-            with contextlib.suppress(InputError, Excluded):  # its daemon is away; its last multicasts may be lost
+            try:
                 async with node.spawn() as own:
                     await Client(self, own, await own._sending_process()).run()
+            except StorageError:
+                return
+            except (InputError, Excluded):  # its daemon is away; its last multicasts may be lost
+                pass
             await asyncio.sleep(0.05)
 
     def _unanswered(self) -> str:

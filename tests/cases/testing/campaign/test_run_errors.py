@@ -5,10 +5,12 @@ from pathlib import Path
 
 import pytest
 
+from vsync import StorageError
 from vsync.errors import LocalProtocolError
 from vsync.node import Group, Refused
 from vsync.site import Site
 from vsync.testing.campaign.configuration import NodeConfiguration, scripted
+from vsync.testing.campaign.group_calls import GroupCalls
 from vsync.testing.campaign.run import run_nodes
 from vsync.testing.campaign.seeds import campaign_run, replay_trace
 from vsync.traces.format import open_trace
@@ -49,3 +51,21 @@ def test_a_run_that_fails_before_its_first_event_can_be_replayed(tmp_path: Path,
     with open_trace(run.trace) as reader:
         again, difference = replay_trace(reader)
     assert (again.run.failure, difference) == (run.failure, None)
+
+
+def test_the_calls_of_groups_end_when_their_node_cannot_store_its_vote() -> None:
+    """They open process after process. If they went on, a node that has stopped would count as working."""
+
+    async def script(run) -> None:
+        async def work() -> None:
+            with pytest.raises(StorageError, match="planted"):
+                await asyncio.wait_for(GroupCalls(run.faults.progress).main(run.cluster.nodes[3]), 5)
+
+        run.faults.progress.premises.slow([3])
+        working = run.cluster.run_at(3, work())
+        await asyncio.sleep(1)
+        with run.cluster.sites[3].supervisor.storing():
+            raise StorageError("planted")
+        await working
+
+    assert run_nodes(scripted(), 0, script).run.failure.endswith("a node logs: stopping the node")
