@@ -8,6 +8,7 @@ from models.specified.searches import find, search
 from vsync.actions import ActionTaken
 from vsync.effects import Send
 from vsync.files.locate import spec_file
+from vsync.protocols import cbcast
 from vsync.protocols.cbcast import ACKNOWLEDGE, CbcastMachine
 from vsync.tla import Specification, SpecificationMachine
 from vsync.tla.values import Record
@@ -15,14 +16,18 @@ from vsync.types import Address, View
 
 pytestmark = pytest.mark.java
 
-ADDRESS = {f"p{site}": Address.of_site(site).process(1) for site in (1, 2, 3)}
+ADDRESS = {f"p{site}": Address.of_site(site).process(1) for site in (1, 2, 3, 4)}
 NAME = {address: name for name, address in ADDRESS.items()}
+FOUNDERS = ("p1", "p2", "p3")  # with two, no message can overtake its cause
 
 
 class DrivenCbcast(SpecificationMachine):
     specification = Specification(
         spec_file("MCCbcast.tla"),
         constants={
+            "Process": set(ADDRESS),
+            "Founders": FOUNDERS,
+            "Joiners": {"p4"},
             "Acknowledging": True,
             "Talkers": set(ADDRESS),
             "MaxMulticasts": 5,
@@ -36,8 +41,8 @@ class DrivenCbcast(SpecificationMachine):
         super().__init__()
         self.at = {p: CbcastMachine(address) for p, address in ADDRESS.items()}
         self.net = defaultdict(deque)
-        self.views = [View(id=1, members=(ADDRESS["p1"], ADDRESS["p2"]))]
-        for p in ("p1", "p2"):
+        self.views = [View(id=1, members=tuple(ADDRESS[p] for p in FOUNDERS))]
+        for p in FOUNDERS:
             self.at[p].told(self.views[0], ())
 
     def variables(self):
@@ -95,3 +100,8 @@ def test_the_class_follows_its_module():
 def test_a_message_that_is_forgotten_too_early_is_found(monkeypatch):
     monkeypatch.setattr(CbcastMachine, "stable", lambda self, message: True)
     assert "does not allow the step Forget" in find(DrivenCbcast)
+
+
+def test_a_delivery_before_its_cause_is_found(monkeypatch):
+    monkeypatch.setattr(cbcast, "deliverable", lambda time, rank, delivered: time[rank] == delivered[rank] + 1)
+    assert "does not allow the step Deliver" in find(DrivenCbcast)
