@@ -50,6 +50,7 @@ class Behaviour:
     steps: Sequence[str] = ()
     traced: str = ""
     machine: str = ""
+    composes: bool = False
     models: str = ""
     proofs: Sequence[str] = ()
     proved: str = ""
@@ -88,12 +89,13 @@ class Evidence:
                 composed = [*composed, *takers] if takers else []
             refined = dict.fromkeys(name for model in refining for name in self._refined_by(model))
             module = f"[`{each.module}`](../../spec/{self._file_of(each).relative_to(self._directory).as_posix()})"
+            ties = self._traces(each), each.machine and f"**`{each.machine}`**"
             yield (
                 each.name,
                 f"{module}, except {each.leaves_out}" if each.leaves_out else module,
                 _marked(", ".join(refined) or "yes", _any_in_ci(refining)) if refining else "no",
                 _marked("yes", _any_in_ci(composed)) if composed else "no",
-                ", ".join(filter(None, (self._traces(each), each.machine and f"**`{each.machine}`**"))) or "no",
+                ", ".join(filter(None, ties)) or ("no, it only composes other modules" if each.composes else "no"),
                 ", ".join(f"**`{proof.name}`**" for proof in self._proofs(each)) or "no",
             )
 
