@@ -25,7 +25,7 @@ So, unless the test is in real time, a deterministic program always gives the sa
 tells whether the program is deterministic and how often a failure recurs, and `cost` counts the packets of each
 operation. Hypothesis, in `batches`, draws the bytes from which the adversary of `strategies` chooses its moves while a
 run goes on; `isolation` keeps Hypothesis's global state from influencing them. After the drawn runs come those of
-`aimed`, which are prepared for situations that chance seldom reaches.
+`aimed`, which are made for situations that chance seldom reaches.
 With a user's trace module, `validation` then has TLC check the steps that the program has written in them.
 
 A failing run is shrunk in three stages. The loop of the first two is in `batches`: Hypothesis shrinks its draw, and

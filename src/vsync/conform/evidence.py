@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,11 +20,10 @@ from vsync.conform.levels import LOG, Settings
 from vsync.conform.log.rules import first_violation
 from vsync.conform.log.timeline import timeline
 from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
-from vsync.conform.packets import mechanism_of
+from vsync.conform.packets import OtherRun, mechanism_of
 from vsync.conform.protocol import LOG_VERSION, PROTOCOL, VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
-from vsync.conform.run import Step
 from vsync.errors import InputError
 from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
 from vsync.traces.format import CONFORM, Header, open_trace
@@ -134,11 +133,10 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
         InputError: If a file cannot be written, or would replace one that is not of an earlier run.
     """
     place = Path(folder)
-    steps = [line for step in result.steps for line in _lines_of(step)]
     files = {
         "trace": (TRACE, result.trace()),
-        "picture": (PICTURE, _picture(result, steps).encode()),
-        "steps": (STEPS, b"".join(steps)),
+        "picture": (PICTURE, _picture(result).encode()),
+        "steps": (STEPS, b"".join(_lines_of(result))),
     }
     files |= {node: (f"{node}.stderr", text) for node, text in result.stderr.items() if text}
     _replace_run(place, dict(files.values()))
@@ -170,20 +168,41 @@ def _replace_run(folder: Path, files: dict[str, bytes]) -> None:
     write_unnamed({folder / name: content for name, content in files.items()}, lambda _: is_ours, remedy, stale)
 
 
-def _lines_of(step: Step) -> Iterator[bytes]:
-    """Yield the input of a step and its outputs. A packet also says when it is due."""
-    yield from [step.line] if step.line else []
-    arrivals = iter(step.arrivals)
-    for output in step.outputs:
-        line = output_line(step.node, output)
-        yield b'%b,"due_ms":%b}\n' % (line[:-2], encode(next(arrivals, ()))) if isinstance(output, Packet) else line
+def _lines_of(result: RunResult) -> Iterator[bytes]:
+    """Yield the input of each step and its outputs. A packet also says when it is due."""
+    for step in result.steps:
+        yield from [step.line] if step.line else []
+        arrivals = iter(step.arrivals)
+        for output in step.outputs:
+            line = output_line(step.node, output)
+            if isinstance(output, Packet):
+                line = b'%b,"due_ms":%b}\n' % (line[:-2], encode(next(arrivals, ())))
+            yield line
 
 
-def _picture(result: RunResult, steps: list[bytes]) -> str:
+def model_of(result: RunResult) -> Model:
+    """Return a run with its packets, and with the events of its violation marked."""
     with trace_file(result.trace()) as path:
-        record = Outline.of_file(FileCheck(path)).record()
-    found = explained(result)
+        return _model(FileCheck(path), _lines_of(result), explained(result))
+
+
+def saved_model(trace: Path, header: Header) -> Model:
+    """The same for a saved run. Raises InputError unless its steps lie beside its trace."""
+    loaded, steps = FileCheck(trace), trace.with_name(STEPS)
+    found = explained_log(header, trace) or explanations(loaded.record(), loaded.check_result)
+    try:
+        return _model(loaded, steps.read_bytes().splitlines(), found)
+    except (OSError, OtherRun):
+        raise InputError(f"{steps} does not have the packets of {trace.name}: name the program after --") from None
+
+
+def _model(loaded: FileCheck, steps: Iterable[bytes], found: Sequence[Explanation]) -> Model:
+    record = Outline.of_file(loaded).record()
     marked = [event.line for event in found[0].events] if found else []
-    model = Model(record, record.events, marked=marked, mechanism=mechanism_of(steps, record))
+    return Model(record, record.events, marked=marked, mechanism=mechanism_of(steps, record))
+
+
+def _picture(result: RunResult) -> str:
+    model, found = model_of(result), explained(result)
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
     return as_page([Sheet(name="the group", model=model, opens_at_end=bool(result.failure))], TRACE, verdict, found)

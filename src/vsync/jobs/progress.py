@@ -115,6 +115,11 @@ class SearchProgress:
         self._shrink_runs += 1
         self.show_status()
 
+    @property
+    def is_status_due(self) -> bool:
+        """Whether `show_status` would show anything. Asking is much cheaper than making the text."""
+        return self._status.is_due
+
     def show_status(self, detail: str = "") -> None:
         """Show the status if it is due. A `detail` says why the count stands still."""
         doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}" if self._best else self.tried
@@ -237,9 +242,14 @@ class StatusLine:
         self._is_drawn = False
         self._has_own_line = self._pytest is None  # pytest leaves the cursor behind the name of the test
 
+    @property
+    def is_due(self) -> bool:
+        """Whether it is time for a new status."""
+        return time.monotonic() >= self._due
+
     def update(self, text: str) -> None:
         """Show this status, if one is due."""
-        if time.monotonic() < self._due:
+        if not self.is_due:
             return
         self._due = time.monotonic() + self._period
         if self._is_screen:

@@ -29,12 +29,15 @@ def test_the_failure_is_that_of_one_core(program):
     assert shared.steps == alone.steps
 
 
-def test_what_fails_only_in_a_worker_is_no_failure(program, monkeypatch):
+def test_what_fails_only_in_a_worker_is_undecided_and_saved(vsync, program, monkeypatch):
+    """A rare race looks the same as copies that disturb each other."""
     monkeypatch.setenv("HARNESS", str(os.getpid()))
     monkeypatch.setattr(search, "BATCH_RUNS", 5)
-    report = check_program(program(ONLY_ONE_COPY), QUICK, runs=20, cores=2)
-    assert report.passed
-    assert report.runs == 20
+    test = "conform", "--level", "fifo", "--faults", "none", "--runs", "20"
+    assert vsync(*test, "--cores", "2", "--", *program(ONLY_ONE_COPY)) == 2
+    assert "passes on one. Protocol: n1 " in vsync.err
+    assert "another copy has my file" in Path("conform-failure/n1.stderr").read_text()
+    assert vsync(*test, "--cores", "1", "--", *program(ONLY_ONE_COPY)) == 0
 
 
 def test_all_batches_of_the_workers_count(program, monkeypatch):

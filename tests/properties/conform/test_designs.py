@@ -50,6 +50,15 @@ def test_a_scripted_run_shows_the_bug(executable, name):
     assert failure.rule == bug.breaks
 
 
+@pytest.mark.parametrize("name", ["sequencer.counts_late_promise", "ring.only_owner_lowers_aru"])
+def test_the_runs_with_secrets_find_what_needs_two_faults_that_fit_together(executable, monkeypatch, name):
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
+    monkeypatch.setattr("vsync.conform.search.aimed_runs", lambda *search: [])
+    monkeypatch.setattr("vsync.conform.batches.Batch.search", lambda *batch: None)
+    bug = BUGS[name]
+    assert check_program([executable(bug.program), bug.name], bug.settings).failed.failure.rule == bug.breaks
+
+
 def test_etcd_passes(executable):
     assert check_program(
         [executable("raft")], Settings(level="log"), runs=effort.runs(5, 20), seed=effort.seed()

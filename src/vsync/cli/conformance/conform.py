@@ -166,7 +166,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         effect = "makes the same moves again" if settings.real_time else "repeats this run"
         if report.nondeterminism:
             effect = f"makes the same moves until they fail, at most {REPLAYS_MAX} times"
-        commands = {replay: effect}
+        stepping = command("vsync", "replay", files["trace"], "--step", "--", *arguments.program)
+        commands = {replay: effect, stepping: "also shows the packets that lead to the failure"}
         if report.failed.rejected_line:
             check = command("vsync", "check", "--spec", "--spec-directory", arguments.spec_directory, files["trace"])
             commands[check] = "validates it again"

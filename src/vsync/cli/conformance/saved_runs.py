@@ -8,6 +8,7 @@ A run that a trace module has rejected fails again if the program takes the same
 other steps are allowed, only that module can say, and a trace never names code to run.
 """
 
+import argparse
 import contextlib
 import json
 from collections import defaultdict, deque
@@ -19,17 +20,20 @@ import attrs
 from rich.text import Text
 
 from vsync.check.narration import sentence_of
+from vsync.check.show.model import Model
 from vsync.cli.conformance.conform_report import failure_as_json, show_failure
+from vsync.cli.conformance.run_steps import told_steps
 from vsync.cli.layout import command, counted
 from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.simulation.replay_navigation import narrowed, show_steps
 from vsync.cli.terminal import Terminal
-from vsync.conform.evidence import STEPS, TRACE, Recorded, recorded_in
+from vsync.conform.evidence import STEPS, TRACE, Recorded, model_of, recorded_in, saved_model
 from vsync.conform.given_runs import REPLAYS_MAX, replayed, with_other_seeds
 from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE, RunResult
 from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 from vsync.sim.replaying.comparison import Difference
-from vsync.traces.format import CONFORM, TraceReader, open_trace
+from vsync.traces.format import CONFORM, STANDARD_STREAM, TraceReader, open_trace
 
 Event = dict[str, Any]
 
@@ -52,10 +56,12 @@ def _is_run(path: Path) -> bool:
     return False
 
 
-def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) -> Outcome:
+def replay_against(reader: TraceReader, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Repeat a run. What the nodes wrote to standard error goes there, node by node, before the result."""
-    recorded = recorded_in(reader.header, reader.name)
+    recorded, program = recorded_in(reader.header, reader.name), arguments.program
     if not program:
+        if arguments.step:
+            _show_steps(saved_model(Path(arguments.file), reader.header), arguments, terminal)
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     lines = dict(reader.objects())
@@ -63,13 +69,16 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
     tries = REPLAYS_MAX if recorded.varies else 1
     first = replayed(program, recorded.settings, recorded.scenario, tests_reset=True, tries=tries)
     if recorded.rejected_line and not first.failure:
-        return _compare_actions(reader.name, recorded.rejected_line, actions, first, terminal)
+        shown = _show_steps(model_of(first), arguments, terminal) if arguments.step else {}
+        outcome = _compare_actions(reader.name, recorded.rejected_line, actions, first, terminal)
+        return Outcome(exit=outcome.exit, fields={**outcome.fields, **shown})
     departure = _departure(lines.items(), first.events)
     failed, seeds = None, 0
     if not first.failure and (departure or recorded.failure):
         failed, seeds = with_other_seeds(program, first)
     whole = failed or first
     result = sliced(whole)
+    shown = _show_steps(model_of(result), arguments, terminal) if arguments.step else {}
     _show_stderr(whole, terminal)
 
     rule = result.failure and result.failure.rule
@@ -91,7 +100,17 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
         "other_seeds": seeds,
         "failure": failure_as_json(result) if result.failure else None,
     }
-    return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields=fields)
+    return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields=fields | shown)
+
+
+def _show_steps(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+    """Show the steps of a run, or return them as the field of the JSON object."""
+    steps = narrowed(told_steps(model), arguments.only, terminal)
+    if terminal.json:
+        return {"steps": [{"number": s.number, "events": s.events_as_json()} for s in steps if not s.is_hidden]}
+    show_steps(steps, terminal, may_ask=arguments.file != STANDARD_STREAM)
+    terminal.show(Text())
+    return {}
 
 
 def _show_stderr(result: RunResult, terminal: Terminal) -> None:

@@ -7,12 +7,12 @@ import pytest
 
 from support import effort
 from support.solutions import mistakes, write_solution
-from vsync.conform import Settings, check_program
+from vsync.conform import Scenario, Settings, check_program
 from vsync.conform.aimed import families
-from vsync.conform.aimed.selection import aimed_runs
+from vsync.conform.aimed.selection import aimed_runs, secret_runs
 from vsync.conform.batches import Batch, Tally
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import FAULT_OF, Crash
+from vsync.conform.moves import FAULT_OF, Crash, Multicast
 from vsync.conform.results import play
 from vsync.conform.search import RUNS, ProgramTest
 from vsync.learn.course.assignments import ASSIGNMENTS
@@ -54,7 +54,7 @@ def test_the_number_of_aimed_runs_follows_the_length_of_the_search():
 
 @pytest.mark.parametrize("settings", [Settings(level="log"), Settings(level="views", real_time=True)])
 def test_a_log_and_real_time_have_no_aimed_runs(settings):
-    assert aimed_runs(settings, (), RUNS, 0) == []
+    assert aimed_runs(settings, (), RUNS, 0) == secret_runs(settings, (), RUNS, 0) == []
 
 
 @pytest.mark.parametrize("nodes", [3, 7])
@@ -74,6 +74,23 @@ def test_the_reference_passes_the_aimed_runs(level, stride):
     settings = Settings(level=level)
     for run in aimed_runs(settings, (), 900, 0)[::stride]:
         assert play(ReferenceNodes(), settings, run).failure is None, run
+
+
+@pytest.mark.parametrize("level", ["views", "membership", "state"])
+def test_the_reference_keeps_its_secrets(level):
+    """Those runs keep to the options, too."""
+    settings, nodes = Settings(level=level, nodes=4, failures=2), ReferenceNodes()
+    first = play(nodes, settings, Scenario(4, (Multicast("n1"),)))
+    batch = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None, keeps_passed=True)
+    tally = batch.play_aimed(effort.seeds(10, 500))
+    assert tally.failed is None
+    assert {run.scenario.nodes for run in tally.passed} == {4}
+    assert {"delay", "suspicion"} <= tally.extent.faults
+
+
+def test_the_next_seed_repeats_no_secret():
+    first, following = (secret_runs(FLUSH, (), RUNS, seed) for seed in (0, RUNS // 100))
+    assert first[-1].stop == following[0].start
 
 
 @pytest.mark.usefixtures("drawn_runs_pass")
