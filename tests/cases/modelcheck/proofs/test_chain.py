@@ -15,7 +15,7 @@ from vsync.modelcheck.proofs.tla import module_name, write
 from vsync_dev.renewal import RENEW
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
-WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["durability"]]
+WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["state_transfer"], PROOFS["durability"]]
 
 
 @pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
@@ -45,7 +45,11 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
 @pytest.mark.parametrize(
     ("name", "bug"),
     sample(
-        MISTAKES, ("flush", "InstallsAfterFlush"), ("durability", "ShowsOwnLog"), ("failure_order", "TellsNoFailures")
+        MISTAKES,
+        ("flush", "InstallsAfterFlush"),
+        ("durability", "ShowsOwnLog"),
+        ("failure_order", "TellsNoFailures"),
+        ("state_transfer", "HearsCrashFirst"),
     ),
 )
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
@@ -83,11 +87,12 @@ def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof
     assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof), RENEW
 
 
-@pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS, GROUPS], ids=lambda proof: proof.name)
+@pytest.mark.parametrize("proof", [each for each in WHOLE if each.name != "durability"], ids=lambda proof: proof.name)
 def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
     """Each action is defined in the module that it names, or is a case of one that is (ProposeFirst)."""
     for each in proof.actions:
         module, _, operator = each.name.partition("!")
         operator = re.sub(r"^(Propose|Testify)(First|Freely|Response|Acknowledgement)$", r"\1", operator)
         operator = re.sub(r"^Record(View|Message)$", "Record", operator)
+        operator = re.sub(r"^HearFirstView$", "HearView", operator)
         assert re.search(rf"^{operator}\(", spec_text(module), re.MULTILINE), each.name
