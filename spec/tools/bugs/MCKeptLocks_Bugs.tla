@@ -8,6 +8,9 @@ EXTENDS MCKeptLocks
 (* A service restarts without its locks, as it did up to 0.13.0.            *)
 ForgetsLocks == NoClaim
 
+(* The service restarts before the holder of an ordinary lock has stopped.  *)
+RestartsAtOnce == TRUE
+
 (* The holder begins before the log has its grant.                          *)
 BeginsAtOnce(p) == TRUE
 
@@ -16,7 +19,7 @@ ReleasesOnce(p) == isUp
 
 (* A holder takes the end of the service for proof that the log has its     *)
 (* release, as in 0.14.0.                                                   *)
-EndsWithService(p) == isUp => (own[p].isKept => IsLogged)
+EndsWithService(p) == isUp => logged.request # own[p].request
 
 (* A worker can give back only a lock whose token it knows, as in 0.14.0.   *)
 NeedsToken(p) == own[p].token # 0 /\ claim.token = own[p].token

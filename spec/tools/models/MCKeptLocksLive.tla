@@ -14,6 +14,7 @@ allVars == <<vars, crashes>>
 Progress ==
     \/ Write \/ Restart
     \/ \E p \in Worker : Grant(p) \/ Begin(p) \/ Finish(p) \/ GiveBack(p) \/ End(p) \/ \E m \in sent : Receive(p, m)
+    \/ \E p \in Worker : p \notin line /\ ~ IsNamed(p) /\ Raise(p)    \* a crash has lost its request
 
 Acquires == \E p \in Worker : Raise(p) \/ \E isKept \in BOOLEAN : requests < RequestsMax /\ Ask(p, isKept)
 
