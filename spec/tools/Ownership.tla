@@ -26,7 +26,8 @@ CONSTANTS
     Worker,        \* the holders, each with one session
     Nobody,        \* no worker
     Patient,       \* the workers whose sessions have a timeout other than 0
-    Ticks          \* that timeout
+    Ticks,         \* that timeout
+    Margin         \* by how much a worker may stop before that
 
 VARIABLES
     status,        \* of each worker: "leased", "unleased", "gone" or "rejoined"
@@ -55,7 +56,8 @@ OwnershipTypeOK ==
 (* Decisions                                                                *)
 (****************************************************************************)
 Timeout(p)        == IF p \in Patient THEN Ticks ELSE 0
-Later(p, t)       == IF t < Timeout(p) THEN t + 1 ELSE t
+Later(p, t, n)    == IF t + n < Timeout(p) THEN t + n ELSE Timeout(p)
+IsNearlyOver(p)   == doubt[p] + Margin >= Timeout(p)
 IsAcknowledged    == applied = logged
 IsGone(p)         == status[p] = "gone"
 IsCounted(serves) == serves
@@ -88,11 +90,13 @@ Begin(p) ==
     /\ work' = [work EXCEPT ![p] = applied.attempt] /\ begun' = begun \cup {applied.attempt}
     /\ UNCHANGED <<status, doubt, missed, members>>
 
-(* Worker p stops, and releases the job (finished: `isDone`).               *)
+(* Worker p stops, and releases the job (finished: `isDone`). It repeats    *)
+(* that if a restart has lost it. An attempt that was not begun gives its   *)
+(* number back.                                                             *)
 Settle(p, isDone) ==
-    /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => work[p] # 0)
+    /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => applied.attempt \in begun)
     /\ work' = [work EXCEPT ![p] = 0]
-    /\ applied' = [Released(p) EXCEPT !.isDone = isDone]
+    /\ applied' = [Released(p) EXCEPT !.isDone = isDone, !.attempt = IF @ \in begun THEN @ ELSE @ - 1]
     /\ UNCHANGED <<status, doubt, missed, logged, absence, reaps, begun>>
 
 (* Worker p loses its lease.                                                *)
@@ -100,6 +104,12 @@ LoseLease(p) ==
     /\ status[p] = "leased"
     /\ status' = [status EXCEPT ![p] = "unleased"] /\ work' = [work EXCEPT ![p] = WorkAfter(p, 0)]
     /\ UNCHANGED <<doubt, missed, members, begun>>
+
+(* Worker p stops a little early. It counts from its last look at its       *)
+(* lease, and allows for a slow clock: together up to 7% of its timeout.    *)
+StopEarly(p) ==
+    /\ status[p] # "leased" /\ IsNearlyOver(p) /\ work' = [work EXCEPT ![p] = Interrupted(p)]
+    /\ UNCHANGED <<status, doubt, missed, members, begun>>
 
 Trust(p) ==
     /\ status' = [status EXCEPT ![p] = "leased"]
@@ -129,15 +139,16 @@ Renew(p) ==
     /\ Trust(p) /\ absence' = Renewed(p)
     /\ UNCHANGED <<work, applied, logged, reaps, begun>>
 
-(* A unit of time passes (the service serves: `serves`). A worker counts    *)
-(* all of it, and the members only that in which the service serves: no     *)
-(* member hangs, and there is a majority.                                   *)
-Tick(serves) ==
-    /\ doubt' = [p \in Worker |-> IF status[p] = "leased" THEN 0 ELSE Later(p, doubt[p])]
+(* n units of time pass (the service serves: `serves`). A worker counts all *)
+(* of it, and the members only that in which the service serves: no member  *)
+(* hangs, and there is a majority. They check that once a second, so a      *)
+(* shorter stall may count as serving.                                      *)
+Tick(serves, n) ==
+    /\ doubt' = [p \in Worker |-> IF status[p] = "leased" THEN 0 ELSE Later(p, doubt[p], n)]
     /\ work' = [p \in Worker |-> IF status[p] = "leased" THEN work[p] ELSE WorkAfter(p, doubt'[p])]
     /\ absence' = [p \in Worker |->
-                    IF absence[p] # Untimed /\ IsCounted(serves) THEN Later(p, absence[p]) ELSE absence[p]]
-    /\ missed' = [p \in Worker |-> IF status[p] # "leased" /\ serves THEN Later(p, missed[p]) ELSE missed[p]]
+                    IF absence[p] # Untimed /\ IsCounted(serves) THEN Later(p, absence[p], n) ELSE absence[p]]
+    /\ missed' = [p \in Worker |-> IF status[p] # "leased" /\ serves THEN Later(p, missed[p], n) ELSE missed[p]]
     /\ UNCHANGED <<status, applied, logged, reaps, begun>>
 
 (* The oldest member notices that worker p is gone, and begins to time its  *)
@@ -163,7 +174,8 @@ Write ==
     /\ logged' = applied
     /\ UNCHANGED <<holders, applied, absence, reaps, begun>>
 
-(* All members fail, and one restarts the service. The workers continue.    *)
+(* All members fail, and one restarts the service. The workers continue. If *)
+(* only the oldest member fails, that is like Write and then Restart.       *)
 Restart ==
     /\ applied' = logged /\ reaps' = {} /\ absence' = [p \in Worker |-> Untimed]
     /\ UNCHANGED <<holders, logged, begun>>
@@ -195,12 +207,12 @@ DoneInv == applied.isDone => applied.attempt \in begun /\ applied.holder = Nobod
 StaysDoneProp == [][logged.isDone => logged'.isDone]_vars
 
 (* Riding Out. A worker that keeps the job is interrupted only when it has  *)
-(* been without a lease for its whole timeout. Earlier times without a      *)
-(* lease do not count.                                                      *)
+(* been without a lease for its timeout, less the margin. Earlier times     *)
+(* without a lease do not count.                                            *)
 RidingOutProp ==
     [][\A p \in Worker :
         IF status'[p] = "leased" THEN doubt'[p] = 0 /\ (work'[p] < work[p] => applied'.holder # p)
-        ELSE work'[p] < work[p] => applied'.holder # p \/ doubt'[p] = Timeout(p)]_vars
+        ELSE work'[p] < work[p] => applied'.holder # p \/ doubt'[p] + Margin >= Timeout(p)]_vars
 
 (* Patience. A session is reaped only after its holder has been away for    *)
 (* the whole timeout while the service could have accepted a renewal.       *)
@@ -213,10 +225,10 @@ HandingOnProp == \A p \in Worker : []IsGone(p) ~> (applied.holder # p /\ logged.
 (* The specification                                                        *)
 (****************************************************************************)
 OwnershipNext ==
-    \/ Write \/ Restart \/ \E serves \in BOOLEAN : Tick(serves)
+    \/ Write \/ Restart \/ \E serves \in BOOLEAN : Tick(serves, 1)
     \/ \E p \in Worker :
         \/ Take(p) \/ Begin(p) \/ \E isDone \in BOOLEAN : Settle(p, isDone)
-        \/ LoseLease(p) \/ RegainLease(p) \/ Fail(p) \/ Rejoin(p) \/ Renew(p)
+        \/ LoseLease(p) \/ StopEarly(p) \/ RegainLease(p) \/ Fail(p) \/ Rejoin(p) \/ Renew(p)
         \/ Notice(p) \/ Expire(p) \/ Reap(p)
 
 OwnershipSpec == OwnershipInit /\ [][OwnershipNext]_vars

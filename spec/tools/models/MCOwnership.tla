@@ -9,17 +9,17 @@ EXTENDS Ownership
 CONSTANT AttemptsMax
 
 Next ==
-    \/ Write \/ Restart \/ \E serves \in BOOLEAN : Tick(serves)
+    \/ Write \/ Restart \/ \E serves \in BOOLEAN : Tick(serves, 1)
     \/ \E p \in Worker :
         \/ applied.attempt < AttemptsMax /\ Take(p)
         \/ Begin(p) \/ \E isDone \in BOOLEAN : Settle(p, isDone)
-        \/ LoseLease(p) \/ RegainLease(p) \/ Fail(p) \/ Rejoin(p) \/ Renew(p)
+        \/ LoseLease(p) \/ StopEarly(p) \/ RegainLease(p) \/ Fail(p) \/ Rejoin(p) \/ Renew(p)
         \/ Notice(p) \/ Expire(p) \/ Reap(p)
 
 Spec == OwnershipInit /\ [][Next]_vars
 
 FairSpec ==
-    /\ Spec /\ SF_vars(Write) /\ WF_vars(Tick(TRUE))
+    /\ Spec /\ SF_vars(Write) /\ WF_vars(Tick(TRUE, 1))
     /\ \A p \in Worker : WF_vars(Notice(p)) /\ SF_vars(Expire(p)) /\ SF_vars(Reap(p))
 
 (* A service that restarts for ever never times a whole absence.            *)
@@ -29,7 +29,7 @@ LiveSpec == FairSpec /\ <>[][~ Restart \/ absence' = absence]_vars
 (* the job done. A worker gives the job back only if it was interrupted.    *)
 Recovers(p) == RegainLease(p) \/ Rejoin(p) \/ Renew(p)
 Proceeds ==
-    \/ Write \/ Tick(TRUE)
+    \/ Write \/ Tick(TRUE, 1)
     \/ \E p \in Worker :
         \/ Take(p) \/ Begin(p) \/ (applied.attempt \in begun /\ Settle(p, work[p] # 0))
         \/ Notice(p) \/ Expire(p) \/ Reap(p) \/ Recovers(p)
@@ -66,10 +66,10 @@ CompletionProp == <>logged.isDone
 
 (* A worker fails and never returns, while the service runs without faults. *)
 GoneNext(p) ==
-    \/ Write \/ Tick(TRUE) \/ (applied.attempt < AttemptsMax /\ Take(p))
+    \/ Write \/ Tick(TRUE, 1) \/ (applied.attempt < AttemptsMax /\ Take(p))
     \/ LoseLease(p) \/ Fail(p) \/ Notice(p) \/ Expire(p) \/ Reap(p)
 GoneSpec ==
-    /\ OwnershipInit /\ [][\E p \in Worker : GoneNext(p)]_vars /\ WF_vars(Write) /\ WF_vars(Tick(TRUE))
+    /\ OwnershipInit /\ [][\E p \in Worker : GoneNext(p)]_vars /\ WF_vars(Write) /\ WF_vars(Tick(TRUE, 1))
     /\ \A p \in Worker : WF_vars(Notice(p)) /\ WF_vars(Expire(p)) /\ WF_vars(Reap(p))
 
 SometimesDoneInv == ~ logged.isDone
