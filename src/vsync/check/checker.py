@@ -28,7 +28,7 @@ def check_file(
     allow: Iterable[str] = (),
     require: Iterable[str] = (),
     model: str | None = None,
-    initial: Any = None,
+    initial: Any = ...,
     budget: int | None = None,
 ) -> CheckResult:
     """Checks a trace, a client history, or a folder of them, as `vsync check` does.
@@ -45,7 +45,7 @@ def check_file(
         allow: The causes of unused input to accept: `cut-off`, `gaps`, `missing-logs` or `unknown-events`.
         require: The names of guarantees that must be checked for the trace to hold.
         model: Check client histories against this model or workload, such as `"register"`. A history of vsync needs it.
-        initial: For histories: the initial value of each key.
+        initial: For histories: the initial value of each key. None is nil.
         budget: For histories: the most steps of the search for each key.
 
     Returns:
@@ -80,7 +80,7 @@ def check_file(
         return check_histories(
             str(path), model=model, initial=initial, budget=budget, allow=options.allowed, ends_early=ends_early
         )
-    if initial is not None or budget is not None:
+    if initial not in (None, ...) or budget is not None:
         raise InputError("initial and budget apply only to client histories: pass model, too")
     with open_files([str(path)]) as files:
         if len(files) == 1 and not Path(path).is_dir():

@@ -19,7 +19,7 @@ from vsync.check.histories.jepsen.workloads import WITH_KEYS, workload_named
 from vsync.check.histories.late_start import late_start_notes
 from vsync.check.histories.linearizability import BUDGET, NAME, check_linearizable
 from vsync.check.histories.models import MODELS
-from vsync.check.histories.report import Report, model_named, report_linearizability
+from vsync.check.histories.report import Report, model_named, report_linearizability, require_violation
 from vsync.check.histories.verdict import Verdict
 from vsync.check.many_files import open_files
 from vsync.check.results import CheckResult, Counts, Finding
@@ -58,7 +58,7 @@ def check_jepsen(
     path: Path | str,
     model: str | None = None,
     *,
-    initial: Any = None,
+    initial: Any = ...,
     budget: int = BUDGET,
     allow: Iterable[str] = (),
     ends_early: bool = False,
@@ -69,10 +69,12 @@ def check_jepsen(
     binary files. A history takes about 1 kB of memory for each operation, and 8 bytes for each element that a read of a
     set returns.
 
-    If you give no options, and ``results.edn`` calls the run valid, a register is also tried with the initial value 0,
-    since some tests start there. If a history begins in the middle, its first read may return what a missing operation
-    wrote. That is a violation, but the report names an initial value from the first results that would explain it. The
-    workloads ``set``, ``total-queue`` and ``unordered-queue`` always start empty, so they need the whole history.
+    Some tests start their registers at 0. So a history that holds only from 0 is undecided, unless ``initial``, the
+    verdict in ``results.edn`` or the workload ``lin-kv`` fixes its start.
+
+    If a history begins in the middle, its first read may return what a missing operation wrote. That is a violation,
+    but the report names an initial value from the first results that would explain it. The workloads ``set``,
+    ``total-queue`` and ``unordered-queue`` always start empty, so they need the whole history.
 
     A history without reads may not show whether its pairs have keys. If it holds only with keys, it is undecided until
     you name the model ``lin-kv``.
@@ -88,7 +90,7 @@ def check_jepsen(
     Args:
         path: A history in EDN or JSON, a log, the folder of a run, or a folder with several runs.
         model: The name of the workload. By default, it is recognized for each history.
-        initial: The initial value of each key.
+        initial: The initial value of each key. None is nil.
         budget: The most steps of the search for each key.
         allow: The causes of unused input to accept: ``cut-off`` or ``unknown-events``.
         ends_early: Whether the histories may lack their last operations, such as the final reads.
@@ -132,7 +134,8 @@ def request_for(model: str | None, initial: Any, budget: int | None, allow: Iter
     return Request(
         model=workload_named(model).name if model else None,
         expects_keys=model == WITH_KEYS,
-        initial=initial,
+        initial=None if initial is ... else initial,
+        has_initial=initial is not ...,
         budget=BUDGET if budget is None else budget,
         allow=tuple(allow),
         ends_early=ends_early,
@@ -192,8 +195,10 @@ def _check_ours(name: str, path: Path, request: Request, *, with_spec: bool) -> 
     def check_from(operations: Sequence[Operation], initial: Any) -> Verdict:
         return check_linearizable(operations, model_named(model, initial), budget=request.budget)
 
+    if report.verdict.status == "violated" and model == "register" and not request.has_initial:
+        require_violation(check_from(calls, 0))
     notes = [ending_early([EarlyEnd(log=name)])] if history.ends_early else []
-    if request.initial is None and "--initial" not in report.verdict.reason:
+    if not request.has_initial and "--initial" not in report.verdict.reason:
         notes += late_start_notes(model, calls, report.verdict, check_from)
     return attrs.evolve(report, ends_early=history.ends_early, notes=notes)
 

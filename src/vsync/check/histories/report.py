@@ -31,6 +31,7 @@ class Report:
         lines: The line at which each operation starts; empty if the file could not be checked.
         notes: Sentences about what was checked, and how that differs from what Jepsen checks.
         ends_early: Whether the last operations of the run may be missing.
+        starts_at_zero: Whether the registers were taken to start at 0, although the user has not said so.
     """
 
     verdict: Verdict
@@ -39,6 +40,7 @@ class Report:
     lines: Mapping[Operation, int] = attrs.field(factory=dict)
     notes: Sequence[str] = ()
     ends_early: bool = False
+    starts_at_zero: bool = False
 
     @property
     def operations(self) -> list[str]:
@@ -49,6 +51,16 @@ class Report:
 def model_named(name: str, initial: Any) -> Model:
     """Return a built-in model, with another initial state unless ``initial`` is None."""
     return MODELS[name] if initial is None else Model(initial, MODELS[name].step)
+
+
+def require_violation(from_zero: Verdict) -> None:
+    """Raise InputError unless a register's history, which is violated from nil, is violated from 0 as well."""
+    if from_zero.status != "violated":
+        other = "holds" if from_zero else "is undecided"
+        raise InputError(
+            f"the history is violated if the registers start as nil, and {other} if they start at 0, but nothing says "
+            "which they do: pass --initial null or --initial 0"
+        )
 
 
 def report_linearizability(

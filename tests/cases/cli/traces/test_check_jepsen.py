@@ -183,10 +183,15 @@ VALID = "{:stats {:valid? false},\n :valid? true}"
         (GOOD, "{}", "", 0, "linearizability holds Checked as register: each operation takes effect at one instant"),
         ("0 add 1; 1 read 2", "{}", "", 1, "allow only 1 line 3: 1: read() -> 2 Checked as counter"),
         ("0 write 1; 1 read", "{}", "", 1, "Knossos lets a read of nil match any state, and vsync does not"),
-        ("0 cas [0,1]", "{}", "", 1, "holds if the registers start at 0: --initial 0"),
+        ("0 cas [0,1]", "{}", "", 2, "holds if they start at 0, but nothing says which they do: pass --initial"),
+        ("0 cas [0,1]", "{}", "--model register", 2, "nothing says which they do"),
+        ("0 cas [0,1]", "{}", "--initial 0", 0, "linearizability holds"),
+        ("0 cas [0,1]", "{}", "--initial null", 1, "linearizability is violated"),
+        ("0 read [1,0]", "{}", "--model lin-kv", 1, "linearizability is violated"),
+        ("0 cas [0,1]", "{:valid? false}", "", 1, "holds if the registers start at 0: --initial 0"),
         ("0 cas [0,1]; 1 read", "{}", "", 1, "Without those reads, the history holds if the registers start at 0"),
         ("0 cas [0,1]", VALID, "", 0, "The registers start at 0"),
-        ("0 cas [0,1]", VALID, "--model register", 1, "--initial 0"),
+        ("0 cas [0,1]", VALID, "--model register", 0, "The registers start at 0"),
         ("0 add 1; 0 read 6", "{}", "--initial 5", 0, "the bound on each read holds"),
         ("0 add 1; 1 read []", "{}", "--ends-early", 2, "the history ends before the run does"),
         (STALE, VALID, "", 2, "that is a guess, and results.edn calls the run valid: if it is the test's workload"),
@@ -217,6 +222,25 @@ def test_the_report_says_what_was_checked(
     """Where Jepsen may come to another verdict, it says why."""
     assert vsync("check", run_folder(tmp_path, entries, results), *options.split()) == code
     assert sentence in " ".join((vsync.out + vsync.err).split())
+
+
+def test_a_register_that_holds_only_from_zero_needs_its_start_in_each_function(tmp_path: Path) -> None:
+    """That is so for our own histories, too. None says that it starts as nil."""
+    theirs = run_folder(tmp_path / "run", "0 read 0", "{}")
+    assert check_jepsen(theirs).status == "undecided"
+    assert check_jepsen(theirs, initial=None).status == "violated"
+    history = History(ours := tmp_path / "ours.jsonl")
+    history.record("a", "read", result=0)
+    history.close()
+    assert "undecided" in check_file(ours, model="register").verdict
+    assert not check_file(ours, model="register", initial=None).accepted
+
+
+@pytest.mark.java
+def test_tlc_starts_each_register_where_the_checker_does(vsync: CommandLine, tmp_path: Path) -> None:
+    run_folder(tmp_path / "zero", "0 read 0", VALID)
+    run_folder(tmp_path / "nil", "0 read; 0 write 1; 0 read 1", VALID)
+    assert vsync("check", tmp_path, "--model", "register", "--spec", "--cores", "1") == 0
 
 
 def test_many_histories_end_with_one_count(vsync: CommandLine, tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ from vsync.check.histories.jepsen.workloads import (
 )
 from vsync.check.histories.late_start import late_start_notes
 from vsync.check.histories.linearizability import BUDGET, check_linearizable
-from vsync.check.histories.report import MISFITS, Report, model_named, report_linearizability
+from vsync.check.histories.report import MISFITS, Report, model_named, report_linearizability, require_violation
 from vsync.check.histories.verdict import Verdict, evidence_optional
 from vsync.check.unused import CUT_OFF, UNKNOWN_EVENTS, undecided_because
 from vsync.errors import InputError
@@ -40,12 +40,14 @@ UNCHECKED: Final = "consistency"
 class Request:
     """What the user has asked for. The attributes are the arguments of ``check_jepsen``.
 
-    ``expects_keys`` says that the name which the user gave the model implies independent keys.
+    ``expects_keys`` says that the name which the user gave the model implies independent keys. ``has_initial`` says
+    that the user has given ``initial``, which may be nil.
     """
 
     model: str | None = None
     expects_keys: bool = False
     initial: Any = None
+    has_initial: bool = False
     budget: int = BUDGET
     allow: Collection[str] = ()
     ends_early: bool = False
@@ -90,9 +92,11 @@ def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Re
     report = _report(history, workload, request)
     if report.verdict.status == "violated" and _may_start_at_zero(workload, request, run):
         from_zero = _report(history, workload, attrs.evolve(request, initial=0))
-        if from_zero.verdict:
-            report = from_zero
+        if from_zero.verdict and run.is_valid:
+            report = attrs.evolve(from_zero, starts_at_zero=True)
             notes.append("The registers start at 0, not nil, since only that fits the verdict in results.edn.")
+        else:
+            require_violation(from_zero.verdict)
     if report.verdict.status == "violated" and not request.model:
         _require_known_workload(history, workload, request, run)
     if any(each.key is not None for each in report.verdict.operations):
@@ -105,7 +109,7 @@ def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Re
         notes.append(f"Later operations may be missing, because {history.cut_off or UNFINISHED}.")
     if report.verdict.status == "violated":
         notes += _what_jepsen_accepts(history, workload, request, run)
-        if request.initial is None and not any("--initial" in each for each in (report.verdict.reason, *notes)):
+        if not request.has_initial and not any("--initial" in each for each in (report.verdict.reason, *notes)):
             check = partial(_check_from, history, workload, request)
             notes += late_start_notes(workload.name, report.lines, report.verdict, check)
     elif report.verdict and run.is_valid is False and history.is_finished:
@@ -198,8 +202,13 @@ def _require_known_functions(history: JepsenHistory, workload: Workload, request
 
 
 def _may_start_at_zero(workload: Workload, request: Request, run: Run) -> bool:
-    """Return whether to try registers that start at 0. Many tests give Knossos such ones, and no file says so."""
-    return workload.name == "register" and not request.model and request.initial is None and run.is_valid is True
+    """Return whether to try registers that start at 0. Many tests give Knossos such ones, and no file says so.
+
+    Maelstrom's keys start as nil. And if Jepsen calls the run invalid, too, no other start excuses it.
+    """
+    is_of_maelstrom = request.expects_keys or run.test == WITH_KEYS
+    is_fixed = request.has_initial or is_of_maelstrom or run.is_valid is False
+    return workload.name == "register" and not is_fixed
 
 
 def _what_jepsen_accepts(history: JepsenHistory, workload: Workload, request: Request, run: Run) -> Iterator[str]:
@@ -228,7 +237,7 @@ def _what_knossos_accepts(history: JepsenHistory, request: Request) -> str:
     of_nil = "Knossos lets a read of nil match any state, and vsync does not. Without those reads, the history holds"
     if has_nil_reads and holds(informative, request.initial):
         return f"{of_nil}."
-    if request.initial is None and holds(informative, 0):
+    if not request.has_initial and holds(informative, 0):
         if has_nil_reads:
             return f"{of_nil} if the registers start at 0."
         return "The history holds if the registers start at 0: --initial 0 says so."
