@@ -116,6 +116,34 @@ def open_files(
         yield list(files.items())
 
 
+@contextlib.contextmanager
+def one_trace(word: str) -> Iterator[tuple[Path, list[Path]]]:
+    """Yield a trace that can be read twice, and the files that it is made of. The logs in a folder are merged.
+
+    Raises:
+        InputError: If a folder has no trace, or several runs, or a trace that was left out because of its name.
+    """
+    if not Path(word).is_dir():
+        with rereadable(word) as path:
+            yield path, [Path(word)]
+        return
+    with open_files([word]) as files, tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
+        sources = [path for _, path in files]
+        for skipped in skipped_traces([word], sources):
+            raise InputError(f"{skipped.file}: {skipped.error}")
+        run, *others = runs_among(find_logs(files, Path(scratch)))
+        if others:
+            raise InputError(
+                f"{word} has {len(others) + 1} runs, which `vsync check` lists: name one trace, or merge the logs of "
+                "one run with `vsync check --merge -o run.jsonl`"
+            )
+        path = run[0].path
+        if run[1:]:
+            path = Path(scratch, "run.jsonl")
+            join([(log.name, log.path) for log in run], path, origins=True)
+        yield path, sources
+
+
 def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
     """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
     path = Path(word)

@@ -21,6 +21,7 @@ from vsync.check.narration.steps import Told, ToldStep
 from vsync.node.client.journal_format import Entry, Opened
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
+from vsync.node.values.events import group_title
 from vsync.testing.players.made_calls import MadeCall, Place
 from vsync.testing.players.reader import Observer, Reader
 from vsync.tools.request_text import (
@@ -30,7 +31,6 @@ from vsync.tools.request_text import (
     body_text,
     describe_request,
     envelope_in,
-    group_title,
     is_internal,
     reply_text,
 )
@@ -43,12 +43,13 @@ Kind = Literal["fault", "view", "call", "reply", "other"]
 
 PROCESS_ENDED: Final = "the process has ended"
 """What a spawned process is told at the end of its block."""
+_BY_NAME: Final = Names(by_node=True)
 
 
 class Detail(NamedTuple):
     """How much the steps say. A value is cut after ``characters_max``.
 
-    Steps that ``are_searched`` can be found by their words with and without bodies, their primitive and their line.
+    Steps that ``are_searched`` can be found by their words under any options, their primitive and their line.
     """
 
     with_bodies: bool = False
@@ -138,7 +139,7 @@ class JournalTeller(Observer):
             return
         is_old = isinstance(made, calls.Multicast) and not self._reader.opened  # an old journal has nil for each body
         with_bodies = self._detail.with_bodies and not is_old
-        named = attrs.evolve(call, to=tuple(self._names.of(e) if isinstance(e, Address) else e for e in call.to))
+        named = _with_names(call, self._names)
         words, text = call.text(with_bodies=with_bodies), named.text(with_bodies=with_bodies, characters_max=limit)
         moment, drawn = self._moment(call.seconds)._replace(is_call=True), _mark(text)
         if isinstance(made, calls.Leave):
@@ -159,7 +160,8 @@ class JournalTeller(Observer):
                 moment = moment._replace(request=(self._latest.get(spawn), ask.number), needs_reply=not answers_itself)
         step = self._step(moment, spawn, f"{call.verb} {words}", f"{call.verb} {text}", drawn, call.place)
         if self._detail.are_searched:
-            texts = [each.text(with_bodies=b, characters_max=None) for each in (call, named) for b in (True, False)]
+            spelled = (call, _with_names(call, _BY_NAME))
+            texts = [each.text(with_bodies=b, characters_max=None) for each in spelled for b in (True, False)]
             if call.local_reply is not None and isinstance(ask, Ask):
                 texts.append(f"{texts[0]}, which returns {describe_request(ask).result_text(call.local_reply, None)}")
             step = _also_worded(step, (f"{call.verb} {each}" for each in texts))
@@ -181,9 +183,10 @@ class JournalTeller(Observer):
                 self._members.add((entry.spawn, group))
                 view = {"id": number, "members": [*map(str, members)]}
                 install = {"event": "install", "group": _title(group), "view": view}
-                words, text = (f"installs {sentence_of(install, names).rest}" for names in (None, self._names))
+                words, named = (f"installs {sentence_of(install, names).rest}" for names in (None, _BY_NAME))
+                text = words if self._detail.with_addresses else named
                 moment = self._moment(entry.seconds, "view")._replace(view=(group, number))
-                self._show(self._step(moment, entry.spawn, words, text, install))
+                self._show(_also_worded(self._step(moment, entry.spawn, words, text, install), (words, named)))
             case calls.Majority(heard):
                 words = "has a majority again" if heard else "has lost the majority"
                 show(words, words, _mark(words))
@@ -209,7 +212,7 @@ class JournalTeller(Observer):
         step = self._step(moment, entry.spawn, words, f"delivers {delivery['label']} from {name}", delivery)
         if self._detail.are_searched:
             texts = (body_text(body, with_bodies=each, characters_max=None) for each in (True, False))
-            step = _also_worded(step, (f"delivers {each} from {name}" for each in texts))
+            step = _also_worded(step, (f"delivers {e} from {n}" for e in texts for n in (sender, _BY_NAME.of(sender))))
         self._show(step)
 
     def _tell_first_reply(self, entry: Entry, answer: Answer) -> None:
@@ -237,7 +240,8 @@ class JournalTeller(Observer):
     ) -> ToldStep:
         """Return a step. JSON has the ``words``, and a reader the ``text``."""
         who = self._names.of(self._latest[spawn]) if spawn in self._latest else node_name(self._node)
-        told = Told(f"{who} {text}", who, (words,), drawn=(drawn | {"process": who},) if drawn else ())
+        wordings = (words, *(f"{each} {text}" for each in _spellings(self._latest.get(spawn))))
+        told = Told(f"{who} {text}", who, wordings, drawn=(drawn | {"process": who},) if drawn else ())
         time = time_text(self._reader.opened, moment.seconds)
         moment = moment._replace(process=self._latest.get(spawn))
         return ToldStep(sentences=(told,), words=words, time=time, place=str(place or ""), source=moment)
@@ -290,8 +294,18 @@ def _also_worded(step: ToldStep, texts: Iterable[str]) -> ToldStep:
     """Return a step that a search also finds by these words, each as a line of a report or of `--step` has it."""
     (told,) = step.sentences
     notes = [note_on(step), f"   ({step.place})"] if step.place else [note_on(step)]
-    wordings = (*told.wordings, *(f"{told.process} {text}{note}" for text in texts for note in notes))
+    subjects = _spellings(step.source.process) or [told.process]
+    wordings = (*told.wordings, *(f"{who} {text}{note}" for text in texts for who in subjects for note in notes))
     return attrs.evolve(step, sentences=(attrs.evolve(told, wordings=wordings),))
+
+
+def _spellings(process: Address | None) -> list[str]:
+    """Return what a process is called without and with ``--addresses``."""
+    return [_BY_NAME.of(process), str(process)] if process else []
+
+
+def _with_names(call: MadeCall, names: Names) -> MadeCall:
+    return attrs.evolve(call, to=tuple(names.of(each) if isinstance(each, Address) else each for each in call.to))
 
 
 def _fault_step(seconds: float, subjects: tuple[str, ...], verb: str, rest: str) -> ToldStep:

@@ -10,7 +10,6 @@ The requests come from files and from other releases. One that cannot be decoded
 from __future__ import annotations
 
 import contextlib
-import re
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -29,7 +28,6 @@ from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope
 CHARACTERS_MAX: Final = 200
 """A value is cut after so many characters, unless the caller asks for all of it."""
 
-_USERS_GROUP: Final = re.compile(rf"{re.escape(OWN)}((?:election|news) .*)", re.DOTALL)
 _MAP_CHANGE: Final = map_data.Put | map_data.Transact | map_data.EditingTransact | map_data.DeletePrefix
 _MAP_QUERY: Final = map_data.Get | map_data.Scan
 
@@ -161,13 +159,6 @@ def describe_request(ask: Ask) -> Call:
         return Call(f"{item}.{verb}", arguments, is_internal=is_upkeep)
     is_internal = ask.entry.startswith((OWN, "wait map ", "wait queue ")) or ask.entry == ATTACH
     return Call(ask.entry, arguments, is_internal=is_internal)
-
-
-def group_title(name: str) -> str | None:
-    """Return what users call a group; None if the tools have created it for purposes of their own."""
-    if users := _USERS_GROUP.fullmatch(name):
-        return users[1]
-    return None if name.startswith(OWN) else name
 
 
 def value_text(value: object, characters_max: int | None = CHARACTERS_MAX) -> str:

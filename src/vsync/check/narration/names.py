@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -24,6 +25,7 @@ class Names:
 
     known: dict[str, str] = attrs.field(factory=dict)
     by_node: bool = False
+    _namesakes: Counter[str] = attrs.field(factory=Counter, init=False, repr=False)
 
     def of(self, identifier: object) -> str:
         """Return the name of a process, site, group or message."""
@@ -40,6 +42,12 @@ class Names:
         """Return a group as a sentence has it: "group chat". The simulator's "group 2" says that already."""
         name = self.of(identifier)
         return name if name.startswith("group ") else f"group {name}"
+
+    def add_group(self, identifier: str, name: str) -> None:
+        """Name a group. One that is created again has the old name, but other views. So it is called "chat (2)"."""
+        if identifier not in self.known:
+            self._namesakes[name] += 1
+            self.known[identifier] = name if self._namesakes[name] == 1 else f"{name} ({self._namesakes[name]})"
 
     def substituted(self, sentence: str) -> str:
         """Return a sentence with names in place of addresses: "Site 2.1 crashes" becomes "beta crashes"."""

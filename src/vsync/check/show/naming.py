@@ -9,9 +9,10 @@ from typing import Any, Final, TypeVar
 import attrs
 
 from vsync.check.explanations.explain import Explanation
+from vsync.check.file_check import FileCheck
 from vsync.check.narration import Names
 from vsync.check.show.parts.outline import SENT, Outline
-from vsync.traces.format import NAMES, Header, Installed, Multicasted, ServiceEvent
+from vsync.traces.format import GROUP_NAME, NAMES, Header, Installed, Multicasted, ServiceEvent
 
 E = TypeVar("E", bound=ServiceEvent)
 
@@ -41,18 +42,39 @@ def given_names(header: Header) -> dict[str, str]:
     return {identifier: str(name) for identifier, name in names.items()} if isinstance(names, dict) else {}
 
 
+def group_names(checked: FileCheck) -> Names:
+    """Returns the names of the groups alone, for a report that calls all else by its identifier."""
+    return _groups_of_nodes(Outline.of_file(checked)) if checked.header.source.startswith(OF_NODES) else Names()
+
+
+def _groups_of_nodes(outline: Outline) -> Names:
+    """Returns the names that nodes have written into their installs. Those of 0.14.0 and earlier have written none."""
+    installs = sorted(line for line, event in outline.rare.items() if isinstance(event, Installed))
+    given = {
+        event.line: (str(fields["group"]), str(fields[GROUP_NAME]))
+        for event, fields in outline.read(installs)
+        if fields and "group" in fields and GROUP_NAME in fields
+    }
+    groups = dict(given.values())
+    has_namesakes = len({*groups.values()}) < len(groups)  # only they need the causal order, which is slow to find
+    names = Names()
+    for line in outline.causally_sorted(given) if has_namesakes else given:
+        names.add_group(*given[line])
+    return names
+
+
 def names_in(header: Header, outline: Outline) -> Names:
-    """Returns the names for a trace that is not replayed. Nodes record none, so their groups are g1, g2 and so on."""
+    """Returns the names for a trace that is not replayed. The messages of nodes are m1, m2 and so on."""
     names = Names(given_names(header), by_node=header.source.startswith(OF_NODES))
-    messages, numbers, groups = MessageNames(names), count(1), count(1)
+    if names.by_node:
+        names.known |= _groups_of_nodes(outline).known
+    messages, numbers = MessageNames(names), count(1)
     if not (names.known or names.by_node):
         return names
     events = outline.rare | {event.line: event for event in outline.events(outline.of_kind(SENT, outline.lines))}
     for event in map(events.__getitem__, outline.causally_sorted(events) if names.by_node else sorted(events)):
         if isinstance(event, Multicasted):
             messages.learn(event.message, f"m{next(numbers)}" if names.by_node else event.payload)
-        elif isinstance(event, Installed) and names.by_node and event.group not in names.known:
-            names.known[event.group] = f"g{next(groups)}"
     return names
 
 

@@ -8,7 +8,8 @@
   of a golden trace.
 - `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_contents` says
   whose a journal is. `journal_run` replays one journal. `journal_targets` decides where `--until` stops it, and
-  `journal_stops` stops the program there, in the debugger. `journal_replicas` compares the replicas in the end.
+  `journal_stops` stops the program there, in the debugger. `journal_states` shows its replicas there, and
+  `journal_replicas` compares them in the end.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations.
 

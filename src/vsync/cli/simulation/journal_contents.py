@@ -14,10 +14,11 @@ from vsync.cli.layout import counted
 from vsync.node.client.journal_format import ABOUT, VERSION, Opened, Sample
 from vsync.node.values import calls
 from vsync.node.values.bodies import encoded
+from vsync.node.values.events import group_title
 from vsync.testing.journal_steps import began_of, time_text
 from vsync.testing.players.made_calls import MadeCall
 from vsync.testing.players.reader import Observer, Reader
-from vsync.tools.request_text import group_title, value_text
+from vsync.tools.request_text import value_text
 
 _PICKLED_MAIN: Final = re.compile(rb"\x8c\x08__main__|c__main__\n")
 

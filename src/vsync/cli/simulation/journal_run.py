@@ -16,6 +16,7 @@ from rich.text import Text
 from vsync.check.narration.steps import ToldStep
 from vsync.cli.simulation.journal_contents import Contents
 from vsync.cli.simulation.journal_replicas import ReplayedReplicas
+from vsync.cli.simulation.journal_states import JoinedStates, has_own_repr
 from vsync.cli.simulation.journal_stops import Debugger, LineWatch, ReadWatch, is_quit
 from vsync.cli.simulation.journal_targets import JournalTarget
 from vsync.cli.simulation.replay_navigation import narrowed
@@ -75,6 +76,7 @@ class JournalRun(Observer):
         self._line = until if isinstance(until, LineWatch) else None
         self._target = until if isinstance(until, JournalTarget) else None
         self._reads = ReadWatch(self._stop_at_event, main.__module__)
+        self._states = JoinedStates()
         self._show_step, self._replicas = show, replicas
         self._is_told = bool(arguments.step or arguments.page or self._target or replicas)
         if replicas:
@@ -97,6 +99,8 @@ class JournalRun(Observer):
         failure: BaseException | None = None
         try:
             with self._clean_up:
+                if self._line or self._target:
+                    self._clean_up.enter_context(self._states.watching())
                 if self._line:
                     self._clean_up.enter_context(self._line.watching(self._stop_at_line))
                 if self._target:
@@ -143,14 +147,24 @@ class JournalRun(Observer):
             return
         self._stop = self._teller.step(self._contents.seconds, "is at the end of its journal")
         self._print(text_of(self._stop))
-        self._stop_between_steps()
+        self._stop_between_steps("the next journal")
+        self._replay.stop()
 
-    def _stop_between_steps(self) -> None:
+    def _stop_between_steps(self, next_stop: str) -> None:
+        """Stop while no code of the application runs. The debugger opens in its oldest task, which is `main`."""
+        self._print_replicas()
         if self._replay.has_returned:
             self._print(Text("main has returned."))
-        for frames in self._replay.player.waiting_tasks():
+        tasks = self._replay.player.waiting_tasks()
+        for frames in tasks:
             self._print(Text(f"The task of {frames[-1].f_code.co_name} waits at:"), *_frames_with_variables(frames))
-        self._replay.stop()
+        if tasks and self._is_at_a_terminal():
+            self._debugger(tasks[0][0], next_stop).open_in_waiting(tasks[0])
+        else:
+            self._replay.stop()
+
+    def _print_replicas(self) -> None:
+        self._print(*self._states.lines(are_whole=self._arguments.bodies))
 
     def _show(self, step: ToldStep) -> None:
         if self._terminal.json and step.words and is_selected(step, self._arguments.only):
@@ -192,7 +206,7 @@ class JournalRun(Observer):
         self._stop = attrs.evolve(step, place=place)
         self._print(text_of(self._stop))
         if frame is None:
-            self._stop_between_steps()
+            self._stop_between_steps("the next such event")
         elif debugger := self._debugger_in(list(application_frames()), "the next such event"):
             debugger.open_at(frame)
 
@@ -215,14 +229,21 @@ class JournalRun(Observer):
 
     def _debugger_in(self, frames: list[FrameType], next_stop: str) -> Debugger | None:
         """Return a debugger for the innermost frame. Without a terminal, show the frames and end the replay instead."""
-        if not frames or not sys.stdin.isatty() or self._terminal.json:
+        self._print_replicas()
+        if not frames or not self._is_at_a_terminal():
             if frames:
                 self._print(Text("On a terminal, the debugger pdb would open here.", "dim"))
             self._print(*_frames_with_variables(frames))
             self._replay.stop()
             return None
+        return self._debugger(frames[0], next_stop)
+
+    def _is_at_a_terminal(self) -> bool:
+        return sys.stdin.isatty() and not self._terminal.json
+
+    def _debugger(self, frame: FrameType, next_stop: str) -> Debugger:
         self._print(Text(f"This is pdb: p NAME prints a variable, c continues to {next_stop}, q quits."))
-        debugger = Debugger(frames[0], self._quit, lambda: self._replay.player.is_over)
+        debugger = Debugger(frame, self._quit, lambda: self._replay.player.is_over)
         if self._line:  # all debuggers share their breakpoints, so the next journal would have this one twice
             self._clean_up.callback(debugger.clear_all_breaks)
         return debugger
@@ -327,8 +348,7 @@ def _frames_with_variables(frames: list[FrameType]) -> Iterator[Text]:
     for frame in reversed(frames):
         yield from _source_of(Place(frame.f_code.co_filename, frame.f_lineno))
         for name, value in frame.f_locals.items():
-            has_own_repr = any("__repr__" in vars(each) for each in type(value).__mro__[:-1])
-            if has_own_repr and not callable(value):
+            if has_own_repr(value):
                 yield Text(f"      {name} = {_short(value)}", "dim")
             elif _is_replica(value):
                 yield Text(f"      vars({name}) = {_short(vars(value))}", "dim")

@@ -141,7 +141,7 @@ class ReadWatch:
 
         def on_call(frame: FrameType, event: str, argument: object) -> Any:
             task = asyncio.current_task(reader.get_loop())
-            if task is reader and frame.f_code.co_name == "__anext__":
+            if task is reader and frame.f_code.co_name in ("__anext__", "at_hand"):  # it asks for the next event
                 stop(None)
             elif self._may_handle_events(frame):
                 return on_line if task not in bystanders or reader.done() else None
@@ -178,6 +178,7 @@ class Debugger(pdb.Pdb):
         super().__init__(nosigint=True)
         self._first: FrameType | None = frame
         self._on_quit, self._is_over = on_quit, is_over
+        self._waiting: list[FrameType] = []
 
     def break_at(self, frame: FrameType) -> None:
         """Open before the line that a frame is about to run, and again whenever it is reached. For a trace function."""
@@ -188,6 +189,21 @@ class Debugger(pdb.Pdb):
         """Open before the line that a frame is about to run. For a trace function."""
         self.set_trace(frame)
         self.trace_dispatch(frame, "line", None)
+
+    def open_in_waiting(self, frames: list[FrameType]) -> None:
+        """Open in a task that waits. These are its frames, the innermost first. `next` stops when it goes on."""
+        self.reset()
+        self.botframe, self._waiting = frames[-1], frames
+        self.interaction(frames[0], None)
+        self._waiting = []
+        if self.breaks or self.stoplineno >= 0:  # else the user has continued or quit
+            sys.settrace(self.trace_dispatch)
+
+    def get_stack(self, f: FrameType | None, t: Any) -> tuple[list[tuple[FrameType, int]], int]:
+        """The frames of a waiting task do not refer to their callers, so `up` would not find those."""
+        if not self._waiting:
+            return super().get_stack(f, t)
+        return [(frame, frame.f_lineno) for frame in reversed(self._waiting)], len(self._waiting) - 1
 
     def interaction(self, frame: FrameType | None, traceback: Any) -> None:
         """Take the user's commands."""

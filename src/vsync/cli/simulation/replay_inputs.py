@@ -9,6 +9,8 @@ from __future__ import annotations
 import argparse
 import datetime
 from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import product
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -25,6 +27,7 @@ from vsync.messages.multicast import is_packet, messages_in
 from vsync.node.site.recorder import names_of
 from vsync.node.site.replay import ClusterReplay, Replayed, SiteReplay
 from vsync.node.values.bodies import bodies_in
+from vsync.node.values.events import group_title
 from vsync.sim.replaying.move_words import shown
 from vsync.tools.request_text import (
     CHARACTERS_MAX,
@@ -33,7 +36,6 @@ from vsync.tools.request_text import (
     body_text,
     describe_request,
     envelope_in,
-    group_title,
     is_internal,
     reply_text,
 )
@@ -48,6 +50,7 @@ WALL_CLOCK_ERROR_MS_MAX: Final = 2000
 """A clock that is further from the time of the run is that of a simulation, or is wrong."""
 _NOT_SHOWN: Final = ("credentials", "data", "payload", "block", "blocks", "now_ms")
 """The arguments of inputs that have secrets, bodies, or the time."""
+_IS_EXCLUDED: Final = "learns that it is excluded, and shuts down"
 
 
 @attrs.frozen
@@ -81,6 +84,7 @@ class RecordingTeller:
         self._actions = actions
         self._with_bodies, self._with_internal = arguments.bodies, arguments.internal
         self._by_node = not arguments.addresses
+        self._is_searched = bool(arguments.until or arguments.only or arguments.step)
         self._run: str | None = None
         self._first_clock = 0  # of that run
         self._number = 0  # of the last step that was not hidden
@@ -145,7 +149,8 @@ class RecordingTeller:
         ]
 
     def _forget(self) -> None:
-        self._names = Names(by_node=self._by_node)  # as they are shown
+        self._by_name, self._by_address = Names(by_node=True), Names()
+        self._names = self._by_name if self._by_node else self._by_address  # as they are shown
         self._groups = Names()
         self._packet_names = Names()  # the groups, and the messages
         self._sent: dict[str, Sent] = {}  # the recent multicasts, by their names in the trace
@@ -157,15 +162,14 @@ class RecordingTeller:
         self._members: set[tuple[str, str]] = set()  # pairs of process and group
 
     def _learn_names(self, step: Replayed) -> None:
-        for remembered in self._sent, self._names.known, self._packet_names.known, self._contents, self._awaited:
+        for remembered in self._sent, self._by_name.known, self._packet_names.known, self._contents, self._awaited:
             _trim(remembered)
         for group in step.site.linked.site.all_groups():
-            if (address := str(group.address)) not in self._names.known or address not in self._packet_names.known:
+            if (address := str(group.address)) not in self._by_name.known or address not in self._packet_names.known:
                 name = self._packet_names.known[address] = group_title(group.name) or group.name
-                # A group that was created again has the old name, and views that count from 1.
-                namesakes = [each for each, other in (self._groups.known | {address: name}).items() if other == name]
                 self._groups.known[address] = name
-                self._names.known[address] = name if namesakes[0] == address else f"{name} ({len(namesakes)})"
+                self._by_address.add_group(address, name)
+                self._by_name.known[address] = self._by_address.of(address)
                 if group_title(group.name) is None:
                     self._internal_groups.add(address)
         for effect in step.effects:
@@ -186,16 +190,24 @@ class RecordingTeller:
             self._sent[name] = sent = Sent(body, groups, call, is_in_internal_groups or is_internal(body))
             if call and isinstance(envelope, Ask) and not sent.is_internal:
                 self._awaited[message.id.sender, envelope.number] = call
-            elif self._by_node and not sent.is_internal:
+            elif not sent.is_internal:
                 self._plain_messages += 1
-                self._names.known[name] = f"m{self._plain_messages}"
+                self._by_name.known[name] = f"m{self._plain_messages}"
         first = self._message_text(names[0], _Style(self._groups, with_bodies=False))
         self._packet_names.known[names[0]] = f"{first} and {len(names) - 1} more" if names[1:] else first
 
     def _told(self, process: object, say: Callable[[_Style], str], **more: Any) -> Told:
-        """Return an event in each style. A search finds it by its whole body, too."""
-        wordings = say(_Style(self._groups, self._with_bodies, CHARACTERS_MAX)), say(_Style(self._groups, True))
-        return Told(say(self._shown), self._names.of(process), wordings, **more)
+        """Return an event in each style. A search finds it by its words under any options, and by its whole body."""
+        styles = [_Style(self._groups, self._with_bodies, CHARACTERS_MAX), _Style(self._groups, True)]
+        if self._is_searched:
+            spellings = product((self._by_name, self._by_address), (False, True))
+            styles += [_Style(names, with_bodies, is_shown=True) for names, with_bodies in spellings]
+        return Told(say(self._shown), self._names.of(process), tuple(map(say, styles)), **more)
+
+    def _of_site(self, site: Address, does: Callable[[Names], str], wording: str, **more: Any) -> Told:
+        """Return an event of a site. JSON has the ``wording``."""
+        spellings = (f"{names.of(site)} {does(names)}" for names in (self._by_name, self._by_address))
+        return Told(f"{self._names.of(site)} {does(self._names)}", self._names.of(site), (wording, *spellings), **more)
 
     @property
     def _shown(self) -> _Style:
@@ -279,25 +291,24 @@ class RecordingTeller:
         site, name = step.site.start.site, self._names.of(step.site.start.site)
         if step.number == 1 and not step.site.start.is_witness and self._replay.is_restart(step.site):
             drawn = ({"event": "mark", "process": name, "label": "starts"},) if self._by_node else ()
-            yield Told(f"{name} restarts", name, (f"node {site.site} restarts as site {site}",), drawn=drawn)
+            yield self._of_site(site, lambda _: "restarts", f"node {site.site} restarts as site {site}", drawn=drawn)
         for effect in step.effects:
             if type(effect) is RecordSiteView:
-                view, literal = (view_text(effect.view.as_json(), names) for names in (self._names, self._groups))
-                wordings = (f"site {site} installs site {literal}",)
-                yield Told(f"{name} installs site {view}", name, wordings, is_hidden=not self._with_internal)
+                installs = partial(_installs_site_view, effect.view.as_json())
+                wording = f"site {site} {installs(self._groups)}"
+                yield self._of_site(site, installs, wording, is_hidden=not self._with_internal)
             elif type(effect) is ForProcess and type(reply := effect.effect) is DeliverReply:
                 replies = (self._reply(str(effect.process), reply.sender, body) for body in bodies_in(reply.data))
                 yield from filter(None, replies)
             elif type(effect) is Cease:
                 self._excluded.add(site)
-                does = "learns that it is excluded, and shuts down"
-                yield Told(f"{name} {does}", name, (f"site {site} {does}",))
+                yield self._of_site(site, lambda _: _IS_EXCLUDED, f"site {site} {_IS_EXCLUDED}")
         running = step.site.running_processes() if step.site.next is None else []
         if running and not step.site.cut_off and not step.error:
             why = "its recording ends here, without a shutdown"
             crashes = tuple({"event": "crash", "process": process} for process in running)
-            wordings = (f"site {site} crashes with {listed(running)}: {why}",)
-            yield Told(f"{name} crashes: {why}", name, wordings, is_crash=True, drawn=crashes)
+            wording = f"site {site} crashes with {listed(running)}: {why}"
+            yield self._of_site(site, lambda _: f"crashes: {why}", wording, is_crash=True, drawn=crashes)
 
     def _arrivals(self, step: Replayed) -> list[str]:
         """Return a sentence for each packet of an input."""
@@ -332,6 +343,10 @@ class RecordingTeller:
             return words
         given = [f"{key} = {shown(as_json(value))}" for key, value in entry.keywords.items() if key not in _NOT_SHOWN]
         return f"Site {site}: {entry.name.removeprefix('site.')}({', '.join(given)}){f': {packets}' if packets else ''}"
+
+
+def _installs_site_view(view: Line, names: Names) -> str:
+    return f"installs site {view_text(view, names)}"
 
 
 def _time_of_day(microseconds: int) -> str:

@@ -5,15 +5,16 @@ from __future__ import annotations
 import re
 import sys
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 import attrs
 from rich.text import Text
 
 from vsync.check.narration.steps import Told, ToldStep, seconds_text
-from vsync.cli.simulation.replay_steps import text_of
+from vsync.cli.simulation.replay_steps import Variables, text_of
 from vsync.cli.terminal import Terminal
+from vsync.types import Address
 
 PROMPT: Final = "Enter: next step, n/p: next/previous event, ?: help, q: the result > "
 HELP: Final = """\
@@ -133,9 +134,10 @@ def show_steps(steps: Iterable[ToldStep], terminal: Terminal, *, may_ask: bool) 
             terminal.show(text_of(step))
 
 
-def stop_as_json(step: ToldStep, file: str, line: int) -> dict[str, object]:
-    """Return the step at which ``--until`` has stopped, with its place in a file."""
-    return {"file": file, "line": line, "at_ms": step.at_ms, "words": step.words, "events": step.events_as_json()}
+def stop_as_json(step: ToldStep, file: str, line: int, held: Mapping[Address, Variables]) -> dict[str, object]:
+    """Return the step at which ``--until`` has stopped, with its place in a file, and what its sites hold then."""
+    fields = {"file": file, "line": line, "at_ms": step.at_ms, "words": step.words, "events": step.events_as_json()}
+    return fields | {"variables": {str(site): variables for site, variables in held.items()}}
 
 
 def show_introduction(step: ToldStep, terminal: Terminal) -> None:

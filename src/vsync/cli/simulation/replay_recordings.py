@@ -1,6 +1,8 @@
 """`vsync replay` for the recordings of real nodes (`vsync.node.site.replay`)."""
 
 import argparse
+import json
+import re
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
@@ -12,6 +14,7 @@ from rich.text import Text
 
 from vsync.actions import ActionTaken
 from vsync.check.checker import check_file
+from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.unused import ending_early, lost_events, missing_logs
 from vsync.cli.layout import command, counted, suggested
@@ -19,13 +22,13 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_inputs import RecordingTeller
 from vsync.cli.simulation.replay_navigation import Target, narrowed, show_steps, stop_as_json
 from vsync.cli.simulation.replay_page import draw_steps, draw_trace
-from vsync.cli.simulation.replay_steps import ActionFormatter, text_of
+from vsync.cli.simulation.replay_steps import ActionFormatter, Variables, holdings, text_of, variables_of
 from vsync.cli.simulation.replay_summary import SiteSpans
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.files.whole_files import whole_file
 from vsync.node.site.recording_format import SUFFIX, is_recording
-from vsync.node.site.replay import ClusterReplay, Replayed
+from vsync.node.site.replay import ClusterReplay, Replayed, SiteReplay
 from vsync.outputs import check_derived_trace
 from vsync.sim.replaying.replay import describe_error
 from vsync.traces.calls import MULTICAST, REPLY
@@ -169,11 +172,23 @@ def _replay(paths: list[Path], arguments: argparse.Namespace, terminal: Terminal
     if arguments.step:
         fields["steps"] = steps_as_json
     if walk.stop:
-        fields["stop"] = stop_as_json(walk.stop, str(walk.stop.source.site.path), walk.stop.source.number)
+        site = walk.stop.source.site
+        who, variables = site.start.site, _variables_of(site, arguments.bodies)
+        terminal.show(*holdings(who, Names(by_node=True), variables), Text())
+        fields["stop"] = stop_as_json(walk.stop, str(site.path), walk.stop.source.number, {who: variables})
     if walk.faulty:
         return _fault(walk.faulty, fields, terminal)
     _show_success(walk, arguments, terminal)
     return Outcome(exit=Exit.HOLDS, fields=fields)
+
+
+def _variables_of(site: SiteReplay, with_bodies: bool) -> Variables:
+    """Return what the site of a node holds. Unlike a simulated one, it has leases and links."""
+    links = site.linked.links
+    ends = {str(peer): link.snapshot() for peer, link in sorted(links.linked.items())}
+    if not with_bodies:  # the checksum of a part would give a short body away
+        ends = json.loads(re.sub(r'(?<=:)[0-9a-f]{8}"', '..."', json.dumps(ends)))
+    return variables_of(site.linked.site) | {"Lease": site.leases.snapshot(), "Link": links.snapshot() | ends}
 
 
 def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal) -> None:

@@ -1,17 +1,23 @@
-"""Prints a step of a run (`vsync.check.narration.steps`), and on request the actions of the protocols in it."""
+"""Prints a step of a run (`vsync.check.narration.steps`), the actions in it, and the variables after it."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from attrs import define, field
 from rich.text import Text
 
+from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.sim.replaying.comparison import NumberedLine
 from vsync.sim.replaying.move_words import shown
 from vsync.sim.world import Line
+from vsync.site import Site
+from vsync.types import Address
+
+Variables = dict[str, dict[str, Any]]
+"""The variables of a site's protocols under their TLA+ names, by module."""
 
 _MULTICAST_MODULES = ("Flush", "CbcastLists", "Abcast", "Gbcast")
 """The modules whose actions change the variables of one state machine."""
@@ -24,6 +30,24 @@ def text_of(step: ToldStep) -> Text:
         for margin, told, place in step.rows()
     ]
     return Text("\n").join([*lines, *step.details])
+
+
+def variables_of(site: Site) -> Variables:
+    """Return what a site holds now."""
+    machines: dict[str, Any] = {"SiteViews": site.views, "FailureDetector": site.detector}
+    machines |= {", ".join(_MULTICAST_MODULES): site.multicasts, "Groups": site.groups, "StateTransfer": site.transfers}
+    return {module: machine.snapshot() for module, machine in machines.items() if machine is not None}
+
+
+def holdings(site: Address, names: Names, variables: Variables) -> Iterator[Text]:
+    """Yield the lines that show the variables of a site."""
+    who = f"site {site}" if names.of(site) == str(site) else f"{names.of(site)} (site {site})"
+    yield Text(f"After this step, {who} holds:")
+    for module, values in variables.items():
+        if values:
+            yield Text(f"      {module}", "cyan")
+        for name, value in values.items():
+            yield Text.assemble("            ", (name, "yellow"), f": {shown(value)}")
 
 
 @define

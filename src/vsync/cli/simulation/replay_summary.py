@@ -10,7 +10,7 @@ from vsync.check.narration.names import node_name
 from vsync.check.narration.steps import seconds_text
 from vsync.effects import Cease
 from vsync.node.site.replay import ClusterReplay, Replayed, SiteReplay
-from vsync.tools.request_text import group_title
+from vsync.node.values.events import group_title
 
 
 @attrs.define

@@ -270,10 +270,10 @@ def _report(results: Sequence[FileResult], terminal: Terminal, covered: Sequence
     for each in results:
         if tables and each.check_result is not None:
             title = Text(f"{each.file}: {each.headline}", style=STYLES[each.exit])
-            terminal.show(title, guarantees_table(each.check_result), Text())
+            terminal.show(title, guarantees_table(each.check_result, each.names), Text())
     for each in results:
         if each.views:
-            terminal.show(views_table(each.views, each.file if results[1:] else None), Text())
+            terminal.show(views_table(each.views, each.names, each.file if results[1:] else None), Text())
     if len(results) == 1:
         terminal.show(*report_one(results[0], terminal.columns, covered))
     else:

@@ -15,8 +15,10 @@ from rich.text import Text
 
 from vsync.check.gap_notes import gap_notes
 from vsync.check.guarantees.properties import GUARANTEES, Violation
+from vsync.check.narration import Names
 from vsync.check.profiles import PRIMARY
 from vsync.check.results import CheckResult, Finding
+from vsync.check.show.naming import named
 from vsync.check.statuses import Status
 from vsync.check.summary import ViewSummary
 from vsync.check.unused import CUT_OFF
@@ -63,7 +65,7 @@ def report_one(each: FileResult, columns: int, covered: Sequence[Text] = ()) -> 
         explanations, all_explained = _explain(each, columns, ROWS_MAX - _height(reserved, columns))
         yield from (Text(), *explanations)
     elif each.check_result.conflicts:
-        yield from (Text(), *render_conflicts(each.check_result))
+        yield from (Text(), *render_conflicts(each.check_result, each.names))
     elif not each.check_result.counts.events and not (
         each.own_steps or each.error or (each.spec and each.spec.protocol)
     ):
@@ -139,17 +141,19 @@ def _explain(each: FileResult, columns: int, height: int) -> tuple[list[Renderab
     assert each.check_result is not None, "an unreadable file has no violations"
     violations = sorted(each.check_result.violations, key=lambda violation: len(violation.lines))
     if len((loaded := each.loaded()).events) > EXPLAINED_EVENTS_MAX:
-        return [_first_that_fits(columns, height, *_short_forms(violations[0])), *_also(violations[1:])], False
+        forms = _short_forms(violations[0], each.names)
+        return [_first_that_fits(columns, height, *forms), *_also(violations[1:])], False
     record = loaded.record()
     found = [
         (explanation(record, one, events_max=EXPLAINED_EVENTS_MAX // 2), one) for one in violations[:VIOLATIONS_MAX]
     ]
     found.sort(key=lambda pair: len(pair[0].events))
     shown: list[RenderableType] = []
-    for one, violation in found:
+    for unnamed, violation in found:
+        one = named(unnamed, each.names)
         left = height - _height((*shown, *_also(violations)), columns)
         full, short = render_explanation(one), Text.assemble((f"{one.guarantee}: ", "bold red"), one.short)
-        form = _first_that_fits(columns, left, full, short, *_short_forms(violation))
+        form = _first_that_fits(columns, left, full, short, *_short_forms(violation, each.names))
         if shown and form is not full:
             break
         shown.append(form)
@@ -168,10 +172,11 @@ def _first_that_fits(columns: int, height: int, *forms: RenderableType) -> Rende
     return next((form for form in forms if rows(form, columns) <= height), forms[-1])
 
 
-def _short_forms(violation: Violation) -> tuple[Text, Text]:
+def _short_forms(violation: Violation, names: Names) -> tuple[Text, Text]:
     """Return two short texts about a violation; the second is short however long the names in the trace are."""
     name = (f"{violation.guarantee}: ", "bold red")
-    return Text.assemble(name, f"{violation.sentence}."), Text.assemble(name, f"see {_at_lines(violation.lines)}.")
+    sentence = names.substituted(violation.sentence)
+    return Text.assemble(name, f"{sentence}."), Text.assemble(name, f"see {_at_lines(violation.lines)}.")
 
 
 def _also(violations: Sequence[Violation]) -> list[Text]:
@@ -295,33 +300,34 @@ def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
 # ------------------------------------------------------------------------------------------------------ tables
 
 
-def guarantees_table(result: CheckResult) -> Table:
+def guarantees_table(result: CheckResult, names: Names) -> Table:
     """Return a table of the verdicts on all guarantees. Groups with the same verdict share a row."""
     several_groups = result.counts.groups > 1
     order = {name: index for index, name in enumerate(GUARANTEES)}
     merged: dict[tuple[int, Status, str], list[Finding]] = defaultdict(list)
     for finding in result.findings:
-        merged[order[finding.guarantee], finding.status, _details(finding)].append(finding)
+        merged[order[finding.guarantee], finding.status, names.substituted(_details(finding))].append(finding)
     groups_column = ["Groups"] if several_groups else []
     table = Table(
         Column("Guarantee", no_wrap=True), *groups_column, "Verdict", Column("Cases", justify="right"), "Details"
     )
     for (_, status, details), findings in sorted(merged.items(), key=lambda item: item[0][0]):
         name = findings[0].guarantee
-        groups = "all" if GUARANTEES[name].across_groups else ", ".join(finding.group for finding in findings)
+        groups = "all" if GUARANTEES[name].across_groups else ", ".join(names.of(each.group) for each in findings)
         cases = sum(finding.cases for finding in findings)
         cells = (name, *([groups] if several_groups else []), status.label, str(cases or ""), details)
         table.add_row(*(Text(cell, style=STATUS_STYLES[status]) for cell in cells))
     return table
 
 
-def views_table(views: Sequence[ViewSummary], title: str | None) -> Table:
+def views_table(views: Sequence[ViewSummary], names: Names, title: str | None) -> Table:
     """Return a table with a row for each view. Deliveries are listed in the order of the members."""
     table = Table("View", "Line", "Members", "Multicasts", "Deliveries", "Violations", title=title and Text(title))
     for each in views:
         deliveries = " ".join(str(each.deliveries.get(name, "-")) for name in each.members)
         violations = ", ".join(f"{count} of {name}" for name, count in each.violations.items())
-        cells = (f"{each.group} {each.view}".strip(), each.line, " ".join(each.members), each.multicasts, deliveries)
+        view = f"{names.of(each.group)} {each.view}".strip()
+        cells = (view, each.line, " ".join(each.members), each.multicasts, deliveries)
         table.add_row(*(Text(str(cell)) for cell in (*cells, violations)), style="red" if violations else "")
     return table
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from rich.text import Text
 
 from vsync.check.cut_logs import BEGINS_LATE, ENDS_EARLY
+from vsync.check.narration import Names
 from vsync.check.results import CheckResult
 from vsync.check.unused import GAPS, IN_A_GAP, IN_A_MISSING_LOG, MISNAMED, MISSING_LOGS, TO_A_LIST, UNKNOWN_EVENTS
 
@@ -12,13 +13,12 @@ SHOWN_MAX = 2
 OPTIONS_FOR_CUTS = {BEGINS_LATE: f"--allow {GAPS}", ENDS_EARLY: "--ends-early"}
 
 
-def render_conflicts(result: CheckResult, *, has_allow: bool = True) -> Iterator[Text]:
+def render_conflicts(result: CheckResult, names: Names, *, has_allow: bool = True) -> Iterator[Text]:
     """Yield what conflicts, and how the verdict can be decided."""
     for each in result.conflicts[:SHOWN_MAX]:
-        group = f" in group {each.group}" if each.group else ""
-        yield Text.assemble(
-            (each.guarantee, "bold yellow"), f" is violated{group} unless {each.unless}: {each.sentence}."
-        )
+        group = f" in group {names.of(each.group)}" if each.group else ""
+        sentence = names.substituted(each.sentence)
+        yield Text.assemble((each.guarantee, "bold yellow"), f" is violated{group} unless {each.unless}: {sentence}.")
     if more := len(result.conflicts[SHOWN_MAX:]):
         yield Text(f"vsync check --all lists {more} more.", style="yellow")
     advice = _advice(result.conflicts[0].unless)

@@ -31,6 +31,7 @@ from vsync.check.explanations.minimise import Progress, minimised, write_minimis
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult
+from vsync.check.show.naming import group_names, named
 from vsync.check.statuses import Status
 from vsync.check.unused import CAUSES, unexcused
 from vsync.check.verdict import missing_event, verdict_of
@@ -98,6 +99,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with rereadable(arguments.file) as path:
         loaded = FileCheck(path, options)
         record, check_result = loaded.record(), loaded.check_result
+        names = group_names(loaded)
         of_a_log = explanations_of_a_log(loaded.header, path)
     if of_a_log and not (requested or arguments.minimise):
         _show_explanations(of_a_log, terminal, complete=True)
@@ -111,7 +113,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     header = loaded.header_for_part()
     with terminal.progress("checking", None) as meter:
         found = explanations(record, check_result, _progress(meter, "explaining"))
-    _show_explanations(found, terminal, complete=arguments.all)
+    _show_explanations([named(each, names) for each in found], terminal, complete=arguments.all)
     smaller = None
     if arguments.minimise:
         violation = _first_violation(check_result, arguments.file)
@@ -122,7 +124,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if not found and check_result.failure:
         terminal.show(Text("Its events alone do not show that. `vsync models` tells the whole run.", style="yellow"))
     elif not found and check_result.conflicts:
-        terminal.show(*render_conflicts(check_result))
+        terminal.show(*render_conflicts(check_result, names))
     elif unseen:
         replay = command("vsync", "replay", arguments.file, "--", "PROGRAM")
         terminal.show(Text(f"The run failed {unseen}, which its events alone cannot show.", style="yellow"))

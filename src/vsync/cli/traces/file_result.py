@@ -1,6 +1,7 @@
 """The result of `vsync check` for one file: its exit code, its verdict in words, and its JSON object."""
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Any
 
 import attrs
@@ -8,9 +9,10 @@ import attrs
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.many_files import CheckedTrace
+from vsync.check.narration import Names
 from vsync.check.narration.events import SITES
 from vsync.check.results import CheckResult, TlcCheckResult
-from vsync.check.show.naming import OF_NODES
+from vsync.check.show.naming import OF_NODES, group_names
 from vsync.check.statuses import Status
 from vsync.check.summary import ViewSummary
 from vsync.check.verdict import (
@@ -72,6 +74,11 @@ class FileResult(CheckedTrace):
     def loaded(self) -> FileCheck:
         """Return the check of the file with its events. For one file among many it is not kept, but repeated."""
         return self.file_check or FileCheck(self.path, self.options)
+
+    @cached_property
+    def names(self) -> Names:
+        """What the report calls the groups. JSON has their identifiers."""
+        return group_names(self.loaded())
 
     @property
     def unmet(self) -> dict[str, str]:

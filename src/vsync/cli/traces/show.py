@@ -13,6 +13,7 @@ Spec: VSProperties, VSGroups.
 import argparse
 import contextlib
 import json
+import os
 import re
 import sys
 import tempfile
@@ -28,6 +29,7 @@ from rich.text import Text
 from vsync.check.explanations.explain import Explanation, explanation, explanations
 from vsync.check.file_check import FileCheck, without_garbage_collection
 from vsync.check.gap_notes import gap_notes
+from vsync.check.many_files import one_trace
 from vsync.check.narration import Names
 from vsync.check.narration.steps import ToldStep
 from vsync.check.origins import counterexample_note
@@ -36,7 +38,7 @@ from vsync.check.show.applications import model_of_steps, stored_steps
 from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model, StepIndex
-from vsync.check.show.naming import named, names_in
+from vsync.check.show.naming import group_names, named, names_in
 from vsync.check.show.page import OF_A_TRACE, Sheet, page_in_pieces
 from vsync.check.show.parts.excerpt import Excerpt, models_of
 from vsync.check.show.parts.groups import ByGroup
@@ -71,7 +73,7 @@ from vsync.cli.traces.explain import explanations_of_a_log
 from vsync.errors import InputError
 from vsync.files.whole_files import is_private, whole_file
 from vsync.outputs import beginning_with, check_report, check_unnamed, is_page, trace_of
-from vsync.traces.files import rereadable, whole_text
+from vsync.traces.files import whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.limits import DRAWN_EVENTS_MAX
 from vsync.traces.record import Record
@@ -93,7 +95,7 @@ EXIT_CODES = {
     2: "the diagram was written, but the trace is undecided; or it is invalid, or the diagram cannot be written",
 }
 EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl --packets", "vsync show run.jsonl -o run.svg --around 120")
-ALL_GROUPS = "all groups"
+ALL_GROUPS, UNKNOWN_GROUPS, UNNAMED_GROUP = "all groups", "unknown groups", "the group"
 SHEETS_MAX = 12
 """The maximum number of groups on a page, if no group is chosen."""
 ONLY_EVENTS = (
@@ -154,7 +156,9 @@ class _Picture:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
-    parser.add_argument("file", metavar="FILE", help="a trace, or a counterexample of Apalache (.itf.json)")
+    parser.add_argument(
+        "file", metavar="FILE", help="a trace, a folder of logs, or a counterexample of Apalache (.itf.json)"
+    )
     parser.add_argument(
         "-o", "--output", metavar="FILE", help="a .html or .svg file (default: ./NAME.html for NAME.jsonl)"
     )
@@ -188,7 +192,7 @@ def run(
     is_itf = arguments.file.lower().endswith(".itf.json")
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
     is_still = str(output).endswith(".svg")
-    with _as_trace(arguments.file, is_itf=is_itf) as (path, meta, loop):
+    with _as_trace(arguments.file, is_itf=is_itf) as (path, files, meta, loop):
         if part.around is None and not (is_still and part.whole):
             _count_events(path, part, arguments.group)
         loaded = FileCheck(path, check_options(arguments, None, requested))
@@ -198,6 +202,7 @@ def run(
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
         shown_run = _read(path, loaded, part, arguments.addresses, with_packets=arguments.packets)
+        of_groups = group_names(loaded) if check_result.conflicts else Names()
         by_group = ByGroup(shown_run.outline)
         groups = _groups(_by_interest(by_group, violations, part), arguments.group, violations, shown_run.names)
         marked = [event.line for event in found[0].events] if found else []
@@ -236,7 +241,7 @@ def run(
         verdict += f" {ONLY_EVENTS}"
     if loop is not None:
         verdict += f" The run is infinite: it repeats forever from state {loop} to its last state."
-    name, first = Path(arguments.file).name, pictures[0]
+    name, first = _name_of(arguments.file), pictures[0]
     if arguments.group:
         name += f", group {first.name}"
     left_out = len({*by_group.names} - {*groups})
@@ -256,10 +261,10 @@ def run(
         ]
         heading = f"{verdict} {others.capitalize()}." if others and left_out else verdict
         text = page_in_pieces(sheets, name, heading, explained, failure, head=OF_A_TRACE)
-    _write(output, text, sources or [Path(arguments.file)])
+    _write(output, text, sources or files)
     shown = first.model.index.events_in(first.model.places[step] for step in first.steps)
     total = len(first.model.step_of if timeline else whole.lines)
-    whose = first.name if first.name == ALL_GROUPS else Names().of_group(first.name)
+    whose = first.name if first.name in (ALL_GROUPS, UNKNOWN_GROUPS, UNNAMED_GROUP) else Names().of_group(first.name)
     terminal.show(
         Text(f"{output}: {shown} of {total} events drawn{f', those of {whose}; {others}' if others else ''}.")
     )
@@ -267,13 +272,14 @@ def run(
         terminal.show(Text(f"{fuller} is kept, since it shows more than its trace has."))
     terminal.show(Text(verdict, style=STYLES[code]))
     if code is Exit.NOT_CHECKED and check_result.conflicts:
-        terminal.show(*render_conflicts(check_result, has_allow=False))
+        terminal.show(*render_conflicts(check_result, of_groups, has_allow=False))
     terminal.show(*(Text(note, style="yellow") for note in gap_notes(check_result)))
     if loaded.ignored:
         terminal.show(Text(loaded.ignored, style="yellow"))
     if suggests and ((found and not is_itf) or (failure and failure.divergence)):
+        verb = "check" if Path(arguments.file).is_dir() else "explain"
         explain = command(
-            "vsync", "explain", arguments.file, *repeat_options(loaded.options, requested, check_result.profile)
+            "vsync", verb, arguments.file, *repeat_options(loaded.options, requested, check_result.profile)
         )
         terminal.show(Text(), suggested({explain: "says why, event by event"}, terminal.columns))
     fields = {
@@ -288,11 +294,11 @@ def run(
 
 
 @contextlib.contextmanager
-def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, dict[str, object], int | None]]:
-    """Yield a trace that can be read twice. A run of a model is converted, and may come with a `#meta` and a loop."""
+def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, list[Path], dict[str, object], int | None]]:
+    """Yield a trace and its source files. A run of a model is converted, and may come with a `#meta` and a loop."""
     if not is_itf:
-        with rereadable(file) as path:
-            yield path, {}, None
+        with one_trace(file) as (path, files):
+            yield path, files, {}, None
         return
     from vsync.modelcheck.apalache.itf import read_itf
     from vsync.modelcheck.tla.behaviours import write_drawing
@@ -302,7 +308,7 @@ def _as_trace(file: str, *, is_itf: bool) -> Iterator[tuple[Path, dict[str, obje
         behaviour = read_itf(text.encode(), name=str(file))
         write_drawing(behaviour, path := Path(folder) / "run.jsonl", source="Apalache")
         meta = json.loads(text).get("#meta")
-        yield path, meta if isinstance(meta, dict) else {}, behaviour.loop
+        yield path, [Path(file)], meta if isinstance(meta, dict) else {}, behaviour.loop
 
 
 def _run_of_a_model(meta: dict[str, object]) -> str:
@@ -367,7 +373,7 @@ def _output(arguments: argparse.Namespace) -> tuple[Path | str, Path | None]:
         raise InputError("--around cannot be combined with --from or --to")
     if arguments.file == STANDARD_STREAM:
         raise InputError("this command cannot read standard input. Save the trace to a file first.")
-    output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).stem + ".html"
+    output = arguments.output or f"{Path(_name_of(arguments.file).removesuffix('.gz').removesuffix('.zst')).stem}.html"
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"{output}: the name of the output must end in .html or .svg")
     fuller = None
@@ -378,6 +384,11 @@ def _output(arguments: argparse.Namespace) -> tuple[Path | str, Path | None]:
     elif output != STANDARD_STREAM:
         check_report(Path(output))
     return output, fuller
+
+
+def _name_of(file: str) -> str:
+    """Return the last part of a path. That of "." is the name of the current folder."""
+    return os.path.basename(os.path.abspath(file))
 
 
 def _has_more_than_its_trace(page: Path) -> bool:
@@ -480,7 +491,8 @@ def _pictures(
     run: _Run, groups: Mapping[str | None, Outline], part: Part, found: Explanation | None, *, is_still: bool
 ) -> list[_Picture]:
     """Return the picture of each group."""
-    names = [ALL_GROUPS if group is None else run.names.of(group) or "the group" for group in groups]
+    unnamed = UNKNOWN_GROUPS if ByGroup(run.outline).is_unknown(DEFAULT_GROUP) else UNNAMED_GROUP
+    names = [ALL_GROUPS if group is None else run.names.of(group) or unnamed for group in groups]
     if run.told or run.mechanism:
         record = run.outline.record()
         made = [_replayed(run, record, *each, part, found, is_still=is_still) for each in groups.items()]

@@ -95,6 +95,8 @@ class SiteRecorder:
 
     def recorded_site(self, site: Site) -> Site:
         """Return what to call in place of a site, so that its inputs are recorded if they are needed."""
+        if self._trace:
+            self._trace.names_from = site
         if not self._clock:
             return site
         return cast(Site, _Proxy(site, self._inputs("site", site, SITE_INPUTS)))

@@ -66,6 +66,7 @@ class SiteReplay(SiteTrace):
             with_actions=with_actions,
             linked_class=UnbundlingSite,
         )
+        self.names_from = self.linked.site
         restore_bugs(self.linked.site, start.wire_version)
         self._arrivals = Arrivals()
         self._arrivals.watch(self.linked.site)
@@ -76,8 +77,8 @@ class SiteReplay(SiteTrace):
             self.cut_off = f"{path} is cut off before its first input"
         self._number = 0
         self._with_actions = with_actions
-        leases = LeaseMachine(start.site, start.lease_ms, recording=with_actions)
-        self._targets = {"site": self.linked.site, "links": self.linked, "lease": leases, "trace": self}
+        self.leases = LeaseMachine(start.site, start.lease_ms, recording=with_actions)
+        self._targets = {"site": self.linked.site, "links": self.linked, "lease": self.leases, "trace": self}
         self._unsent: dict[int, list[Any]] = {}
         self._sent: dict[bytes, tuple[int, int]] = {}  # the progress of each link
         self._lines: list[dict[str, Any]] = []

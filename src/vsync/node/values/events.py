@@ -150,6 +150,15 @@ OWN = "vsync."
 """The prefix of the tags, handler names and group names that are reserved for ``vsync.tools``."""
 LOBBY = OWN + "lobby "
 """The prefix of the name of a group in which members wait to restart another group from their logs."""
+
+
+def group_title(name: str) -> str | None:
+    """Return what users call a group; None if the tools have created it for purposes of their own."""
+    if name.startswith((f"{OWN}election ", f"{OWN}news ")):
+        return name.removeprefix(OWN)
+    return None if name.startswith(OWN) else name
+
+
 PRESENCE = OWN + "presence "
 """The prefix of the name of a session's group, whose only member is its holder."""
 TIMED_OUT = OWN + "timed out "

@@ -25,6 +25,7 @@ from vsync.sim.replaying.move_words import describe_step
 from vsync.sim.replaying.narrator import Narrator
 from vsync.sim.replaying.replay import Replay, Step
 from vsync.sim.world import SITES, Line
+from vsync.site import Site
 from vsync.site.arrivals import Arrivals
 from vsync.traces.format import SETUP_MOVES, Crashed, Moved, Stepped, TraceReader
 from vsync.traces.record import Record
@@ -51,7 +52,8 @@ class TraceSteps:
         self._reader, self._with_addresses = reader, with_addresses
         self.replay = Replay(reader, on_line=self._observe)
         self._given = Names(given_names(reader.header))
-        self.names = Names() if with_addresses else self._given
+        self._named = self._given  # as they are called without addresses
+        self.names = Names() if with_addresses else self._named
         self._messages = MessageNames(self._given)
         self._narrator = Narrator(self.replay.world, self.names.of, self._text_of)
         setup = reader.header.configuration.get(SETUP_MOVES)
@@ -77,11 +79,20 @@ class TraceSteps:
         entries = [*self._narrator.mechanism.entries, *(packet for _, packet in self._narrator.in_flight())]
         return Mechanism(entries=entries, moves=[m for m, _ in self._moves], numbers=[n for _, n in self._moves])
 
+    def sites_in(self, step: ToldStep) -> list[Site]:
+        """Return the running sites that have taken part in the latest step; none if the replay has left the trace."""
+        if not step.source or self.replay.first_different or self.replay.first_skipped or self.replay.failed:
+            return []
+        actors = {f"{line.get('process') or line.get('site')}." for _, line in step.source.recorded}
+        sites = self.replay.world.sites.items()
+        return [site for who, site in sites if any(actor.startswith(f"{who}.") for actor in actors)]
+
     def without_moves(self, lines: Sequence[NumberedLine], *, by_line: bool) -> Iterator[ToldStep]:
         """Yield the steps that a page has for all groups; or each line alone, with the number of its step."""
         header, read = self._reader.header, [self._reader.event(*line) for line in lines]
-        record = Record(each for each in read if each and not isinstance(each, Stepped | Moved))
-        self.names = self.names if self._with_addresses else names_in(header, Outline.of_record(record))
+        record = Record((each for each in read if each and not isinstance(each, Stepped | Moved)), dict(lines))
+        self._named = names_in(header, Outline.of_record(record))
+        self.names = self.names if self._with_addresses else self._named
         run = as_it_ends(record, header, marked=())
         group, *others = ByGroup(Outline.of_record(run)).names or [""]
         model = Model(
@@ -113,7 +124,8 @@ class TraceSteps:
             has_text = line["event"] == "multicast" and "payload" in line
             body = f": {line['payload']!r}" if has_text and str(line.get("message")) not in self._given.known else ""
             sentence = sentence_of(told, self.names)
-            wordings = f"{sentence_of(told, self._given)}{body}", str(sentence_of(line))
+            wordings: tuple[str, ...] = f"{sentence_of(told, self._given)}{body}", str(sentence_of(line))
+            wordings += (f"{sentence_of(told, self._named)}{body}", f"{sentence_of(told)}{body}")
             if line["event"] == "crash" and any(wordings[0] in each.wordings[:1] for each in found.values()):
                 continue  # a site that has the name of its process
             fails = line["event"] == "crash" and number not in stops

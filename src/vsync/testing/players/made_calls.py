@@ -15,7 +15,7 @@ from msgspec.structs import astuple
 from vsync.files.own_source import is_application
 from vsync.node.values import calls
 from vsync.node.values.bodies import encoded
-from vsync.node.values.events import OWN
+from vsync.node.values.events import OWN, group_title
 from vsync.tools.coordination import launcher
 from vsync.tools.request_text import (
     CHARACTERS_MAX,
@@ -23,7 +23,6 @@ from vsync.tools.request_text import (
     body_text,
     describe_request,
     envelope_in,
-    group_title,
     is_internal,
     reply_text,
     value_text,

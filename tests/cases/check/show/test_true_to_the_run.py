@@ -157,9 +157,26 @@ def test_a_still_picture_of_a_part_has_the_verdict(vsync, tmp_path: Path) -> Non
 
 
 def test_a_notebook_knows_groups_by_the_names_that_it_draws(tmp_path: Path) -> None:
-    trace = written(tmp_path, install("p", "g"), install("q", "h"))
+    trace = written(tmp_path, install("p", "g"), install("q", "h") | {"group_name": "bank"})
     trace.write_text(trace.read_text().replace('"version": 1', '"version": 1, "source": "vsync node"'))
-    assert Trace(trace, group="g2")._repr_html_() == Trace(trace, group="h")._repr_html_()
+    assert Trace(trace, group="bank")._repr_html_() == Trace(trace, group="h")._repr_html_()
+
+
+def test_deliveries_without_their_multicasts_are_in_unknown_groups(vsync, tmp_path: Path) -> None:
+    """The page opens at a real group, although that has fewer events."""
+    deliveries = ({"event": "deliver", "process": "p", "message": m, "sender": "q"} for m in "abc")
+    trace, page = written(tmp_path, install("p", "g"), *deliveries), tmp_path / "run.html"
+    vsync("show", trace, "-o", page)
+    assert "those of group g;" in vsync.out
+    vsync("show", trace, "-o", page, "--from", "3")
+    assert "those of unknown groups" in vsync.out
+
+
+def test_a_group_that_is_created_again_has_a_name_of_its_own(vsync, tmp_path: Path) -> None:
+    trace = written(tmp_path, *(install("p", group) | {"group_name": "bank"} for group in "gh"))
+    trace.write_text(trace.read_text().replace('"version": 1', '"version": 1, "source": "vsync node"'))
+    vsync("show", trace, "--group", "bank (2)", "-o", tmp_path / "run.html", "--json")
+    assert vsync.json["group"] == "h"
 
 
 def test_a_run_without_groups_is_drawn_whole(vsync, tmp_path: Path) -> None:

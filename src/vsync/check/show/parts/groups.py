@@ -16,7 +16,7 @@ from itertools import chain
 
 from vsync.check.show.parts.outline import RARE, SAFE, Outline
 from vsync.check.show.steps import Stopped
-from vsync.traces.format import Crashed, Installed, Left, Marked, ServiceEvent
+from vsync.traces.format import DEFAULT_GROUP, Crashed, Installed, Left, Marked, ServiceEvent
 from vsync.traces.groups import Groups, named_groups
 
 
@@ -32,11 +32,21 @@ class ByGroup:
 
     @cached_property
     def names(self) -> list[str]:
-        """The groups, the one with the most events first."""
+        """The groups, the one with the most events first. Events whose group is unknown come last."""
         if len(self._named) == 1 and not self._has_lists:
             return [*map(str, self._named)]
         sizes = Counter({group: sum(map(len, runs)) for group, runs in self._placed.items()})
-        return [group for group, _ in sizes.most_common()]
+        return sorted(sizes, key=lambda group: (self.is_unknown(group), -sizes[group]))
+
+    def is_unknown(self, group: str | None) -> bool:
+        """Returns whether this only stands in for the groups that the events do not name.
+
+        A node's delivery of a message to a list names none. The multicast does, but may be in another node's log.
+        """
+        if group != DEFAULT_GROUP:
+            return False
+        with_views = {event.group for event in self.whole.rare.values() if isinstance(event, Installed)}
+        return bool(with_views) and group not in with_views
 
     def of(self, group: str | None) -> Outline:
         """Returns the events of a group, with multicasts to it from outside; all if it is None or the only one."""
