@@ -7,8 +7,6 @@ counts no longer apply. A release has no deferred model.
 The others are deferred before any is checked. So a model that refutes the edit stays outdated, however often this runs.
 """
 
-import subprocess
-import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
@@ -21,7 +19,7 @@ from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.ranking import Edits
 from vsync.modelcheck.catalog.selection import Selection
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.modelcheck.tla.tla_source import read_module
+from vsync.modelcheck.tla.tla_source import outline, read_module
 from vsync_dev.renewal.schedule import Work, command
 
 PREMISES_SECONDS: Final = 5
@@ -116,19 +114,6 @@ def _batches(models: Sequence[Model], selection: Selection) -> Iterator[list[Mod
 
 def _edits(directory: Path) -> Edits:
     """Return the definitions that have changed since the record was last committed. They only rank the models."""
-
-    def git(*arguments: str) -> bytes:
-        return subprocess.run(["git", *arguments], cwd=directory, capture_output=True, check=True).stdout
-
-    try:
-        commit = git("log", "-1", "--format=%H", "--", results.FILE).decode().strip()
-        changed = git("diff", "--name-only", "--relative", "--diff-filter=M", commit, "--", "*.tla").decode()
-        before = {directory / name: git("show", f"{commit}:./{name}") for name in changed.splitlines()}
-    except (OSError, subprocess.CalledProcessError):
-        return {}  # without git, all mistakes that a model has ever found count alike
-    edits = {}
-    with tempfile.TemporaryDirectory() as folder:
-        for path, text in before.items():
-            Path(folder, path.name).write_bytes(text)
-            edits[path.stem] = differing_parts(read_module(path), read_module(Path(folder, path.name)))
+    before = results.texts_before_edits(directory)  # without git, all mistakes that a model has ever found count alike
+    edits = {path.stem: differing_parts(read_module(path), outline(path, text)) for path, text in before.items()}
     return {module: names for module, names in edits.items() if names}

@@ -42,8 +42,8 @@ def test_the_diffs_apply() -> None:
 @pytest.mark.parametrize(
     ("steps", "command", "exit_code", "phrases"),
     [
-        ([0], SMALL_MODEL, 1, ["the edit is refuted"]),
-        ([0], MODEL, 1, ["the edit is refuted"]),
+        ([0], SMALL_MODEL, 1, ["the edit is refuted", "THE EDIT"]),
+        ([0], MODEL, 1, ["the edit is refuted", "THE EDIT"]),
         ([0, 1], SMALL_MODEL, 1, ["No model has refuted the edit"]),
         ([0, 1], MODEL, 0, ["No model has refuted the edit"]),
         ([0, 1], TRACES, 1, FAILURE),
@@ -69,6 +69,9 @@ def assert_result(steps, command, exit_code, phrases, tmp_path: Path) -> None:
     for folder in ("src", "spec", "tests", "traces", "docs"):
         shutil.copytree(ROOT / folder, tmp_path / folder)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    git = ("git", "-C", tmp_path, "-c", "user.name=A", "-c", "user.email=a@example.org")
+    for words in (["init"], ["add", "spec"], ["commit", "-m", "Before the change"]):
+        subprocess.run([*git, *words], check=True, capture_output=True)
     for name, text in edited_files(steps).items():
         (tmp_path / name).write_text(text, encoding="utf-8")
     environment = os.environ | {"PYTHONPATH": str(tmp_path / "src"), "COLUMNS": "1000"}

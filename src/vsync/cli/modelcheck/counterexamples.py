@@ -22,19 +22,25 @@ if TYPE_CHECKING:  # stories need the trace checker and the viewer, so they are 
     from vsync.modelcheck.stories.story import Step
 
 STEPS_MAX = 150
-"""Of a longer counterexample, only the beginning and the end are printed."""
+"""Of a longer counterexample, only the beginning, the first marked step and the end are printed."""
 
 
-def report(results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+def report(
+    results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal, *, tells_first: bool = False
+) -> dict[str, Any]:
     """Print the counterexample of a single model, and write all into the directory of `--counterexamples`.
 
+    With `tells_first`, it prints that of the first refutation among several models.
     Returns the fields that it adds to the JSON object of the command.
     """
     for result in results:
         if result.tlc and result.tlc.verdict.violated and not result.tlc.counterexample:
             terminal.show(Text(f"TLC has no run to show for {result.model.name}. {visible(result.tlc.message)}"))
     violated = [result for result in results if result.tlc and result.tlc.counterexample]
-    told = _tell(violated[0], arguments, terminal) if len(results) == 1 and violated else {}
+    to_tell = [result for result in violated if len(results) == 1 or (tells_first and result.refutes)]
+    if to_tell and len(results) > 1:
+        terminal.show(Text(), Text(f"The counterexample of {to_tell[0].model.name}:", style="bold"))
+    told = _tell(to_tell[0], arguments, terminal) if to_tell else {}
     if arguments.counterexamples is not None:
         return _write(violated, arguments.counterexamples, terminal)
     if told:
@@ -87,17 +93,22 @@ def _tell(result: ModelResult, arguments: argparse.Namespace, terminal: Terminal
         terminal.show(Text(), Text(visible(introduction)))
     width = len(str(story.steps[-1].state))
     steps = [Group(*_of_step(step, width, variables=arguments.variables)) for step in story.steps]
-    terminal.show(Text(), *shortened(steps))
+    marked = next((index for index, step in enumerate(story.steps) if step.forbidden), 0)
+    terminal.show(Text(), *shortened(steps, marked))
     if story.in_flight:
         terminal.show(Hanging(" " * (width + 4), Text(visible(story.in_flight))))
     terminal.show(Text(), *_of_conclusion(story.conclusion), Text())
     if story.cause:
         terminal.show(Text(story.cause, style="bold"), Text())
+    more = {}
     if arguments.variables:
         for formula in story.conclusion.formulas:
             terminal.show(*(Text(visible(line), style="dim") for line in formula.split("\n")), Text())
     else:
-        more = {again(result, arguments, "--variables"): "adds the TLA+ actions, variables and formulas"}
+        more[again(result, arguments, "--variables")] = "adds the TLA+ actions, variables and formulas"
+    if arguments.counterexamples is None and findings.can_be_drawn(result):
+        more[again(result, arguments, "--counterexamples", "DIR")] = "draws the run on a web page"
+    if more:
         terminal.show(suggested(more, terminal.columns))
     return {"found": [attrs.asdict(step) for step in story.steps], "conclusion": attrs.asdict(story.conclusion)}
 
@@ -117,11 +128,19 @@ def _of_conclusion(conclusion: Conclusion) -> Iterator[Hanging]:
         yield Hanging("    ", Text(visible(meaning), style="dim"))
 
 
-def shortened(steps: Sequence[RenderableType]) -> Sequence[RenderableType]:
-    """Return the steps; if there are too many, the first and the last of them."""
-    omitted = len(steps) - STEPS_MAX
-    if omitted <= 0:
+def shortened(steps: Sequence[RenderableType], marked: int = 0) -> Sequence[RenderableType]:
+    """Return the steps; if there are too many, the first and the last of them, and the one at the index `marked`."""
+    if len(steps) <= STEPS_MAX:
         return steps
     half = STEPS_MAX // 2
-    note = f"   ... {counted(omitted, 'step')} omitted; --counterexamples DIR writes all"
-    return [*steps[:half], Text(note, style="dim"), *steps[-half:]]
+    end = len(steps) - half
+    if half <= marked < end:
+        middle = [*_omitted(marked - half), steps[marked], *_omitted(end - marked - 1)]
+    else:
+        middle = _omitted(end - half)
+    return [*steps[:half], *middle, *steps[end:]]
+
+
+def _omitted(number: int) -> list[RenderableType]:
+    note = f"   ... {counted(number, 'step')} omitted; --counterexamples DIR writes all"
+    return [Text(note, style="dim")] if number else []

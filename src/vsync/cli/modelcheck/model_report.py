@@ -215,6 +215,11 @@ def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
         yield Text(expectation, style="bold red" if wrong else "green")
 
 
+def stopped(results: Sequence[ModelResult], models: Sequence[Model]) -> str:
+    """Return a sentence on a check that has ended before all its models had a result."""
+    return f"The check has stopped after {len(results)} of {len(models)} models."
+
+
 def models_as_expected(wrong: Sequence[str], number: int) -> str:
     """Return a sentence that names the models with an unexpected result, or says that there is none."""
     if wrong:

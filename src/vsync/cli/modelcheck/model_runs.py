@@ -41,7 +41,14 @@ def check_models(
     with terminal.progress("models", len(models)) as meter:
         on_event = _ProgressReporter(meter, on_result, verbose=verbose).on_event
         if scheduler and models:
-            return run_on_cluster(models, scheduler, on_event=on_event, library=module_folders(), watches=watches)
+            return run_on_cluster(
+                models,
+                scheduler,
+                on_event=on_event,
+                library=module_folders(),
+                watches=watches,
+                until_refuted=until_refuted,
+            )
         return run_models(
             models,
             cores=cores,

@@ -20,7 +20,7 @@ JSON: `models`, an object for each model, and `unread`, a sentence for each file
   `warnings` has a text for each likely mistake in the model, and `printed` the values that the model has printed.
   `undecided` names the properties of liveness that have no verdict; `verdict` is then `liveness undecided`.
   `tlc_cache` says that the result rests on the cache of a TLC other than the bundled one.
-- If one model is checked and violated, `found` lists the states of its counterexample, with `state`, `action`,
+- If a counterexample is told, `found` lists its states, with `state`, `action`,
   `changes`, `told`, `variables` and `forbidden`. `conclusion` then has `finding`, `rule`, `argument`, `source`,
   `legend` and `formulas`. With `--counterexamples`, `counterexamples` has the paths of the files instead.
 - With `--pin`, `pinned` names the models whose counts were rewritten.
@@ -40,7 +40,7 @@ from vsync.errors import InputError
 
 DESCRIPTION = (
     "Model-check the TLA+ specification with TLC: all quick models, the quick models of a module, or one model by "
-    "name. After an edit, the quick models are those most likely to refute it, whatever their module. "
+    "name. After an edit, the quick models are those most likely to refute it, and the first that does ends the check. "
     "Each must give its expected verdict and any recorded number of states; a model with a planted bug "
     "must be violated. Given a .cfg file, check a model of your own. If you check one model and it is violated, its "
     "counterexample is told step by step, with the reason why it is one. Needs Java."
@@ -92,7 +92,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--counterexamples",
         type=Path,
         metavar="DIR",
-        help="write counterexamples into this directory",
+        help="write and draw counterexamples in this directory",
     )
     parser.add_argument(
         "--export",

@@ -17,6 +17,7 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+import attrs
 from rich.text import Text
 
 from vsync.cli.layout import command
@@ -90,6 +91,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 raise
             # One broken file must not cost the verdicts on the others.
             results.append(ModelResult(model=model, tlc=None, reasons=(str(error),)))
+        except KeyboardInterrupt:
+            if not any(result.refutes for result in results):
+                raise
+            return report(results, arguments, terminal, [model_report.stopped(results, models)], tells_first=True)
     return report(results, arguments, terminal)
 
 
@@ -99,7 +104,12 @@ def unsupported_option(arguments: argparse.Namespace) -> str:
 
 
 def report(
-    results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal, notes: Sequence[str] = ()
+    results: Sequence[ModelResult],
+    arguments: argparse.Namespace,
+    terminal: Terminal,
+    notes: Sequence[str] = (),
+    *,
+    tells_first: bool = False,
 ) -> Outcome:
     """Show the verdicts on models of which no result is expected."""
     terminal.show(*map(_describe, results))
@@ -109,7 +119,8 @@ def report(
         terminal.show(*model_report.held_beside_undecided(results))
     terminal.show(*(Text(f"Note: {note}", style="yellow") for note in notes))
     terminal.show(*model_report.messages(results), *model_report.on_deadlocks(results))
-    fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
+    told = counterexamples.report(results, arguments, terminal, tells_first=tells_first)
+    fields = {"models": results_json(results), **told}
     if model_changes.first_option(arguments):
         fields["notes"] = list(notes)
     terminal.show(*model_report.files_read(each.files for each in results))
@@ -186,7 +197,7 @@ def _model(module: Path, config: Path, directory: Path | None) -> Model:
         tlc_cache=table.get("tlc_cache", False),
         random=random_runs(config.stem, table),
         new_constants=configuration.valued,
-        sources=sources,
+        sources=attrs.evolve(sources, is_named=True),
     ).with_snapshot()
 
 

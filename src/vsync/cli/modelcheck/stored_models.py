@@ -106,6 +106,9 @@ def _check(
     path = arguments.spec_directory or spec_directory()
     # Looking at all models takes seconds, which one model of an unedited specification should not wait for.
     affected = selection.affected if len(models) > 1 or selection.edits or selection.among(models) else []
+    # A model without any record is new, and says nothing of an edit.
+    is_edited = bool(selection.edits) or any(model.recorded for model in affected)
+    until_refuted = is_edited and not (arguments.full or arguments.changed or arguments.pin)
     check = model_runs.Resumable(models, selection, arguments, terminal, is_long=arguments.full or arguments.changed)
     if arguments.pin:
         convert_checked_toml(path)
@@ -118,24 +121,33 @@ def _check(
             if result.model.name in record.pinned:  # a later --resume looks for a result with the new counts
                 check.save(as_pinned(result))
 
+    finished: list[ModelResult] = []
+
     def keep(result: ModelResult) -> None:
+        finished.append(result)
         check.save(result)
         pin(result)
 
     for result in check.earlier:
         pin(result)
-    results = model_runs.check_models(
-        check.due,
-        terminal,
-        cores=arguments.cores,
-        distributed=arguments.distributed,
-        watches=True,
-        for_stories=bool(arguments.counterexamples),
-        verbose=len(models) > LONG_RUN_MODELS,
-        on_result=keep,
-        scheduler=arguments.dask,
-    )
-    results = check.with_earlier(results)
+    try:
+        model_runs.check_models(
+            check.due,
+            terminal,
+            cores=arguments.cores,
+            distributed=arguments.distributed,
+            watches=True,
+            for_stories=bool(arguments.counterexamples),
+            verbose=len(models) > LONG_RUN_MODELS,
+            on_result=keep,
+            scheduler=arguments.dask,
+            until_refuted=until_refuted,
+        )
+    except KeyboardInterrupt:
+        if exit_of(result for result in check.with_earlier(finished) if result.is_wrong) is not Exit.VIOLATED:
+            raise  # nothing was found, so there is no result
+    results = check.with_earlier(finished)
+    has_stopped = len(results) < len(models)
     if len(results) != 1:
         terminal.show(*model_report.summary(results))
     # A model that this very run has pinned is not reported as "not pinned".
@@ -156,7 +168,7 @@ def _check(
         terminal.show(Text(_how_distributed(results)))
     fields: dict[str, Any] = {
         "models": results_json(results),
-        **counterexamples.report(results, arguments, terminal),
+        **counterexamples.report(results, arguments, terminal, tells_first=until_refuted or has_stopped),
     }
     terminal.show(*model_report.files_read(each.files for each in results))
     if record:
@@ -166,9 +178,11 @@ def _check(
             renewed = counted(len(record.renewed), "model")
             terminal.say(f"TLC's result is now recorded for the present text of {renewed}.")
     outcome = _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
-    # A model without any record is new, and says nothing of an edit.
-    is_edited = bool(selection.edits) or any(model.recorded for model in affected)
-    answer = [edit_verdict.sentence(results) if is_edited else "", "" if record else model_report.new_counts(results)]
+    # The models that have not run may still refute the edit.
+    has_answer = is_edited and (not has_stopped or any(result.refutes for result in results))
+    answer = [edit_verdict.sentence(results) if has_answer else "", "" if record else model_report.new_counts(results)]
+    if has_stopped:
+        answer.append(model_report.stopped(results, models))
     if any(answer):
         style = "bold red" if any(result.is_wrong for result in results) else "bold"
         terminal.show(Text(" ".join(filter(None, answer)), style=style))

@@ -9,7 +9,6 @@ the next `--pin` converts it.
 Spec: `spec/results.toml`.
 """
 
-import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -25,6 +24,7 @@ from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
+from vsync.modelcheck.catalog.toml_files import parse_toml
 from vsync.modelcheck.catalog.twins import including_twins
 
 FILE: Final = "checked.toml"
@@ -113,7 +113,7 @@ def convert_checked_toml(directory: Path) -> None:
 def _digests_in(path: Path) -> dict[str, str]:
     """Returns the digest of each model in a `checked.toml`."""
     try:
-        return msgspec.convert(tomllib.loads(read_text(path, strict=True)).get(_TABLE, {}), dict[str, str])
+        return msgspec.convert(parse_toml(read_text(path, strict=True)).get(_TABLE, {}), dict[str, str])
     except (OSError, ValueError) as error:
         raise InputError(f"cannot read {path} ({error}): correct it") from error
 

@@ -15,7 +15,6 @@ Spec: `spec/checks/premises/steps.toml`.
 """
 
 import re
-import tomllib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -25,6 +24,7 @@ import msgspec
 
 from vsync.errors import InputError
 from vsync.files.text_files import read_text
+from vsync.modelcheck.catalog.toml_files import parse_toml
 from vsync.modelcheck.tlc.reached import Premise
 
 FILE: Final = "steps.toml"
@@ -62,7 +62,7 @@ def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
     claimed: dict[str, list[Premise]] = defaultdict(list)
     for path in [folder / FILE for folder in folders if (folder / FILE).is_file()]:
         try:
-            claims = msgspec.convert(tomllib.loads(read_text(path, strict=True)), _File).steps
+            claims = msgspec.convert(parse_toml(read_text(path, strict=True)), _File).steps
         except (OSError, ValueError, msgspec.ValidationError) as error:
             raise InputError(f"cannot read {path} ({error}): correct it") from error
         for claim in claims:

@@ -2,21 +2,37 @@
 
 import re
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import attrs
 
+from vsync.files.locate import spec_directory
+from vsync.modelcheck.catalog.digests import differing_parts
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.results import texts_before_edits
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import without_bug
 from vsync.modelcheck.catalog.verdicts import bounds_of, verdict_of
 from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
+from vsync.modelcheck.tla.older_copies import is_released
+from vsync.modelcheck.tla.sources import bundled_modules
+from vsync.modelcheck.tla.tla_source import modules_used, outline, read_module
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 from vsync.outputs import beginning_with, is_page, trace_of, write_unnamed
 
-__all__ = ["Step", "described_steps", "found", "introduction", "story_of", "write_counterexample", "write_trace"]
+__all__ = [
+    "Step",
+    "can_be_drawn",
+    "described_steps",
+    "found",
+    "introduction",
+    "story_of",
+    "write_counterexample",
+    "write_trace",
+]
 
 _NOTES = {"planted bug": "The planted bug", "reached": "The case to reach"}
 
@@ -24,6 +40,11 @@ _NOTES = {"planted bug": "The planted bug", "reached": "The case to reach"}
 def found(result: ModelResult) -> bool:
     """Whether TLC found a counterexample in the model."""
     return result.tlc is not None and bool(result.tlc.counterexample)
+
+
+def can_be_drawn(result: ModelResult) -> bool:
+    """Whether the counterexample of a model has service events, so that `write_counterexample` writes a page."""
+    return any(_counterexample(result).events)
 
 
 def introduction(result: ModelResult) -> str:
@@ -39,7 +60,8 @@ def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
     `library` names directories of modules, as for `run_models`. Raises InputError for a state that cannot be read.
     """
     is_wanted = result.model.kind == "reached" and result.as_expected
-    story = _counterexample(result).story(_evaluation(result, library), is_wanted=is_wanted)
+    unedited = _before_the_edit(result.model, library) if result.refutes else {}
+    story = _counterexample(result).story(_evaluation(result, library, unedited), is_wanted=is_wanted)
     if result.has_verdict:
         return story
     finding = "At the end of this run, TLC cannot evaluate the model."
@@ -47,8 +69,8 @@ def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
 
 
 def described_steps(result: ModelResult, *, library: Sequence[Path] = ()) -> tuple[Step, ...]:
-    """Returns only the steps of `story_of`."""
-    return _counterexample(result).steps(_evaluation(result, library))
+    """Returns only the steps of `story_of`, without the marks of an edit."""
+    return _counterexample(result).steps(_evaluation(result, library, {}))
 
 
 def write_trace(result: ModelResult, path: Path) -> bool:
@@ -83,7 +105,29 @@ def _counterexample(result: ModelResult) -> Counterexample:
     return Counterexample(result.tlc)
 
 
-def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
+def _before_the_edit(model: Model, library: Sequence[Path]) -> dict[str, str]:
+    """Returns the earlier text of each edited module of the specification that a model uses, by its name.
+
+    For a copy, that is the bundled module. If the bundled one is itself edited, as in a checkout, only git has it.
+    """
+    copy = model.sources.copy
+    if copy is None:
+        return {}
+    modules = modules_used(model.module, model.sources.search_path(library))
+    if copy == spec_directory():
+        before = {path.stem: text for path, text in texts_before_edits(copy).items()}
+    else:
+        bundled = bundled_modules()
+        edited = [name for name, module in modules.items() if name in bundled and not is_released(module.path)]
+        before = {name: read_module(bundled[name]).text for name in edited}
+    return {
+        name: before[name]
+        for name, module in modules.items()
+        if name in before and differing_parts(module, outline(module.path, before[name]))
+    }
+
+
+def _evaluation(result: ModelResult, library: Sequence[Path], unedited: Mapping[str, str]) -> Evaluation:
     assert result.tlc is not None, "only a finished run has a counterexample"
     model = result.model
     folders = model.sources.search_path(library)
@@ -94,6 +138,7 @@ def _evaluation(result: ModelResult, library: Sequence[Path]) -> Evaluation:
         library=folders,
         reaches=model.reaches,
         correct=without_bug(model),
+        unedited=unedited,
     )
 
 

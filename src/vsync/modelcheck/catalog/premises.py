@@ -12,7 +12,6 @@ A premise without a formula is an operator of `HistoryPremises`, and must be tru
 Spec: `spec/checks/premises/`.
 """
 
-import tomllib
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from pathlib import Path
@@ -23,6 +22,7 @@ import msgspec
 from vsync.errors import InputError
 from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
+from vsync.modelcheck.catalog.toml_files import parse_toml
 from vsync.modelcheck.tla.configurations import Listed
 from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, Premise
 
@@ -44,7 +44,7 @@ class Premises:
         self._steps = claimed_steps(folders)
         for path in (folder / FILE for folder in reversed(folders) if (folder / FILE).is_file()):
             try:
-                tables = msgspec.convert(tomllib.loads(read_text(path, strict=True)), dict[str, _Table])
+                tables = msgspec.convert(parse_toml(read_text(path, strict=True)), dict[str, _Table])
             except (OSError, ValueError, msgspec.ValidationError) as error:
                 raise InputError(f"cannot read {path} ({error}): correct it") from error
             for module, table in tables.items():  # several folders may have models of one module

@@ -18,7 +18,6 @@ Spec: `spec/ranking.toml`.
 
 import json
 import math
-import tomllib
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
@@ -32,7 +31,7 @@ from vsync.files.text_files import read_text
 from vsync.modelcheck.catalog.models import TWIN, Model
 from vsync.modelcheck.catalog.results import find_results
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
-from vsync.modelcheck.catalog.toml_files import replace_file
+from vsync.modelcheck.catalog.toml_files import parse_toml, replace_file
 from vsync.modelcheck.catalog.twins import SUFFIX
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 
@@ -80,7 +79,7 @@ def find_record(directory: Path) -> Path | None:
 def read_record(path: Path) -> Record:
     """Returns the content of the file. Raises InputError if it is damaged or too new."""
     try:
-        content = tomllib.loads(read_text(path, strict=True))
+        content = parse_toml(read_text(path, strict=True))
         if not content or (content.get("format"), content.get("version")) == (FORMAT, VERSION):
             return msgspec.convert(content, Record)
     except (OSError, ValueError, msgspec.ValidationError) as error:

@@ -43,6 +43,7 @@ def run_on_cluster(
     on_event: Callable[[ModelEvent], None],
     library: Sequence[Path] = (),
     watches: bool = False,
+    until_refuted: bool = False,
 ) -> list[ModelResult]:
     """Like `run_models`, on the workers of the Dask scheduler at this address. Raises EngineError if all are lost."""
     models = [model.with_snapshot() for model in models]
@@ -56,10 +57,17 @@ def run_on_cluster(
         results[model.name] = attrs.evolve(result, model=model)
         on_event(ModelFinished(result=results[model.name]))
 
-    report = run_seeds(_check, tasks, failed=lambda _: False, on_result=receive, scheduler=scheduler)
+    report = run_seeds(
+        _check,
+        tasks,
+        failed=lambda result: until_refuted and result.refutes,
+        max_failures=1,
+        on_result=receive,
+        scheduler=scheduler,
+    )
     if report.error:
         raise EngineError(f"only {len(results)} of {len(models)} models were checked: {report.error}")
-    return [results[model.name] for model in models]
+    return [results[model.name] for model in models if model.name in results]
 
 
 def _task(model: Model, digest: str, library: Sequence[Path], watches: bool) -> _Task:

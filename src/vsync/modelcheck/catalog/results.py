@@ -26,15 +26,15 @@ Spec: `spec/results.toml`.
 
 import json
 import re
-import tomllib
+import subprocess
 from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.files.text_files import read_text
-from vsync.modelcheck.catalog.toml_files import replace_file
+from vsync.files.text_files import read_text, utf8_text
+from vsync.modelcheck.catalog.toml_files import parse_toml, replace_file
 
 FILE: Final = "results.toml"
 FORMAT: Final = "vsync-model-results"
@@ -72,6 +72,23 @@ def find_results(directory: Path) -> Path | None:
         if FORMAT in text or not text.strip():
             return folder / FILE
     return None
+
+
+def texts_before_edits(directory: Path) -> dict[Path, str]:
+    """Returns the modules of a checkout that have changed since its record was last committed, as they were then.
+
+    Outside a checkout, or without git, there are none.
+    """
+
+    def git(*arguments: str) -> str:
+        return utf8_text(subprocess.run(["git", *arguments], cwd=directory, capture_output=True, check=True).stdout)
+
+    try:
+        commit = git("log", "-1", "--format=%H", "--", FILE).strip()
+        changed = git("diff", "--name-only", "--relative", "--diff-filter=M", commit, "--", "*.tla") if commit else ""
+        return {directory / name: git("show", f"{commit}:./{name}") for name in changed.splitlines()}
+    except (OSError, subprocess.CalledProcessError):
+        return {}
 
 
 def is_results(path: Path) -> bool:
@@ -122,7 +139,7 @@ def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, 
 @lru_cache(maxsize=1)
 def _parsed(text: str) -> Mapping[str, Any]:
     """Returns the tables of a text. They are cached, because `--pin` reads the file three times for each model."""
-    return tomllib.loads(text)
+    return parse_toml(text)
 
 
 def _is_entry(section: str, entry: object) -> bool:

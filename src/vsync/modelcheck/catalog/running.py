@@ -24,6 +24,7 @@ from vsync.modelcheck.catalog.models import HEAP_MB, TWIN, Model, refuse_unknown
 from vsync.modelcheck.catalog.theorems import numbering_warnings, refuse_other_theorem
 from vsync.modelcheck.tla.older_copies import edited
 from vsync.modelcheck.tla.tla_source import Module, read_module
+from vsync.modelcheck.tlc.caveats import with_draws
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.newer_features import advice_on
 from vsync.modelcheck.tlc.pluscal import stale_translations
@@ -244,7 +245,8 @@ def own_among(models: Sequence[Model]) -> list[Model]:
 
 
 def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
-    """Returns a result with the warnings about the parts of its modules that TLC does not look at."""
+    """Returns a result with the warnings about the parts of its modules, and the values, that TLC does not look at."""
+    tlc = with_draws(tlc, modules, model.configuration)
     warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules))
     return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
 

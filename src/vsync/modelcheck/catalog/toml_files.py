@@ -10,13 +10,21 @@ from vsync.files.text_files import read_text
 from vsync.files.whole_files import cannot_write, replacing
 
 
+def parse_toml(text: str) -> dict[str, Any]:
+    """Returns the content of a text. Raises ValueError if it cannot be read as TOML."""
+    try:
+        return tomllib.loads(text)
+    except RecursionError:
+        raise ValueError("a value nests too deeply") from None
+
+
 def tables_in(path: Path) -> dict[str, dict[str, Any]]:
     """Returns the tables of a list of models. Raises InputError if the file is unreadable or has anything else."""
     try:
-        tables = tomllib.loads(read_text(path, strict=True))
+        tables = parse_toml(read_text(path, strict=True))
     except OSError as error:
         raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+    except ValueError as error:
         raise InputError(f"{path} is not valid TOML: {error}") from error
     for name, table in tables.items():
         if not isinstance(table, dict):

@@ -32,6 +32,8 @@ def verdict_of(result: ModelResult) -> str:
     if model.random:
         runs = "1 random run" if model.random.runs == 1 else f"{model.random.runs} random runs"
         extent = f"{runs}, with {tlc.generated} states"
+    elif tlc.has_draws:
+        extent = "1 state" if tlc.distinct == 1 else f"{tlc.distinct} states"
     elif tlc.distinct == 1:
         hides_steps = model.configuration.sections.keys() & {"CONSTRAINTS", "ACTION_CONSTRAINTS", "VIEW", "SYMMETRY"}
         extent = "the only state that TLC has explored" if hides_steps else "its only state, which no step changes"
@@ -41,22 +43,24 @@ def verdict_of(result: ModelResult) -> str:
         extent = "its initial states, and checks nothing in later ones"
     elif tlc.initial_only:
         extent += f" ({', '.join(tlc.initial_only)} only in the initial states)"
-    conditions = _conditions_of_liveness(model) if tlc.has_liveness else ""
-    holds = f"holds {conditions}, in {extent}" if conditions else f"holds in {extent}"
+    conditions = ["for the values that were drawn"] if tlc.has_draws else []
+    if tlc.has_liveness:
+        conditions += _conditions_of_liveness(model)
+    holds = f"holds {' and '.join(conditions)}, in {extent}" if conditions else f"holds in {extent}"
     if not result.never_reached or tlc.distinct == 1:  # where nothing happens, a list of what does not says no more
         return holds
     *others, last = result.never_reached
     return f"{holds}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"
 
 
-def _conditions_of_liveness(model: Model) -> str:
+def _conditions_of_liveness(model: Model) -> list[str]:
     """Returns what may hide a violation of liveness: a constraint cuts runs off, and a view merges states."""
     configuration, conditions = model.configuration, []
     if constraints := (*configuration.constraints, *configuration.action_constraints):
         conditions.append("within its constraint" if len(constraints) == 1 else "within its constraints")
     if "VIEW" in configuration.sections:
         conditions.append("under its view")
-    return " and ".join(conditions)
+    return conditions
 
 
 def held_in(result: ModelResult) -> tuple[str, ...]:

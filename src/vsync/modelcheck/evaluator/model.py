@@ -14,7 +14,8 @@ from vsync.modelcheck.evaluator.java_values import JavaValues
 from vsync.modelcheck.evaluator.messages import BRANCHES_MAX, ROOT, CannotEvaluate, ModelSource, Unparsable
 from vsync.modelcheck.evaluator.values import MODEL_VALUE, NULL, in_tla
 from vsync.modelcheck.evaluator.wording import reason_in
-from vsync.modelcheck.tla.library import failed_placeholder, missing_module
+from vsync.modelcheck.tla.library import missing_module
+from vsync.modelcheck.tla.placeholders import failed_placeholder
 from vsync.modelcheck.tla.tla_source import Module, modules_used
 from vsync.modelcheck.tla.values import STRING
 from vsync.modelcheck.tlc.expressions import Expression, Run, is_a, load

@@ -11,6 +11,7 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.modelcheck.evaluator.messages import GENERATED
 from vsync.modelcheck.tla.values import STRING, as_text, differences, on_one_line, read_value
+from vsync.modelcheck.tlc.causes import limit_of_tlc
 from vsync.modelcheck.tlc.facts import Obstacle, Term
 
 VALUE_LENGTH_MAX: Final = 400
@@ -72,7 +73,7 @@ def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
 def reason_in(message: str, stack: str = "") -> str:
     """Returns the reason in a message of TLC on one line, with the innermost place of `stack` in the user's modules."""
     places = [found for found in _PLACE.finditer(stack) if found[2] not in GENERATED]
-    reason = _PREAMBLE.sub("", message)
+    reason = limit_of_tlc(message) or _PREAMBLE.sub("", message)
     reason = _PLACE.sub(lambda found: "" if found[2] in GENERATED else f"({found[2]}.tla, line {found[1]})", reason)
     reason = cut(on_one_line(reason), 2 * VALUE_LENGTH_MAX).rstrip(". ")
     return f"{reason} ({places[-1][2]}.tla, line {places[-1][1]})" if places and ".tla, line" not in reason else reason

@@ -56,9 +56,10 @@ def page_of(
     model = Model(record, record.events, group=None, marked=marked, mechanism=drawn, has_trace=False)
     cited = partial(in_steps, steps={line: index + 1 for line, index in model.step_of.items()})
     found = [attrs.evolve(e, because=tuple(map(cited, e.because)), however=cited(e.however)) for e in found]
-    note = "" if found else " ".join((conclusion.stated, *conclusion.argument))
+    argument = () if found else (conclusion.stated, *conclusion.argument)
+    note = " ".join((*argument, bounds)).strip()
     sheet = Sheet(name=title, model=model, note=note, opens_at_end=True)
-    return as_page([sheet], title, f"{introduction} {conclusion.finding} {story.cause} {bounds}".strip(), found)
+    return as_page([sheet], title, f"{introduction} {conclusion.finding} {story.cause}".strip(), found)
 
 
 def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:

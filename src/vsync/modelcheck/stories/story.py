@@ -32,6 +32,7 @@ FIRST = "at first"
 FOREVER = "for ever"
 """Stands in place of an action for the way in which an infinite run continues."""
 FORBIDDEN = "THE BUG: the correct module forbids this step."
+FORBIDDEN_BEFORE_EDIT = "THE EDIT: the unedited module forbids this step."
 _DOUBT = (
     "If the model has a VIEW, or uses TLCGet, random choices or CHOOSE among strings, check it again without these. "
     "Otherwise TLC may be wrong."
@@ -56,7 +57,7 @@ class Step:
         changes: A phrase for each change of a variable.
         told: The step in sentences.
         variables: The action and its changes in one line, with the names that messages have in the story.
-        forbidden: Whether only the planted bug allows the step.
+        forbidden: Whether only the planted bug, or the edit, allows the step.
     """
 
     state: int
@@ -71,7 +72,7 @@ class Step:
 class Story:
     """A counterexample in words. `in_flight` is a sentence on the packets that have not arrived at its end, if any.
 
-    `cause` is a sentence on where a planted bug acts, if that is known.
+    `cause` is a sentence on where a planted bug or an edit acts, if that is known.
     """
 
     steps: tuple[Step, ...]
@@ -84,7 +85,10 @@ def _cause(evaluation: Evaluation) -> str:
     if evaluation.forbidden is None:
         return ""
     if evaluation.forbidden:
-        return f"The planted bug first acts in step {evaluation.forbidden[0]}."
+        culprit = "The edit" if evaluation.is_of_edit else "The planted bug"
+        return f"{culprit} first acts in step {evaluation.forbidden[0]}."
+    if evaluation.is_of_edit:
+        return "The unedited module allows each of these steps: look at what the edit prevents, assumes or claims."
     return "The correct module allows each of these steps: the bug is in what does not happen, or in what is assumed."
 
 
@@ -137,9 +141,10 @@ class Counterexample:
         for index, taken in enumerate(evaluation.steps, 1):
             steps.append(self._taken(teller, taken, index - 1, index, self.events[index]))
         steps += self._loop(teller, evaluation.back)
+        mark = FORBIDDEN_BEFORE_EDIT if evaluation.is_of_edit else FORBIDDEN
         for state in evaluation.forbidden or ():
             step = steps[state - 1]
-            steps[state - 1] = attrs.evolve(step, told=f"{step.told} {FORBIDDEN}", forbidden=True)
+            steps[state - 1] = attrs.evolve(step, told=f"{step.told} {mark}", forbidden=True)
         return tuple(steps)
 
     def _beginning(self, teller: StepTeller, evaluation: Evaluation) -> str:

@@ -8,6 +8,7 @@ For the input:
 - `tla_source` finds the definitions of a module, and the modules that it uses. Begin here.
 - `sources` decides which file of a module is read: the author's, or the bundled one.
 - `library` finds the modules of libraries, such as the CommunityModules, and says where a missing one can be had.
+- `placeholders` makes an operator of a library fail if it needs Java that TLC lacks.
 - `older_copies` tells an author's edits from what vsync has changed since the copy was made.
 - `configurations` reads and writes `.cfg` files: constants, replaced definitions, and the formulas to check.
 - `settable` finds the names that such a file can set, since TLC ignores the others.

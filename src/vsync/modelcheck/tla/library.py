@@ -5,9 +5,7 @@ at those places. Their modules are copied into one temporary folder, which is se
 in two ways:
 
 - It lacks the standard modules. TLAPS has its own `FiniteSets`, `Bags` and `RealTime`, which would displace TLC's.
-- An operator whose text is only a placeholder for Java fails when it is evaluated. The text of `CSVRead` is `TRUE`, for
-  example, so a TLC without that Java would give a verdict on a file that it has never read. One that has the Java
-  does not evaluate the text.
+- An operator whose text is only a placeholder for Java fails when it is evaluated: see `placeholders`.
 """
 
 import os
@@ -22,6 +20,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.files.text_files import read_text, utf8_text
+from vsync.modelcheck.tla.placeholders import with_failing_placeholders
 from vsync.modelcheck.tla.tla_source import Module, outline
 
 SETTING: Final = "VSYNC_TLA_LIBRARY"
@@ -32,22 +31,6 @@ NEWER_TLC: Final = (
 _STANDARD: Final = "Bags FiniteSets Integers Naturals Randomization RealTime Reals Sequences TLC Toolbox"
 """The modules that every TLC has. A newer one has more, in this folder of its jar:"""
 _STANDARD_FOLDER: Final = "tla2sany/StandardModules/"
-_PLACEHOLDERS: Final = {
-    "CBOR": "ToCBOR FromCBOR CBORSerialize CBORDeserialize",
-    "CSV": "CSVRead CSVRecords CSVWrite CSVWriteRecord",
-    "GraphViz": "DotDiGraph",
-    "IOUtils": "Serialize Deserialize IOSerialize IODeserialize IOEnv IOExec IOEnvExec IOExecTemplate "
-    "IOEnvExecTemplate atoi",
-    "Json": "ToJson ToJsonArray ToJsonObject JsonSerialize JsonDeserialize ndJsonSerialize ndJsonDeserialize",
-    "Statistics": "ChiSquare",
-    "SVG": "SVGElemToString NodeOfRingNetwork NodesOfDirectedMultiGraph",
-}
-"""The operators of the CommunityModules whose text is a placeholder. Nothing in a module tells them from the others."""
-_NEEDS_JAVA: Final = (
-    "{name} of the module {module} is written in Java, and its text is only a placeholder. It needs a newer TLC in "
-    "VSYNC_TLA2TOOLS, with CommunityModules-deps.jar beside that"
-)
-_FAILED_PLACEHOLDER: Final = re.compile(_NEEDS_JAVA.format(name=r"\w+", module=r"\w+"))
 
 _MISSING: Final = re.compile(r"Cannot find source file for module (\w+)(?: imported in module (\w+))?")
 _SOURCES: Final = {
@@ -114,12 +97,6 @@ def missing_module(output: str, root: str, modules: Iterable[Module] = ()) -> st
     return f"cannot find the module {name}, which {user} uses. {_remedy(name, modules)}"
 
 
-def failed_placeholder(error: str) -> str:
-    """Returns the cause if this error of TLC is that it has evaluated a placeholder; or else an empty string."""
-    found = _FAILED_PLACEHOLDER.search(error)
-    return found[0] if found else ""
-
-
 def _remedy(name: str, modules: Iterable[Module]) -> str:
     for module in modules:
         if re.search(rf"----\s*MODULE\s+{name}\b", module.text):
@@ -168,7 +145,7 @@ def _copies(named: tuple[Path, ...], tools: Path | None) -> "tuple[tempfile.Temp
             if original.name not in taken:
                 taken.add(original.name)
                 path = Path(copy.name).resolve() / original.name
-                path.write_text(_with_failing_placeholders(original, text), encoding="utf-8")
+                path.write_text(with_failing_placeholders(outline(original, text), is_library=True), encoding="utf-8")
                 _originals[path] = original
     except (OSError, zipfile.BadZipFile) as error:
         raise InputError(f"cannot copy the modules of the libraries ({error}): check {SETTING} and TMPDIR") from error
@@ -193,15 +170,3 @@ def _modules_in(place: Path) -> Iterator[tuple[Path, str]]:
         for entry in archive.namelist():
             if re.fullmatch(r"\w+\.tla", entry):
                 yield place / entry, utf8_text(archive.read(entry))
-
-
-def _with_failing_placeholders(path: Path, text: str) -> str:
-    """Returns a module whose placeholders compare a number with the cause, so that TLC's error quotes that.
-
-    An `Assert` would count as a violation of the model. All other text keeps its line.
-    """
-    for name in _PLACEHOLDERS.get(path.stem, "").split():
-        if definition := outline(path, text).definitions.get(name):
-            failing = f' 0 = "{_NEEDS_JAVA.format(name=name, module=path.stem)}"' + "\n" * definition.body.count("\n")
-            text = text[: definition.start] + failing + text[definition.start + len(definition.body) :]
-    return text

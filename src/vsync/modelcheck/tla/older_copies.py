@@ -118,7 +118,7 @@ def _releases_for(folders: Iterable[Path]) -> _Releases:
     found = dict(releases())
     above = {each for folder in folders for each in (folder, *folder.resolve().parents)}
     for folder in sorted(above):
-        with suppress(OSError, ValueError):  # without its digests, each difference counts as an edit
+        with suppress(OSError, ValueError, RecursionError):  # without its digests, each difference counts as an edit
             found |= _release_in((folder / RELEASE_FILE).read_bytes())
     return found
 

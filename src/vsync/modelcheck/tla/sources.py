@@ -37,12 +37,14 @@ class Sources:
     """The folders with an author's modules, in the order in which they are searched.
 
     `copy` is the copy of the specification that they belong to, if any. `nearby` are folders that are not searched,
-    but where the author may expect an edited module to be found.
+    but where the author may expect an edited module to be found. `is_named` says that the author has named the file
+    of the model, which then cannot be mistaken for a model of the same name in another folder.
     """
 
     folders: tuple[Path, ...] = ()
     copy: Path | None = None
     nearby: tuple[Path, ...] = ()
+    is_named: bool = False
 
     @classmethod
     def below(cls, directory: Path) -> Self:
@@ -104,7 +106,8 @@ class Sources:
             folder = module.path.parent.resolve()
             is_beside = folder == root.parent.resolve()
             if other.parent in self.folders or not (is_beside or folder in self.folders):
-                is_independent = is_beside and not self.copy and _is_checked_in_its_folder(other)
+                is_of_namesake = self.is_named and other.with_name(root.name).is_file()
+                is_independent = is_beside and not self.copy and (is_of_namesake or _is_checked_in_its_folder(other))
                 yield from () if is_independent else (other,)
 
     def _refuse_missing(self, modules: Mapping[str, Module]) -> None:

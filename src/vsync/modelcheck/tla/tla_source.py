@@ -15,6 +15,7 @@ from typing import Final
 import attrs
 
 from vsync.files.text_files import read_text
+from vsync.modelcheck.tla.placeholders import PLACEHOLDERS, with_failing_placeholders
 
 UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
 """A theorem that nothing can refer to, and that no model checker evaluates."""
@@ -202,10 +203,11 @@ def reading_once() -> Iterator[None]:
 
 
 def read_module(path: Path) -> Module:
-    """Returns the outline of the module in a file. Raises OSError if it cannot be read."""
+    """Returns the outline of the module in a file, whose placeholders fail. Raises OSError if it cannot be read."""
     modules = _seen.get(_Seen()).modules
     if path not in modules:
-        modules[path] = outline(path, read_text(path))
+        written = outline(path, read_text(path))
+        modules[path] = outline(path, with_failing_placeholders(written)) if path.stem in PLACEHOLDERS else written
     return modules[path]
 
 
@@ -286,9 +288,14 @@ def definitions_behind(name: str, modules: Mapping[str, Module], replacements: M
         bodies = [module.bodies[used] for module in modules.values() if used in module.bodies]
         for body in (*bodies, replacements.get(used, "")):
             yield body
-            new = {*filter(None, _MENTION.findall(body)), *(each for each in symbols if each in body)} - seen
+            new = {*names_in(body), *(each for each in symbols if each in body)} - seen
             seen |= new
             waiting += new
+
+
+def names_in(formula: str) -> set[str]:
+    """Returns the names that a formula mentions, without its strings and the fields of its records."""
+    return set(filter(None, _MENTION.findall(formula)))
 
 
 def resolve(modules: Mapping[str, Module], module: str, name: str) -> Definition | None:

@@ -2,8 +2,8 @@
 
 Begin with `tlc.run_tlc`. It copies a module and its configuration into a scratch directory, and has `engine_process`
 run Java there. That module ends the process and removes the directory however the run ends, also on Ctrl-C.
-`tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `unassigned`
-explains the errors that come from a variable without a value. `newer_features` deals with what this TLC is too old for.
+`tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `causes`
+explains the errors whose own text names no remedy. `newer_features` deals with what this TLC is too old for.
 `installation` finds Java and the jar, and the package `repairs` corrects the bundled one as it starts. The package
 `startup` keeps a cache on disk, with which it starts sooner.
 

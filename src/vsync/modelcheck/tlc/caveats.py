@@ -8,13 +8,16 @@ from typing import Final
 import attrs
 
 from vsync.modelcheck.tla.configurations import Configuration
-from vsync.modelcheck.tla.tla_source import Module, definitions_behind, modules_used, resolve
+from vsync.modelcheck.tla.tla_source import Module, definitions_behind, modules_used, names_in, resolve
 from vsync.modelcheck.tlc.reached import without_reports
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 
 _TEMPORAL: Final = re.compile(r"\[\]|(?<!<)<>(?!>)|~>|-\+->|\b[WS]F_|[□◇↝⇝⇸]")
 _ARM_OF_CASE: Final = re.compile(r"\[\](?=(?:(?!\[\]|\bCASE\b).)*?(?<![|+])->)", re.DOTALL)
 """The `[]` between two arms of a CASE, which does not mean "always"."""
+_ASSUMPTION: Final = re.compile(r"^[ \t]*ASSUM(?:E|PTION)\b.*(?:\n[ \t].*)*", re.MULTILINE)
+_DRAWING: Final = frozenset({"RandomElement", "RandomSubset", "RandomSetOfSubsets", "RandomSubsetSet"})
+"""The operators of the standard modules TLC and Randomization that draw a value."""
 
 
 def with_caveats(result: TlcResult, module: Path, configuration: Configuration, library: Sequence[Path]) -> TlcResult:
@@ -31,6 +34,23 @@ def with_caveats(result: TlcResult, module: Path, configuration: Configuration, 
         for name in initial_only
     ]
     return attrs.evolve(result, initial_only=initial_only, warnings=(*result.warnings, *warnings))
+
+
+def with_draws(result: TlcResult, modules: Sequence[Module], configuration: Configuration) -> TlcResult:
+    """Returns a result that says whether the formulas of its model draw random values. TLC tries only those."""
+    drawing = {name for name in _DRAWING if any(name in module.plain for module in modules)}
+    drawing -= {*configuration.replacements, *(name for module in modules for name in module.bodies)}
+    if not drawing or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):
+        return result
+    by_name = {module.path.stem: module for module in modules}
+    assumed = [each for module in modules for each in _ASSUMPTION.findall(module.plain)]
+    roots = names_in(" ".join([configuration.text(), *assumed]))
+    bodies = [body for root in roots for body in definitions_behind(root, by_name, configuration.replacements)]
+    used = drawing & (roots | names_in(" ".join(bodies)))
+    if not used:
+        return result
+    warning = f"TLC has tried only the values drawn by {' and '.join(sorted(used))}. To try all, choose with \\E."
+    return attrs.evolve(result, has_draws=True, warnings=(*result.warnings, warning))
 
 
 def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResult:

@@ -6,7 +6,9 @@ import pytest
 
 from support.command_line import CommandLine
 from support.effort import sample
+from vsync.errors import InputError
 from vsync.modelcheck.tla.values import read_state
+from vsync.tla import Specification
 
 pytestmark = pytest.mark.java
 
@@ -108,3 +110,54 @@ def test_a_file_of_the_users_is_not_taken_for_the_configuration(vsync: CommandLi
     before = sorted(tmp_path.iterdir())
     assert vsync("models", config) == 1
     assert sorted(tmp_path.iterdir()) == before
+
+
+def test_a_stack_overflow_names_its_likely_causes(vsync: CommandLine, tmp_path: Path) -> None:
+    """The command and the evaluator give the same remedy, and it works."""
+    guard = r"(\A block \in 1..20000 : block > n)"
+    body = "EXTENDS Naturals\nVARIABLE n\nInit == n = 0\nScan == {} /\\ n' = n\nNext == Scan"
+    assert vsync("models", model(tmp_path, body.format(guard)), "--cores", "1") == 2
+    assert "a recursion without an end" in said(vsync)
+    assert "tlc2" not in said(vsync)
+    with pytest.raises(InputError, match=r"\) = TRUE"):
+        Specification(tmp_path / "Mine.tla").start().step("Scan")
+    assert vsync("models", model(tmp_path, body.format(f"{guard} = TRUE")), "--cores", "1") == 0
+
+
+def test_unchanged_of_a_replaced_variable_names_its_remedy(vsync: CommandLine, tmp_path: Path) -> None:
+    """The remedy works."""
+    body = "CONSTANT Top\nVARIABLE n\nI == INSTANCE Inner WITH top <- Top\nInit == n = 0\nNext == I!Step"
+    config = model(tmp_path, body, "CONSTANT Top = 1")
+    write(tmp_path, "Inner", "VARIABLES n, top\nStep == UNCHANGED top /\\ n' = top")
+    assert vsync("models", config, "--cores", "1") == 2
+    assert "UNCHANGED is applied to Top (Mine.tla, line 4), which is not a variable" in said(vsync)
+    assert "put it last" in said(vsync)
+    write(tmp_path, "Inner", "VARIABLES n, top\nStep == n' = top /\\ UNCHANGED top")
+    assert vsync("models", config, "--cores", "1") == 0
+
+
+@pytest.mark.parametrize("name", ["models.toml", "premises.toml", "steps.toml", "ranking.toml"])
+def test_a_toml_file_that_nests_too_deeply_is_refused(vsync: CommandLine, spec: Path, name: str) -> None:
+    (spec / "results.toml").touch()
+    (spec / name).write_text("x = " + "[" * 5000 + "]" * 5000)
+    assert vsync("models", "--spec-directory", spec) == 2
+    assert "a value nests too deeply" in said(vsync)
+
+
+@pytest.mark.parametrize(
+    ("definitions", "more", "verdict"),
+    [
+        ("Pick == {RandomElement(1..50)}", "", "for the values that were drawn, in 2 states"),
+        ("Pick == RandomSubset(2, 1..50)", "", "for the values that were drawn, in 3 states"),
+        ("Pick == {1}\nDrawn == {RandomElement(1..50)}", "CONSTANT Pick <- Drawn", "for the values that were drawn"),
+        ("Pick == {1}\nASSUME RandomElement(1..50) > 0", "", "for the values that were drawn"),
+        ('Pick == {1}\nUnused == RandomElement(1..50)\nASSUME "RandomSubset" # ""', "", "in all 2 states"),
+    ],
+    ids=["element", "subset", "replacement", "assumption", "unused"],
+)
+def test_a_model_that_draws_holds_only_for_its_draws(vsync: CommandLine, tmp_path: Path, definitions, more, verdict):
+    head = "EXTENDS Naturals, TLC, Randomization\nVARIABLE n\nInit == n = 0"
+    body = f"{head}\n{definitions}\nNext == n = 0 /\\ n' \\in Pick\nSmall == n < 51"
+    assert vsync("models", model(tmp_path, body, f"INVARIANT Small CHECK_DEADLOCK FALSE {more}"), "--cores", "1") == 0
+    assert f"Mine holds {verdict}" in said(vsync)
+    assert ("Warning" in said(vsync)) == ("drawn" in verdict)

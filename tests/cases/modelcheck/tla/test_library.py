@@ -13,8 +13,10 @@ from vsync.errors import InputError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.tla.library import SETTING, library_jars, missing_module, original_of
 from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import read_module
 from vsync.modelcheck.tlc.installation import find_jar
 from vsync.modelcheck.tlc.repairs.class_path import class_path
+from vsync.tla import Specification
 
 CLIMB = "VARIABLE n\nInit == n = 0\nNext == n' = n + 1\nLow == Below(n)"
 BOUNDS = "EXTENDS Naturals\nBelow(k) == k < 2"
@@ -147,9 +149,11 @@ def test_a_text_that_tlc_cannot_enumerate_may_have_java(vsync: CommandLine, tmp_
 
 
 @pytest.mark.java
-def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
-    """Its text would make the model hold."""
-    monkeypatch.setenv(SETTING, str(folder(tmp_path / "library", CSV=CSV)))
+@pytest.mark.parametrize("place", ["library", "my"])
+def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_path: Path, monkeypatch, place) -> None:
+    """Its text would make the model hold. It may lie in a library, or beside the model."""
+    monkeypatch.setenv(SETTING, str(folder(tmp_path / "library")))
+    folder(tmp_path / place, CSV=CSV)
     body = 'EXTENDS CSV\nVARIABLE n\nInit == n = Separator\nNext == UNCHANGED n\nEmpty == CSVRecords("log") = 0'
     config = folder(tmp_path / "my", Lines=body) / "Lines.cfg"
     config.write_text("INIT Init NEXT Next")
@@ -157,6 +161,20 @@ def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_p
     config.write_text("INIT Init NEXT Next INVARIANT Empty")
     assert vsync("models", config) == 2
     assert "cannot be evaluated: CSVRecords of the module CSV is written in Java" in " ".join(vsync.err.split())
+
+
+@pytest.mark.java
+def test_a_placeholder_beside_a_module_fails_in_the_evaluator(tmp_path: Path) -> None:
+    folder(tmp_path, CSV=CSV, Lines='EXTENDS CSV\nVARIABLE n\nInit == n = 0\nNext == n\' = CSVRecords("log")')
+    with pytest.raises(InputError, match="only a placeholder"):
+        Specification(tmp_path / "Lines.tla").start().step("Next")
+
+
+def test_an_own_operator_with_the_name_of_a_placeholder_stays(tmp_path: Path) -> None:
+    """It uses its argument, unlike the placeholders before and after it."""
+    folder(tmp_path, CSV="CSVRead(file) == TRUE\nCSVRecords(file) == Len(file)\nCSVWrite(line, file) == TRUE")
+    bodies = read_module(tmp_path / "CSV.tla").bodies
+    assert [name for name, body in bodies.items() if "placeholder" in body] == ["CSVRead", "CSVWrite"]
 
 
 @pytest.mark.parametrize("is_whole_folder", [False, True])

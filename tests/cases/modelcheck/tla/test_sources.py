@@ -91,6 +91,26 @@ def test_a_missing_or_ambiguous_module_is_refused(vsync: CommandLine, copy: Path
         assert ("two versions" if folder else "missing from the copy") in " ".join((vsync.out + vsync.err).split())
 
 
+def test_a_model_that_is_named_by_its_file_may_have_namesakes(vsync: CommandLine, tmp_path: Path) -> None:
+    """So may the modules beside it. Two versions of a module that the models share are still refused."""
+
+    def write(path: str, body: str) -> None:
+        (tmp_path / path).parent.mkdir(exist_ok=True)
+        (tmp_path / path).write_text(f"---- MODULE {Path(path).stem} ----\n{body}\n====\n")
+
+    write("Clock.tla", "VARIABLE hour\nInit == hour = 0\nNext == UNCHANGED hour")
+    for size in ("small", "large"):
+        write(f"{size}/MC.tla", f"EXTENDS Clock, Bounds\n{size} == 1")
+        write(f"{size}/Bounds.tla", f'Size == "{size}"')
+        (tmp_path / size / "MC.cfg").write_text("INIT Init NEXT Next")
+    words = ("models", tmp_path / "small/MC.cfg", "--spec-directory", tmp_path, "--export")
+    assert vsync(*words, tmp_path / ".first") == 0
+    assert "small" in (tmp_path / ".first/Bounds.tla").read_text()
+    write("small/Clock.tla", "VARIABLE hour\nInit == hour = 1\nNext == UNCHANGED hour")
+    assert vsync(*words, tmp_path / ".second") == 2
+    assert "two versions of the module Clock" in " ".join(vsync.err.split())
+
+
 def test_unrelated_folders_may_have_modules_of_one_name(tmp_path: Path) -> None:
     """That is no ambiguity as long as each is checked by the list beside it."""
     for name in "ab":

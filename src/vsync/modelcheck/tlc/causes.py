@@ -1,6 +1,26 @@
-"""Explains the errors of TLC that come from a variable without a value, the commonest mistake in a new action."""
+"""Explains the errors of TLC whose own text names no remedy.
+
+The commonest is a variable without a value, in a new action.
+"""
 
 import re
+
+
+def limit_of_tlc(error: str) -> str:
+    """Returns the cause and the remedy if TLC may have failed on a correct formula; or else an empty string."""
+    if "StackOverflowError" in error:
+        return (
+            "Java's stack has overflowed. The likely causes are a recursion without an end, and a \\A over thousands "
+            "of elements in an action. Write such a condition as `(\\A ...) = TRUE`."
+        )
+    unchanged = r"identifier\s+(\w+) undefined in an UNCHANGED expression at\s+line (\d+), .*? of module (\w+)"
+    if found := re.search(unchanged, error):
+        return (
+            f"UNCHANGED is applied to {found[1]} ({found[3]}.tla, line {found[2]}), which is not a variable. If an "
+            "instance replaces a variable by it, TLC accepts that only at the end of an action. Move UNCHANGED of "
+            "that variable into a conjunct of its own, and put it last."
+        )
+    return ""
 
 
 def unassigned_variable(errors: str, last_state: str) -> str | None:
