@@ -94,6 +94,17 @@ Disturbs(Work(_)) ==
     \/ /\ \E p \in crashed : \E q \in {OneOf(29, Process)} : <<p, q>> \in waiting /\ Lose(p, q) /\ Thrown(p)
        /\ UNCHANGED waiting
 
+(* When the members of the last view run and have no step left, each has    *)
+(* installed that view, and has delivered what they have multicast to it.   *)
+(* Acts(p) are the steps of p, and To(e) the destinations of the multicast  *)
+(* event e.                                                                 *)
+DoneAtRest(Acts(_), To(_)) ==
+    \A P \in {Members(LastView)} :
+        P \cap crashed = {} /\ ~ ENABLED (\E p \in P : Acts(p)) =>
+            /\ \A p \in P : current[p] = Len(views)
+            /\ \A e \in {f \in Happened("multicast") : f[1] \in P} : \A q \in To(At(e)) \cap P :
+                \E i \in Places(q, "deliver") : history[q][i].message = At(e).message
+
 (* Some process has installed a view that drops several members at once.    *)
 SometimesSeveralGoInv ==
     \A p \in Process : current[p] > 1 =>

@@ -52,4 +52,7 @@ PlacesInv ==
         \A y \in {m \in received[p] : m.id # x.id /\ Present(p, m)} :
             LET Before(a, i, b, j) == Precedes(Place(p, 1, i, a), Place(p, 1, j, b))
             IN  Before(x, 1, y, 2) /\ Before(y, 1, x, 2) /\ Before(x, 1, y, 1) # Before(y, 1, x, 1)
+
+(* No joiner, member or message waits for ever.                             *)
+NobodyWaitsInv == DoneAtRest(LAMBDA p : Reaction(p) /\ UNCHANGED lists, LAMBDA e : For(e.message))
 =============================================================================

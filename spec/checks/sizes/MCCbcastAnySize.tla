@@ -13,4 +13,7 @@ AnySizeNext ==
     \/ Disturbs(Work) /\ UNCHANGED ordering
 
 AnySizeSpec == CbcastInit /\ SlowInit /\ [][AnySizeNext]_<<vars, ordering, drawn>>
+
+(* No joiner, member or message waits for ever.                             *)
+NobodyWaitsInv == DoneAtRest(Reaction, LAMBDA e : Members(e.view))
 =============================================================================

@@ -12,4 +12,7 @@ AnySizeNext ==
     \/ Disturbs(Work)
 
 AnySizeSpec == FlushInit /\ SlowInit /\ [][AnySizeNext]_<<vars, drawn>>
+
+(* No joiner, member or message waits for ever.                             *)
+NobodyWaitsInv == DoneAtRest(Work, LAMBDA e : Members(e.view))
 =============================================================================

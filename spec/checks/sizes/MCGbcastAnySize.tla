@@ -27,4 +27,7 @@ AnySizeNext ==
     \/ Disturbs(Work) /\ UNCHANGED <<ordering, numbering, closure, lists>>
 
 AnySizeSpec == Init /\ SlowInit /\ [][AnySizeNext]_<<all, drawn>>
+
+(* No joiner, member or message waits for ever.                             *)
+NobodyWaitsInv == DoneAtRest(LAMBDA p : Reaction(p) /\ UNCHANGED lists, LAMBDA e : For(e.message))
 =============================================================================

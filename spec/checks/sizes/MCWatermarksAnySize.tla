@@ -46,4 +46,14 @@ AnySizeNext ==
     \/ Pause /\ Thrown(Names[2])
 
 AnySizeSpec == WatermarksInit(Founders) /\ DiceInit /\ [][AnySizeNext]_<<vars, dice, style>>
+
+(* No joiner or raise waits for ever. When the nodes of the last view are   *)
+(* all admitted, they can install it, and a raise there can go on if the    *)
+(* view has enough voters.                                                  *)
+NobodyWaitsInv ==
+    (\A n \in Latest : admitted[n] > 0) =>
+        IF \E n \in Latest : installed[n] < Len(views)
+        THEN ENABLED (\E n, m \in Latest : Install(n, m))
+        ELSE \A n \in Latest : Raises(n) /\ Cardinality(Latest) >= VotersMin(n) =>
+            ENABLED (Complete(n) \/ \E m \in Latest \ service[n].confirmed : Hear(m, n) \/ Confirm(n, m))
 =============================================================================
