@@ -21,13 +21,13 @@ WaitsForAll(S) == S = Holder
 IsNeverNeeded(p) == FALSE
 
 (* The probation does not grow.                                             *)
-StaysShort(s) == 1
+StaysShort(s) == Min(Earned(strikes[s]), 1)
 
 (* Only members have a probation.                                           *)
-NodeReturnsAtOnce(s) == s = Node(s[1]) \/ IsNeeded(s[1]) \/ (s[1] \notin slow /\ well[s] >= Probation(s))
+NodeReturnsAtOnce(s) == s = Node(s[1]) \/ IsNeeded(s[1]) \/ (s[1] \notin Behind /\ well[s] >= Probation(s))
 
 (* A node also serves the probation of its member.                          *)
-BlamesTheNode(s) == strikes[s] + (IF s = Node(s[1]) THEN strikes[Member(s[1])] ELSE 0)
+BlamesTheNode(s) == Earned(strikes[s] + (IF s = Node(s[1]) THEN strikes[Member(s[1])] ELSE 0))
 
 (* The cause is forgotten, and the strikes are not.                         *)
 KeepsStrikes(n) == n

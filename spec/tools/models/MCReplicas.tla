@@ -16,6 +16,10 @@ Next ==
 
 Spec == ReplicasInit(Founders) /\ [][Next]_vars
 
+(* The clocks also jump, up to the number of updates.                       *)
+Jump        == \E p \in Member, to \in Update : Advance(p, to)
+JumpingSpec == ReplicasInit(Founders) /\ [][Next \/ Jump]_vars
+
 SometimesLeavesInv  == \A p \in Member : status[p] # "left"
 SometimesSettlesInv == ~ (Cardinality(In) > 1 /\ \A p \in In : raised[p] # {} /\ doubts[p] = {})
 SometimesDefersInv  == \A p, q \in In : \A d \in doubts[p] : p = q \/ ~ Defers(q, p, d)

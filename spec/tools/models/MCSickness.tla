@@ -3,6 +3,7 @@
 (* Bounds for model checking Sickness: the environment throttles disks,     *)
 (* crashes processes and excludes nodes only up to a number of departures.  *)
 (* Records are forgiven only after those, when all disks are fast again.    *)
+(* Writes are few, and a slow disk idle, only until the first departure.    *)
 (****************************************************************************)
 EXTENDS Sickness, TLC
 
@@ -11,13 +12,16 @@ CONSTANT DeparturesMax
 VARIABLE departures
 
 MayFail       == departures < DeparturesMax
+MayIdle       == departures = 0
 MayForgive(s) == ~ MayFail /\ slow \cup wary = {} /\ s \in Waiting
 
 Step ==
     \/ \E S \in SUBSET Holder : MayFail /\ Throttle(S)
+    \/ MayIdle /\ Hiccup
     \/ outside # {} /\ Throttle({})
     \/ \E p \in Holder :
-        \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p)
+        \/ (MayIdle \/ p \notin slow) /\ (CatchUp(p) \/ Forget(p))
+        \/ Lag(p) \/ Ask(p) \/ Leave(p) \/ LeaveHung(p) \/ Stay(p)
         \/ MayFail /\ (Crash(p) \/ Exclude(p))
         \/ \E q \in Holder : Vouch(q, p)
     \/ \E s \in Subject : Recover(s) \/ Return(s) \/ (MayForgive(s) /\ Forgive(s))
@@ -30,7 +34,9 @@ Spec == SicknessInit /\ departures = 0 /\ [][Next]_<<vars, departures>>
 
 SometimesLeftInv == \A p \in Holder : phase[p] # "left"
 
-SometimesSlowNodeNeededInv == ~ \E p \in slow : phase[p] = "left" /\ ENABLED Return(Member(p))
+SometimesHungInv == \A p \in Holder : phase[p] # "hung"
+
+SometimesSlowNodeNeededInv == ~ \E p \in Behind : phase[p] = "left" /\ ENABLED Return(Member(p))
 
 SometimesNodeStaysOutInv == \A p \in outside : MayReturn(Node(p))
 =============================================================================

@@ -17,10 +17,16 @@ Next == Changes \/ Upkeep \/ Grow \/ Delete
 
 Spec == SpaceAlarmInit(1) /\ [][Next]_vars
 
+(* All join. Then something else also fills the first disk, and frees it.   *)
+Crowding    == MakeWay(1) \/ \E units \in {0, Size[1] \div 2 + 1} : Occupy(1, units)
+CrowdedNext == IF number < 3 THEN Join(number + 1) ELSE Upkeep \/ Grow \/ Delete \/ Crowding
+CrowdedSpec == SpaceAlarmInit(1) /\ [][CrowdedNext]_vars
+
 (* The members do their work, and during an alarm somebody deletes data.    *)
 LiveSpec ==
     /\ Spec /\ WF_vars(Given # {} /\ Delete)
     /\ \A p \in Member : WF_vars(Report(p)) /\ WF_vars(Deliver(p)) /\ WF_vars(Compact(p))
 
+SometimesMakesWayInv  == 1 \in In
 SometimesAllRefuseInv == ~ (In = Member /\ \A p \in In : Refuses(p, TRUE))
 =============================================================================
