@@ -10,9 +10,10 @@ FirstSite == Names[1]
 (* Something happens to site s, and perhaps to its channels with the sites  *)
 (* Q.                                                                       *)
 Befalls(s, Q) ==
-    \E event \in {Pick(60, <<"crash", "crash", "wait", "wait", "mute", "deafen", "part", "heal">>)} :
+    \E event \in {Pick(60, <<"crash", "crash", "wait", "doubt", "mute", "deafen", "part", "heal">>)} :
         CASE event = "crash"  -> Crash(s)
           [] event = "wait"   -> Wait(<<s, OneOf(65, Q)>>)
+          [] event = "doubt"  -> Doubt({s} \X Q)
           [] event = "mute"   -> Cut(cut \cup ({s} \X Q))
           [] event = "deafen" -> Cut(cut \cup (Q \X {s}))
           [] event = "part"   -> Cut(cut \cup ({s} \X Q) \cup (Q \X {s}))
@@ -27,5 +28,5 @@ AnySizeNext ==
        /\ events' = events + 1
        /\ spoilt' = spoilt \cup cut'
 
-AnySizeSpec == HeartbeatsInit /\ events = 0 /\ spoilt = {} /\ DiceInit /\ [][AnySizeNext]_<<all, dice, style>>
+AnySizeSpec == Init /\ DiceInit /\ [][AnySizeNext]_<<all, dice, style>>
 =============================================================================

@@ -7,7 +7,7 @@ EXTENDS MCHeartbeats
 
 (* Sites rely on the oldest alone: when it crashes, all seem to have        *)
 (* failed.                                                                  *)
-NeverProbes(s, t) == <<s, t>> \in stalled
+NeverProbes(s, t) == <<s, t>> \in doubted
 
 (* The oldest vouches for a site that it has not heard for long.            *)
 VouchesForAll == Site \ {Oldest}

@@ -76,11 +76,11 @@ class Heartbeats:
             self.doubt([view[(view.index(self.detector.who) + ahead) % len(view)]])
 
     def doubt(self, sites: Iterable[Address]) -> None:
-        """Probe these sites in the next period, to find out whether they hear this one.  Spec: Heartbeats!Wait."""
+        """Probe these sites in the next period, to find out whether they hear this one.  Spec: Heartbeats!Doubt."""
         self.doubted = self.detector.records.keys() & {*self.doubted, *sites}
 
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
-        """Decide what the peer ``to`` gets in the current period, over this link.  Spec: Heartbeats!Round."""
+        """Decide what the peer ``to`` gets in the current period, over this link.  Spec: Heartbeats!Sign."""
         detector = self.detector
         if to not in detector.records:  # a site outside the view, which no vouch covers
             return "beat"
