@@ -6,8 +6,9 @@
 (* second, when that cluster may have grown and run without it.             *)
 (*                                                                          *)
 (* So the permission is no setting. An operator gives it with `vsync member *)
-(* init`, and a node keeps it only in memory, until it pledges itself.      *)
-(* Without one, empty nodes wait. All other steps are those of Lifecycle.   *)
+(* init`, and a node keeps it only in memory, until it pledges itself or    *)
+(* stops. Without one, empty nodes wait, unless they have no data           *)
+(* directories. All other steps are those of Lifecycle.                     *)
 (*                                                                          *)
 (* Needs: Lifecycle.                                                        *)
 (* Python: src/vsync/node/lifecycle/creation.py                             *)
@@ -21,12 +22,21 @@ VARIABLE permitted   \* the nodes that have the operator's permission
 (* The node has never had a view, and knows of no list but the first.       *)
 IsEmpty(n) == ~ disk[n].counts /\ disk[n].list = FirstList
 
+IsPreset(n) == n \in Preset
+
+(* A node without a data directory is empty at every start. If its settings *)
+(* give the first list, it needs no operator: such nodes cannot change the  *)
+(* list by themselves.                                                      *)
+NeedsNoOperator(n) == n \in Forgetful
+
+HasPermission(n) == n \in permitted \/ NeedsNoOperator(n)
+
 (* The nodes Q may bootstrap a system, as far as this module is concerned.  *)
 (* If one of them is not empty, they restart a cluster, and create none.    *)
 (* Otherwise each needs a permission: a node that was partitioned before it *)
 (* could use its own may still have it when the others have lost their      *)
 (* disks.                                                                   *)
-MayCreate(Q) == Q \subseteq permitted \/ \E n \in Q : ~ IsEmpty(n) \/ n \in Preset
+MayCreate(Q) == (\A n \in Q : HasPermission(n)) \/ \E n \in Q : ~ IsEmpty(n) \/ IsPreset(n)
 
 CreationInit == Init /\ permitted = {}
 
@@ -36,6 +46,9 @@ Permit(n) ==
     /\ permitted' = permitted \cup {n}
     /\ UNCHANGED vars
 
+(* The process of n ends before it has used its permission.                 *)
+Lapse(n) == permitted' = permitted \ {n} /\ UNCHANGED vars
+
 (* The condition on a step of Lifecycle. An invitation may need a           *)
 (* permission, and a pledge uses it up.                                     *)
 KeepsToPermissions ==
@@ -43,7 +56,7 @@ KeepsToPermissions ==
     /\ permitted' = {n \in permitted : Seeks(n)'}
 
 CreationNext ==
-    \/ \E n \in FirstVoters : Permit(n)
+    \/ \E n \in FirstVoters : Permit(n) \/ Lapse(n)
     \/ Next /\ KeepsToPermissions
 
 CreationSpec == CreationInit /\ [][CreationNext]_<<vars, permitted>>
