@@ -13,7 +13,9 @@
 (* continues as before.                                                     *)
 (*                                                                          *)
 (* The check uses the positions that the others have announced. Logs only   *)
-(* grow, so an old announcement allows no more than the current one.        *)
+(* grow, so an old announcement allows no more than the current one. This   *)
+(* is the least that a node checks: it also refuses a removal that would    *)
+(* cost the majority, or that Durability!Remove forbids.                    *)
 (*                                                                          *)
 (* A node that is down is removed without this guarantee.                   *)
 (*                                                                          *)
@@ -72,9 +74,9 @@ Raise(n) ==
     /\ value' = [value EXCEPT ![n] = Max(@, logs[n])]
     /\ UNCHANGED <<lists, known, asked, logs>>
 
-(* Node n hears the watermark of node m.                                    *)
+(* Node n hears the watermark of node m, which may have grown since.        *)
 Hear(n, m) ==
-    /\ value' = [value EXCEPT ![n] = Max(@, value[m])]
+    /\ \E v \in 0..value[m] : value' = [value EXCEPT ![n] = Max(@, v)]
     /\ UNCHANGED <<lists, known, asked, logs>>
 
 (* Node n asks for the list without node m.                                 *)
