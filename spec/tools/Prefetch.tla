@@ -115,6 +115,13 @@ Join(donor) ==
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy
     /\ UNCHANGED <<state, ticket, pieces>>
 
+(* The tail fits, but a change in it ends otherwise at the copy, or its     *)
+(* transfer breaks. The joiner drops the copy, and has to join again.       *)
+Reject(donor) ==
+    /\ phase = "joining" /\ kept[donor].complete /\ Fits(donor)
+    /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy
+    /\ UNCHANGED <<state, phase, ticket, pieces, replica>>
+
 (* The joiner leaves, or abandons its attempt.                              *)
 Leave ==
     /\ phase' = "out" /\ pieces' = <<>> /\ copy' = NoCopy /\ replica' = <<>>
@@ -138,7 +145,7 @@ JoinsProp == phase = "joining" ~> phase # "joining"
 (****************************************************************************)
 PrefetchNext ==
     \/ Update(Len(state) + 1) \/ Receive \/ GiveUp \/ Leave
-    \/ \E m \in Member : Begin(m) \/ Forget(m) \/ Join(m) \/ \E last \in BOOLEAN : Send(m, last)
+    \/ \E m \in Member : Begin(m) \/ Forget(m) \/ Join(m) \/ Reject(m) \/ \E last \in BOOLEAN : Send(m, last)
 
 PrefetchSpec == PrefetchInit /\ [][PrefetchNext]_vars
 

@@ -11,7 +11,7 @@ Next ==
     \/ Len(state) < UpdatesMax /\ Update(Len(state) + 1)
     \/ \E m \in Member : \/ ticket < TicketsMax /\ Begin(m)
                          \/ Len(pieces) < Window /\ \E last \in BOOLEAN : Send(m, last)
-                         \/ Forget(m) \/ Join(m)
+                         \/ Forget(m) \/ Join(m) \/ Reject(m)
     \/ Receive \/ GiveUp \/ Leave
 
 (* Under LiveSpec, a member sends its last piece in the end. The joiner has *)
