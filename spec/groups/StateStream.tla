@@ -20,7 +20,8 @@
 (* A save can make a member look crashed. While somebody waits for the      *)
 (* state, members that are merely slow are excluded only if a holder stays. *)
 (* One that has crashed, or is partitioned, or leaves, takes its state with *)
-(* it.                                                                      *)
+(* it. The implementation also spares a slow donor or joiner, for a limited *)
+(* time. That only delays Exclude, or the Fail of the joiner.               *)
 (*                                                                          *)
 (* Members that keep no state are left out. So are the pieces of a stream:  *)
 (* a joiner uses a state only when it has all of them.                      *)
@@ -92,7 +93,7 @@ MayBeginEmpty(p) == phase[p] = "marker" /\ Elders(p) = {}
 
 (* Joiners without a holder must not keep each other in the group forever.  *)
 (* The implementation cannot see this from outside the group; it pauses for *)
-(* a random time.                                                           *)
+(* a random time. So it may rejoin too early, but not again and again.      *)
 MayRejoin == members # <<>> => members[1] \in Holders
 
 Waiting       == In({"marker", "stream", "again"})
@@ -123,6 +124,9 @@ Join(p)   == phase[p] = "out" /\ Enter(p)
 
 (* p joins the group again.                                                 *)
 Rejoin(p) == phase[p] = "again" /\ MayRejoin /\ Enter(p)
+
+(* The pause of p was too short: its new donor has no state either.         *)
+RejoinEarly(p) == phase[p] = "again" /\ ~ MayRejoin /\ Enter(p)
 
 (* An update is multicast, and each member queues it.                       *)
 Update ==
@@ -249,6 +253,7 @@ StateStreamNext ==
     \/ \E p \in Process :
         \/ Join(p) \/ Apply(p) \/ Save(p) \/ ReceiveMarker(p) \/ Load(p) \/ BeginEmpty(p)
         \/ GiveUp(p) \/ Rejoin(p) \/ Resume(p) \/ Fail(p) \/ Break(p) \/ Stall(p)
+        \/ RejoinEarly(p)
 
 StateStreamSpec == (\E p \in Process : StateStreamInit(p)) /\ [][StateStreamNext]_vars
 

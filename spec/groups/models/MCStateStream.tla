@@ -1,7 +1,8 @@
 ---------------------------- MODULE MCStateStream ----------------------------
 (****************************************************************************)
 (* Bounds for model checking StateStream: how many updates there are, and   *)
-(* how many faults. A fault is a failure, a broken connection, or a stall.  *)
+(* how many faults. A fault is a failure, a broken connection, a stall, or  *)
+(* a joiner that comes back too early.                                      *)
 (****************************************************************************)
 EXTENDS StateStream, TLC
 
@@ -23,7 +24,7 @@ Next ==
     \/ updates < MaxUpdates /\ Update /\ UNCHANGED faults
     \/ (\E Q \in SUBSET Process : Exclude(Q)) /\ UNCHANGED faults
     \/ /\ faults < MaxFaults /\ faults' = faults + 1
-       /\ \E p \in Process : Fail(p) \/ Break(p) \/ Stall(p)
+       /\ \E p \in Process : Fail(p) \/ Break(p) \/ Stall(p) \/ RejoinEarly(p)
 
 Spec     == StateStreamInit(1) /\ faults = 0 /\ [][Next]_all
 FairSpec == Spec /\ \A p \in Process : WF_all(Works(p))
