@@ -255,7 +255,7 @@ class DrivenPrefetch(OnNodes):
     @rule(seed=st.integers(0, 999))
     def move(self, seed):
         chance = Random(f"{seed} {self.now}")  # few runs must have many different moves
-        m = chance.choice([self.oldest(), *MEMBERS])
+        m = chance.choice(MEMBERS)
         moves = {
             partial(self.update, chance.choice([1, 2, 3]), is_refused=chance.random() < 0.2): 14
             if self.waits_for
@@ -266,7 +266,11 @@ class DrivenPrefetch(OnNodes):
         if self.task:
             moves[self.leave] = 1
         if self.waits_for and self.are_serving():
-            moves |= {partial(self.stop, m): 3, partial(self.crash, m): 0.5, self.hang: 0.7}
+            moves |= {
+                partial(self.stop, m, chance.choice([0.05, ANSWER_SECONDS + 0.7])): 4,
+                partial(self.crash, m): 0.5,
+                self.hang: 0.7,
+            }
         [move] = chance.choices(list(moves), list(moves.values()))
         move()
         self.wait(0.01)
@@ -310,11 +314,11 @@ class DrivenPrefetch(OnNodes):
         self.wait_until(self.task.done)
         self.task = None
 
-    def stop(self, m):
+    def stop(self, m, seconds):
         """It stays while the joiner fetches from it. When it has left, it joins again, and so is a second joiner."""
         self.stopped[m] = self.now, self.told.get(m, [None])[0]
         self.do(lambda cluster: self.services[m].stop())
-        self.wait(0.05)
+        self.wait(seconds)
 
     def crash(self, m):
         self.failing, crashed = m, self.services[m]

@@ -263,13 +263,15 @@ class DrivenStateStream(OnNodes):
         holders, joiners = sorted(self.having("loaded")), sorted(self.having("joined"))
         moves = {partial(self.wait, chance.choice([0.1, 0.4])): 3, self.come_to_rest: 1}
         if outside := sorted(self.having("out", "ended")):
-            numbers = Numbers(chance.choice([0.01, 0.3, 0.6]), has_chunks=chance.random() < 0.7)
-            joining = chance.choice(outside), numbers
-            moves[partial(self.join, *joining)] = 14
+            chance.shuffle(outside)
+            everybody = {p: Numbers(chance.choice([0.01, 0.3, 0.6]), has_chunks=chance.random() < 0.7) for p in outside}
+            one = {outside[0]: everybody[outside[0]]}
+            moves[partial(self.join, one)] = 10
+            moves[partial(self.join, everybody)] = 3 if self.members else 30
             if holders:
-                moves[partial(self.join, *joining, leaving=holders[0])] = 2
+                moves[partial(self.join, one, leaving=holders[0])] = 2
             if holders and not joiners:
-                moves[partial(self.join_a_stuck_donor, *joining)] = 0.8
+                moves[partial(self.join_a_stuck_donor, one)] = 0.8
         if holders:
             moves[partial(self.update, chance.choice(holders))] = 6
         if joiners and holders:
@@ -304,19 +306,19 @@ class DrivenStateStream(OnNodes):
         self.wait(0.3)
         self.expected = {"IsAtRest": True}
 
-    def join(self, p, numbers, leaving=None):
-        """The member `leaving` leaves at the same time, so it may be the donor and never save."""
-        if self.phase[p] == "ended":
+    def join(self, joiners, leaving=None):
+        """These join at once. The member `leaving` leaves at the same time, so it may be the donor and never save."""
+        for p in sorted(self.having("ended").intersection(joiners)):
             self.wait_until(self.at[p].task.done)
             self.step("Replace", p=p)
             self.phase[p] = "out"
-        self.do(partial(self.start, p, numbers))
+        self.do(lambda cluster: [self.start(p, numbers, cluster) for p, numbers in joiners.items()])
         if leaving:
             self.wait(0.001 * (self.updates % 4))
             self.leave(leaving)
-        self.wait_until(lambda: self.phase[p] != "out", 1)
+        self.wait_until(lambda: self.having("out").isdisjoint(joiners), 1)
 
-    def join_a_stuck_donor(self, p, numbers):
+    def join_a_stuck_donor(self, joiners):
         """The donor's node runs, but its application reads nothing. It is excluded unless it is the last holder."""
         self.come_to_rest()
         self.expected, donor = {}, self.members[0]
@@ -325,7 +327,7 @@ class DrivenStateStream(OnNodes):
         self.at[donor].may_read.clear()
         self.update(donor)
         self.wait(0.03)
-        self.join(p, numbers)
+        self.join(joiners)
         if self.is_spared(donor):
             self.wait(UNREAD_SECONDS + 2)
             self.step("Resume", p=donor)
@@ -398,7 +400,7 @@ class DrivenStateStream(OnNodes):
 
 
 def test_the_nodes_follow_their_module():
-    search(DrivenStateStream, gate=5, long=40, steps=60)
+    search(DrivenStateStream, gate=4, long=32, steps=60)
 
 
 def test_a_donor_that_applies_updates_while_it_saves_is_found(monkeypatch):
