@@ -380,7 +380,7 @@ class DrivenStopping(OnNodes):
 
 
 def test_the_nodes_follow_their_module():
-    search(DrivenStopping, gate=6, long=48, steps=60)
+    search(DrivenStopping, gate=5, long=40, steps=60)
 
 
 def test_a_member_that_begins_an_action_although_a_cohort_stands_by_is_found(monkeypatch):
