@@ -19,7 +19,6 @@ from vsync.traces.compact import NOBODY, CompactTrace, Log
 from vsync.traces.ends import without_marks
 from vsync.traces.format import Crashed, Header, Installed, Left
 
-NEGATIVES: Final = "vsync dev negatives"
 OF_WHOLE_RUNS: Final = (
     "vsync simulate",
     "vsync scenario",
@@ -27,7 +26,6 @@ OF_WHOLE_RUNS: Final = (
     "vsync.testing",
     "TLC",
     "Apalache",
-    NEGATIVES,
 )
 """The sources that see a whole run, and write all of it into one file, such as simulators and model checkers."""
 BEGINS_LATE: Final = "cut at the start"

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import sys
 import time
 from collections.abc import Callable, Sequence
+from typing import Final
 
 import attrs
 
@@ -17,6 +19,9 @@ from vsync.conform.search import check_program
 from vsync.conform.strategies import Adversary, Draw
 from vsync.conform.strategies.novelty import Knowledge
 from vsync.errors import EngineError
+
+REFERENCE: Final = (sys.executable, "-m", "vsync.conform.reference")
+"""The program that is measured if no other is named."""
 
 
 @attrs.frozen(kw_only=True)

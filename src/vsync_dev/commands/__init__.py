@@ -4,11 +4,11 @@ They follow the conventions of `vsync.cli`: `vsync.cli.commands` lists them in `
 and gives the name under which it is imported when the command runs. A module here declares the arguments and prints the
 result, and its docstring describes the JSON output.
 
-The work of `bench`, `conformance`, `cost`, `coverage`, `fuzz`, `memory`, `mutants`, `negatives`, `paths`, `recorded`
-and `tools` is done by the module or package of the same name in `vsync_dev`. That of `faults` and `links` is in
-`vsync_dev.live`, that of `campaign` in `vsync.sim.campaign` and `vsync.testing.campaign`, and that of `prove` in
-`vsync.modelcheck.proofs`. `premises` uses `vsync_dev.witnesses`.
+The work of `bench`, `cost`, `coverage`, `fuzz`, `memory`, `mutants`, `paths`, `recorded` and `tools` is done by the
+module or package of the same name in `vsync_dev`. That of `faults` and `links` is in `vsync_dev.live`, that of
+`campaign` in `vsync.sim.campaign` and `vsync.testing.campaign`, and that of `prove` in `vsync.modelcheck.proofs`.
+`premises` uses `vsync_dev.witnesses`.
 
-Three modules are parts of a command: `mutants_by_rule` is `mutants --by-rule`, `proof_descriptions` is `prove --list`,
-and `proof_reports` is the part of `prove` that needs z3. `memory` is a short command to read first.
+Two modules are parts of a command: `proof_descriptions` is `prove --list`, and `proof_reports` is the part of `prove`
+that needs z3. `memory` is a short command to read first.
 """

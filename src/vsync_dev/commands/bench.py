@@ -75,7 +75,7 @@ from vsync.conform.levels import LEVELS
 from vsync.errors import EngineError
 from vsync_dev.bench import machines, waits
 from vsync_dev.bench.alone import ProcessCost
-from vsync_dev.bench.conform import harness_speeds
+from vsync_dev.bench.conform import REFERENCE, harness_speeds
 from vsync_dev.bench.host import this_host
 from vsync_dev.bench.large_inputs import CommandCost, measure_commands
 from vsync_dev.bench.measures import (
@@ -88,7 +88,6 @@ from vsync_dev.bench.measures import (
     tlc_in_batch,
 )
 from vsync_dev.bench.viewer import measure_viewer
-from vsync_dev.conformance.survey import REFERENCE
 from vsync_dev.live import peers, puts, transactions
 from vsync_dev.live import table as tables
 from vsync_dev.live.compared import FIGURES, Figures, compare, overall_ratios

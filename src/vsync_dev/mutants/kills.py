@@ -7,7 +7,6 @@ from collections import Counter, defaultdict
 
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import ranking
-from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.by_rule.results import Outcome, Store
 
 
@@ -15,7 +14,7 @@ def recorded_kills() -> dict[str, dict[str, int]]:
     """For each model, how many mutants of each definition it has killed."""
     store = Store()
     kills: dict[str, Counter[str]] = defaultdict(Counter)
-    for path in (RECORDS / "results").glob("*.json"):
+    for path in (store.directory / "results").glob("*.json"):
         for key, result in store.results("spec", path.stem).items():
             if result.finding.outcome is Outcome.KILLED:
                 kills[result.finding.check][f"{path.stem}!{key.partition(':')[0]}"] += 1

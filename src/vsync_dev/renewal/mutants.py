@@ -8,37 +8,10 @@ from vsync.modelcheck.catalog import ranking
 from vsync_dev.mutants import kills
 from vsync_dev.mutants.by_rule.results import Store
 from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, Survey
-from vsync_dev.mutants.catalogue import CODE
-from vsync_dev.mutants.matrix import read_matrix, with_new_hints, write_matrix
 from vsync_dev.renewal.schedule import Finding, Work, command
 
-MUTANT_SECONDS: Final = 15
 BY_RULE_SECONDS: Final = 3
-"""Guesses, since these times are not recorded. A survivor takes much longer than a mutant that is killed."""
-
-
-def matrix_rows() -> Iterator[Work]:
-    """Find the chosen mutants that have no row in the kill matrix, and the rows of those that are gone."""
-    rows = read_matrix()
-    if removed := tuple(name for name in rows if name not in CODE):
-        yield Work(parts=removed, seconds=0, run=lambda: write_matrix(rows))  # which leaves them out
-    if added := tuple(name for name in CODE if name not in rows):
-        yield Work(parts=added, seconds=len(added) * MUTANT_SECONDS, run=command("dev", "mutants", "--write", *added))
-
-
-def matrix_hints() -> Iterator[Finding]:
-    """Find the rows whose mutants are now killed in other runs, or no longer by the same checks."""
-    rows = read_matrix()
-    renewed = {}
-    for name in sorted(rows.keys() & CODE.keys()):
-        row = with_new_hints(name, rows[name])
-        if row is None:
-            checks = ", ".join(rows[name].killed_by)
-            yield f"{name} is no longer killed as recorded ({checks}). To accept that: vsync dev mutants --write {name}"
-        elif row != rows[name]:
-            renewed[name] = row
-    if renewed:
-        yield Work(parts=tuple(renewed), seconds=0, run=lambda: write_matrix(rows | renewed))
+"""A guess, since these times are not recorded. A survivor takes much longer than a mutant that is killed."""
 
 
 def results_by_rule() -> Iterator[Finding]:

@@ -9,8 +9,6 @@ PROOFS: Final = Record(name="the proofs' modules", examine=specification.proof_m
 MODELS: Final = Record(name="TLC's results", examine=model_results.for_the_gate, sources=(PROOFS,))
 DEFERRED: Final = Record(name="the deferred models", examine=model_results.for_a_release, sources=(MODELS,))
 APALACHE: Final = Record(name="Apalache's verdicts", examine=specification.apalache_verdicts, sources=(PROOFS,))
-ROWS: Final = Record(name="the kill matrix", examine=mutants.matrix_rows)
-HINTS: Final = Record(name="the kill matrix's runs", examine=mutants.matrix_hints, sources=(ROWS,))
 BY_RULE: Final = Record(name="the mutants made by rule", examine=mutants.results_by_rule, sources=(MODELS, DEFERRED))
 
 FOR_THE_GATE: Final = (
@@ -23,12 +21,9 @@ FOR_THE_GATE: Final = (
     PROOFS,
     MODELS,
     Record(name="the list of Apalache's models", examine=specification.apalache_listing, sources=(PROOFS,)),
-    ROWS,
     Record(name="the models' ranking", examine=mutants.ranked_kills, sources=(BY_RULE,)),
-    Record(
-        name="the manual's tables", examine=generated.manual_tables, sources=(MODELS, DEFERRED, APALACHE, ROWS, BY_RULE)
-    ),
+    Record(name="the manual's tables", examine=generated.manual_tables, sources=(MODELS, DEFERRED, APALACHE, BY_RULE)),
 )
 
-FOR_A_RELEASE: Final = (DEFERRED, APALACHE, HINTS, BY_RULE)
+FOR_A_RELEASE: Final = (DEFERRED, APALACHE, BY_RULE)
 """These can take hours, or need a program that is not installed with vsync."""

@@ -41,7 +41,6 @@ QUICK = (
     ("dev", "prove", "--list"),
     ("dev", "bench", "checker", "--events", "1000"),
     ("dev", "fuzz", "--inputs", "500"),
-    ("dev", "mutants", "tells_a_view_twice", "--runs", "2", "--output", "mutants.json"),
 )
 
 

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from support.searches import searched_runs
+from support.textbook_node import program_for
 from vsync.check import check_file
 from vsync.check.statuses import Status
 from vsync.conform import Scenario, Settings, reference
@@ -16,7 +17,6 @@ from vsync.conform.protocol import HARNESS, Packet
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play, trace_file
 from vsync.conform.slicing import sliced
-from vsync_dev.conformance.mutant import program_for
 from vsync_dev.mutants.catalogue import CODE
 
 VIEWS, CBCAST = Settings(level="views"), Settings(level="state", primitives=["cbcast"])

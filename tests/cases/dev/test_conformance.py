@@ -1,10 +1,4 @@
-"""The commands that test and measure the conformance harness, with the nodes as processes."""
-
-
-def test_the_survey_finds_a_mutant(vsync):
-    assert vsync("dev", "conformance", "delivers_again", "--json") == 0
-    assert vsync.json["rows"][0]["rule"]
-    assert vsync("dev", "conformance", "nothing") == 2
+"""The command that measures the conformance harness, with the nodes as processes."""
 
 
 def test_the_benchmark_counts_steps(vsync, tmp_path):

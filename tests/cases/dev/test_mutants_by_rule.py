@@ -562,7 +562,6 @@ def test_a_sample_of_the_stored_kills_is_repeated(words):
     ("words", "message"),
     [
         (("--effort", "2"), "add --by-rule"),
-        (("--by-rule", "--write"), "--write"),
         (("--by-rule", "--sample", "1", "--again"), "--again"),
         (("--by-rule", "--spec", "Tnak"), "Did you mean Tank?"),
         (("--by-rule", "--spec", "--only", "Flush"), "no model has 'Flush' in its name"),

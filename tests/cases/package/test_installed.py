@@ -51,7 +51,6 @@ NEED_A_NODE = {"node", "status", "inspect", "member", "backup", "restore", "evic
 NEED_A_SOLUTION = {"grade"}
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "hypothesis", "--examples", "1"),
-    ("dev", "mutants", "--list", "--full"),
     ("dev", "prove", "--list"),
     ("models", "--list"),
     ("learn", "--copy", "course"),
@@ -106,3 +105,9 @@ def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path
 def test_nothing_needs_the_checkout(installed: Path, tmp_path: Path) -> None:
     """The specification, the state machines of the tests and the manual come with the package."""
     run_installed(installed, tmp_path, *WITHOUT_CHECKOUT)
+
+
+def test_the_records_of_the_mutants_need_the_checkout(installed: Path, tmp_path: Path) -> None:
+    """The wheel does not have them, and without them every mutant would seem never to have been tried."""
+    with pytest.raises(AssertionError, match=r"records\s+of\s+the\s+mutants\s+are\s+missing"):
+        run_installed(installed, tmp_path, ("dev", "mutants", "--by-rule", "--list"))

@@ -12,16 +12,13 @@ from vsync.site import Site
 from vsync.types import Address
 
 SOURCE = Path(vsync.__file__).parent
-RECORDS = ROOT / "src/vsync_dev/mutants/records"
 FILES_MAX = 25
 FOLDERS = [path for path in sorted((ROOT / "src").rglob("*")) if path.is_dir() and path.name != "__pycache__"]
 PACKAGES = [folder for folder in FOLDERS if any(folder.glob("*.py"))]
 
 
 def test_a_folder_of_the_source_can_be_taken_in_at_a_glance() -> None:
-    """The records of mutants are data, with a file for each protocol."""
-    source = [folder for folder in FOLDERS if folder.parent != RECORDS]
-    sizes = {folder: sum(path.is_file() for path in folder.iterdir()) for folder in source}
+    sizes = {folder: sum(path.is_file() for path in folder.iterdir()) for folder in FOLDERS}
     assert {folder: size for folder, size in sizes.items() if size > FILES_MAX} == {}
 
 

@@ -3,7 +3,7 @@
 These are not the protocols' own state machines (`vsync.protocols`), but their environment. A Hypothesis rule is a call
 or a fault, such as a multicast or a crash, and is mostly followed by many steps of the system. Hypothesis chooses the
 rules, and shrinks a failing run. At the end the faults stop and the system must settle, so a protocol that is safe only
-because it is stuck fails too. The tests run these searches on the correct code, and `vsync dev mutants` on mutants.
+because it is stuck fails too. The tests run these searches on the correct code, and on mutants.
 
 Each protocol has a folder with its machine, its guarantees, its step rules and its test. Begin with `lease`.
 

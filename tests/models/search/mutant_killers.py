@@ -29,10 +29,8 @@ KILLERS: dict[str, tuple[type[Search], int]] = {
 RUNS_MAX = 3000
 
 
-def search_for(mutant: Mutant, first: int = 1, runs: int | None = None) -> Kill | None:
-    """Return the first of these runs that breaks the rule that the mutant names."""
-    if not mutant.search:
-        return None
+def search_for(mutant: Mutant, first: int) -> Kill | None:
+    """Return the earliest run, from the number `first` on, that breaks the rule that the mutant names."""
     search, steps = KILLERS[mutant.search]
     with mutant.applied():
-        return first_kill(search, mutant.killer, first=first, runs=runs or RUNS_MAX, steps=steps)
+        return first_kill(search, mutant.killer, first=first, runs=RUNS_MAX, steps=steps)

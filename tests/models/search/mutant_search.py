@@ -1,4 +1,4 @@
-"""Searches for the run that kills a mutant. Its number is stored, so that it can be tried first next time."""
+"""Searches for the run that kills a mutant."""
 
 from __future__ import annotations
 

@@ -26,7 +26,6 @@ from vsync.sim.replaying.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.traces.format import open_trace
 from vsync_dev.mutants.catalogue import CODE
-from vsync_dev.mutants.matrix import read_matrix
 
 SAVED = Path(".hypothesis", "traces").absolute()
 RUNS = effort.runs(60, 400)
@@ -37,10 +36,14 @@ RARELY_MADE = {"withhold_state", "count_on"}
 
 #: The planted bugs of whole sites that violate a guarantee.
 PLANTED = [
-    name
-    for name, row in read_matrix().items()
-    if row.violates and CODE[name].machine not in ("Cbcast", "Link", "FailureDetector")
-]
+    "delivers_again", "delivers_to_everyone_here", "drops_what_waits_for_the_state", "forwards_its_own_only",
+    "forwards_nothing", "founds_a_state_though_others_have_it", "gives_the_state_of_before",
+    "goes_on_without_the_last_block", "hands_over_updates_before_the_state", "ignores_epochs",
+    "keeps_its_own_to_itself", "knows_only_its_own_causes", "leavers_see_the_next_view", "loses_what_has_no_number",
+    "orders_by_the_first_proposal", "overtakes_abcasts", "ranks_itself_first", "tells_a_view_twice",
+    "the_oldest_joiner_is_not_the_first", "trusts_the_cache", "views_come_late", "waits_for_no_predecessor",
+    "welcomes_come_too_early",
+]  # fmt: skip
 
 
 @pytest.mark.main

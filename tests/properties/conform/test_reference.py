@@ -1,6 +1,6 @@
 """The harness passes the project's own site at every level, and finds what is planted in it.
 
-The nodes run in this process here, through the same lines. `vsync dev conformance` runs them as processes.
+The nodes run in this process here, through the same lines.
 """
 
 import itertools
@@ -9,6 +9,7 @@ import pytest
 from hypothesis.internal.conjecture.data import ConjectureData
 
 from support import effort
+from support.textbook_node import TextbookNode, program_for
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
@@ -29,8 +30,6 @@ from vsync.conform.moves import (
 )
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
-from vsync_dev.conformance.mutant import program_for
-from vsync_dev.conformance.textbook import TextbookNode
 from vsync_dev.mutants.catalogue import CODE
 
 

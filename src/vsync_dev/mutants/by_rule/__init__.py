@@ -1,6 +1,6 @@
 """Breaks each guard and update of the specification and of the protocols' code in turn: `vsync dev mutants --by-rule`.
 
-The chosen mutants cover the mistakes that are known. These cover the rest of the text: each must be killed
+The handwritten mutants cover the mistakes that are known. These cover the rest of the text: each must be killed
 by a model or a test, or have a sentence that explains why none can. The two sides are called `spec` and `code`.
 
                   specification            code
@@ -11,7 +11,7 @@ by a model or a test, or have a sentence that explains why none can. The two sid
 `code_targets` lists the code outside `vsync.protocols` that is mutated too, with its tests.
 
 Begin with `mutant`, which defines a mutant as an edit of the source text. `results` stores what became of each in
-`../records`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
+`tests/mutants`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
 for them and stores each result as it comes. `measuring` tries the killed ones with a few tests alone.
 
 `properties` says whether a property is a guarantee, a statement of progress, or a rule that restates the protocol. For

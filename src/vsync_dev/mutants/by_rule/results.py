@@ -1,7 +1,7 @@
 """The stored results of the mutants made by rule, and the explanations of those that survive.
 
-The records are in ``../records``. Each protocol has two files, with a section for each side (``spec`` and ``code``)
-and in it one line for each mutant, under its key:
+The records are in ``tests/mutants`` of the checkout. Each protocol has two files, with a section for each side
+(``spec`` and ``code``) and in it one line for each mutant, under its key:
 
 - ``results/PROTOCOL.json`` is written by the search. It has no timings, so it changes only with the results.
 - ``explained/PROTOCOL.json`` says in one sentence why no check can tell a mutant from the original. For a weakened
@@ -25,7 +25,7 @@ from msgspec import Struct
 
 from vsync.errors import InputError
 from vsync.files.whole_files import write_whole
-from vsync_dev.mutants import RECORDS
+from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 
 VERSION: Final = 2
@@ -75,13 +75,13 @@ class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Store:
-    """The results and explanations in a directory, by default the project's own.
+    """The results and explanations in a directory, by default that of the checkout.
 
-    Raises InputError for a file that it cannot read.
+    Raises InputError if the checkout's records are missing, and for a file that it cannot read.
     """
 
     def __init__(self, directory: Path | None = None) -> None:
-        self.directory = directory or RECORDS
+        self.directory = directory or _checkout_records()
         self._results: dict[tuple[Side, str], dict[str, Result]] = {}
         self._explanations: dict[tuple[Side, str], dict[str, str]] = {}
         self._changed: set[tuple[Side, str]] = set()
@@ -140,6 +140,18 @@ class Store:
         if (path := self.directory / kind / side / f"{protocol}.json").is_file():
             return _read_section(path, kind, 1, "mutants", shape)
         return {}
+
+
+def _checkout_records() -> Path:
+    """Return the folder of the project's records. Without them, every mutant would seem never to have been tried."""
+    directory = checkout_tests() / "mutants"
+    for kind in ("results", "explained"):
+        if not any((directory / kind).glob("*.json")):
+            raise InputError(
+                f"the records of the mutants are missing from {directory / kind}: "
+                "run this at the root of a checkout of vsync, or restore them with `git restore tests/mutants`"
+            )
+    return directory
 
 
 def _read_section(path: Path, kind: str, version: int, section: str, shape: Any) -> Any:

@@ -1,6 +1,6 @@
-"""The textbook CBCAST as a program for `vsync conform --level state --primitives cbcast`.
+"""The textbook CBCAST as a node for `vsync conform --level state --primitives cbcast`.
 
-Sites do not run `CbcastMachine`, so its mutants need a program of their own. This one puts it on the site's agreement
+Sites do not run `CbcastMachine`, so its mutants need a node of their own. This one puts it on the site's agreement
 on views and on its links. Every old member sends a joiner the state, and the joiner holds its events until one arrives.
 """
 
@@ -15,15 +15,21 @@ from typing import Any
 
 from vsync import effects
 from vsync.conform.protocol import HARNESS, RUN_STEPS_MAX
-from vsync.conform.reference import Line, Speaker, name_of, site_of
+from vsync.conform.reference import Line, ReferenceNode, Speaker, name_of, site_of
 from vsync.messages import Message, SiteMessage
 from vsync.protocols.cbcast import ACKNOWLEDGE, CbcastMachine
 from vsync.protocols.link import Links
 from vsync.protocols.site_views import JOIN, SiteViewsMachine
 from vsync.site.layers import as_view
 from vsync.types import Address, MessageId, SiteView, View
+from vsync_dev.mutants.catalogue import CODE
 
 _PACKET, _STATE = b"p", b"s"
+
+
+def program_for(name: str) -> type[Speaker]:
+    """Return the kind of node that runs the code which a mutant breaks."""
+    return TextbookNode if CODE[name].machine == "Cbcast" else ReferenceNode
 
 
 class TextbookNode(Speaker):
