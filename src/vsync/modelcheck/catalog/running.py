@@ -112,10 +112,10 @@ class ModelResult:
 
     @property
     def pinned(self) -> bool:
-        """Whether `models.toml` has all counts that can be pinned."""
+        """Whether the states are pinned, if they can be. A missing depth is not worth a run with one worker."""
         model = self.model
         has_counts = model.verdict == "holds" and model.random is None and model.kind != TWIN
-        return not has_counts or None not in (model.states, model.depth)
+        return not has_counts or model.states is not None
 
 
 @attrs.frozen(kw_only=True)

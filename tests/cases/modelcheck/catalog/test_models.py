@@ -474,6 +474,15 @@ def test_a_depth_does_not_outlast_the_states_with_which_it_was_pinned(spec: Path
     assert (holds.states, holds.depth) == (9, None)
 
 
+def test_the_states_are_enough_for_a_pin(spec: Path) -> None:
+    """Otherwise a large model, which runs with several workers, would have to run again with one."""
+    holds, _ = load_models(edited(spec, "depth = 4\n", ""))
+    result = ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS, workers=2), reasons=())
+    assert result.pinned
+    holds, _ = load_models(edited(spec, "states = 4          # 0 to 3\n", ""))
+    assert not ModelResult(model=holds, tlc=result.tlc, reasons=()).pinned
+
+
 def test_a_list_in_another_layout_keeps_it(spec: Path) -> None:
     """Quoted keys and Windows line ends stay as they are."""
     path = spec / "models.toml"
