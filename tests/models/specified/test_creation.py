@@ -154,7 +154,10 @@ class DrivenCreation(SpecificationMachine):
             at = self.at[n]
             # A node with the setting join keeps nothing until it has been a site.
             keeps = at.settings.directory and not loses_disk and (at.stored.system or not at.settings.join)
-            self.step("Restart" if keeps else "LoseDisk", n=n)
+            if not keeps:
+                self.step("LoseDisk", n=n)
+            elif at.discovery.system:  # a seeking node continues its stored attempt, and keeps its invitations
+                self.step("Restart", n=n)
             self.step("Lapse", n=n)
             self.start(n, at.stored if keeps else None)
 
