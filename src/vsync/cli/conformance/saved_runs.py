@@ -8,11 +8,10 @@ A run that a trace module has rejected fails again if the program takes the same
 other steps are allowed, only that module can say, and a trace never names code to run.
 """
 
-import argparse
 import contextlib
 import json
 from collections import defaultdict, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -20,12 +19,11 @@ import attrs
 from rich.text import Text
 
 from vsync.check.narration import sentence_of
-from vsync.check.show.model import Model
+from vsync.check.narration.steps import ToldStep
 from vsync.cli.conformance.conform_report import failure_as_json, show_failure
 from vsync.cli.conformance.run_steps import told_steps
 from vsync.cli.layout import command, counted
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.replay_navigation import narrowed, show_steps
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, TRACE, Recorded, model_of, recorded_in, saved_model
 from vsync.conform.given_runs import REPLAYS_MAX, replayed, with_other_seeds
@@ -33,9 +31,11 @@ from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE, RunResult
 from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 from vsync.sim.replaying.comparison import Difference
-from vsync.traces.format import CONFORM, STANDARD_STREAM, TraceReader, open_trace
+from vsync.traces.format import CONFORM, TraceReader, open_trace
 
 Event = dict[str, Any]
+ShowSteps = Callable[[Iterable[ToldStep]], dict[str, Any]]
+"""Shows the steps of a run, or returns them as fields of the JSON object."""
 
 
 def saved_runs_in(folder: Path) -> list[Path]:
@@ -56,12 +56,12 @@ def _is_run(path: Path) -> bool:
     return False
 
 
-def replay_against(reader: TraceReader, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+def replay_against(reader: TraceReader, program: list[str], terminal: Terminal, show: ShowSteps | None) -> Outcome:
     """Repeat a run. What the nodes wrote to standard error goes there, node by node, before the result."""
-    recorded, program = recorded_in(reader.header, reader.name), arguments.program
+    recorded = recorded_in(reader.header, reader.name)
     if not program:
-        if arguments.step:
-            _show_steps(saved_model(Path(arguments.file), reader.header), arguments, terminal)
+        if show:
+            show(told_steps(saved_model(Path(reader.name), reader.header)))
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     lines = dict(reader.objects())
@@ -69,7 +69,7 @@ def replay_against(reader: TraceReader, arguments: argparse.Namespace, terminal:
     tries = REPLAYS_MAX if recorded.varies else 1
     first = replayed(program, recorded.settings, recorded.scenario, tests_reset=True, tries=tries)
     if recorded.rejected_line and not first.failure:
-        shown = _show_steps(model_of(first), arguments, terminal) if arguments.step else {}
+        shown = show(told_steps(model_of(first))) if show else {}
         outcome = _compare_actions(reader.name, recorded.rejected_line, actions, first, terminal)
         return Outcome(exit=outcome.exit, fields={**outcome.fields, **shown})
     departure = _departure(lines.items(), first.events)
@@ -78,7 +78,7 @@ def replay_against(reader: TraceReader, arguments: argparse.Namespace, terminal:
         failed, seeds = with_other_seeds(program, first)
     whole = failed or first
     result = sliced(whole)
-    shown = _show_steps(model_of(result), arguments, terminal) if arguments.step else {}
+    shown = show(told_steps(model_of(result))) if show else {}
     _show_stderr(whole, terminal)
 
     rule = result.failure and result.failure.rule
@@ -101,16 +101,6 @@ def replay_against(reader: TraceReader, arguments: argparse.Namespace, terminal:
         "failure": failure_as_json(result) if result.failure else None,
     }
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields=fields | shown)
-
-
-def _show_steps(model: Model, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
-    """Show the steps of a run, or return them as the field of the JSON object."""
-    steps = narrowed(told_steps(model), arguments.only, terminal)
-    if terminal.json:
-        return {"steps": [{"number": s.number, "events": s.events_as_json()} for s in steps if not s.is_hidden]}
-    show_steps(steps, terminal, may_ask=arguments.file != STANDARD_STREAM)
-    terminal.show(Text())
-    return {}
 
 
 def _show_stderr(result: RunResult, terminal: Terminal) -> None:
