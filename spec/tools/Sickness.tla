@@ -67,6 +67,7 @@ IsMajority(S) == 2 * Cardinality(S) > Cardinality(Holder)
 IsHalf(S)     == 2 * Cardinality(S) >= Cardinality(Holder)
 AreEnough(S)  == IsMajority(S)
 Forgiven(n)   == 0
+Restarted(n)  == 0
 Min(a, b)     == IF a < b THEN a ELSE b
 
 (* The probation doubles with each strike beyond the tolerated ones.        *)
@@ -190,7 +191,8 @@ Recover(s) ==
 
 (* Subject s is back: a node in the view, or a member in its service.       *)
 Return(s) ==
-    /\ s \in Waiting /\ MayReturn(s) /\ well' = [well EXCEPT ![s] = 0] /\ outside' = outside \ {s[1]}
+    /\ s \in Waiting /\ MayReturn(s) /\ well' = [well EXCEPT ![s] = Restarted(@)]
+    /\ outside' = outside \ {s[1]}
     /\ phase' = IF s = Member(s[1]) THEN [phase EXCEPT ![s[1]] = "member"] ELSE phase
     /\ UNCHANGED <<disks, writes, vouchers, record>>
 

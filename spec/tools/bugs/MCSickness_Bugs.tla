@@ -29,6 +29,9 @@ NodeReturnsAtOnce(s) == s = Node(s[1]) \/ IsNeeded(s[1]) \/ (s[1] \notin Behind 
 (* A node also serves the probation of its member.                          *)
 BlamesTheNode(s) == Earned(strikes[s] + (IF s = Node(s[1]) THEN strikes[Member(s[1])] ELSE 0))
 
+(* The time of one probation also counts for the next.                      *)
+KeepsWellTime(n) == n
+
 (* The cause is forgotten, and the strikes are not.                         *)
 KeepsStrikes(n) == n
 =============================================================================

@@ -223,6 +223,7 @@ class SicknessMachine:
                 strikes = max(record.strikes + 1, STRIKES_FOR_PROBATION if announced else 0)
                 cause = announced or ("flapping" if strikes >= STRIKES_FOR_PROBATION else "")
                 self._records[node] = Record(strikes=strikes, cause=cause, since=now)
+                self._well_since = None  # a node keeps its own record, and its last probation must not count again
 
     def asked_to_return(self, now: float, node: str) -> Record:
         """Return the record of a node whose member wants to join. A crash loop that goes on is not forgiven."""

@@ -181,3 +181,15 @@ def test_a_member_that_was_sick_is_forgiven_a_minute_after_its_return():
     for now, nodes in ((0, "ac"), (0, "a"), (1, "ac"), (61, "a")):
         member.view_changed(now, nodes)
     assert (member.sick_nodes(61), member.record_of(61, "c").probation_seconds) == ({}, 0)
+
+
+def test_a_node_that_is_excluded_again_serves_a_new_probation_even_if_the_others_are_slow_too():
+    machine = SicknessMachine(Lag())
+    others = Others(holders="abc", healthy="bc", present="bc", write_seconds=1)
+    for now in (0, 100):
+        machine.view_changed(now, ["a"])
+        machine.sickness_announced("a", "slow_disk")
+        machine.view_changed(now, [])
+        record = machine.record_of(now, "a")
+        assert machine.examined(now, 1, record, others) == "slow_disk"
+        assert machine.examined(now + record.probation_seconds, 1, record, others) == ""
