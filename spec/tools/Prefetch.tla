@@ -75,6 +75,10 @@ Begin(m) ==
     /\ copy' = [NoCopy EXCEPT !.ticket = ticket + 1]
     /\ UNCHANGED <<state, replica>>
 
+(* The joiner fetches nothing. The member that it asks has just left, or    *)
+(* has no large item.                                                       *)
+Skip == phase = "out" /\ phase' = "joining" /\ UNCHANGED <<state, kept, ticket, pieces, copy, replica>>
+
 (* Member m sends the next piece (the last one: `last`). A piece has the    *)
 (* changes since the one before, until few are left.                        *)
 Send(m, last) ==
@@ -144,7 +148,7 @@ JoinsProp == phase = "joining" ~> phase # "joining"
 (* The specification                                                        *)
 (****************************************************************************)
 PrefetchNext ==
-    \/ Update(Len(state) + 1) \/ Receive \/ GiveUp \/ Leave
+    \/ Update(Len(state) + 1) \/ Skip \/ Receive \/ GiveUp \/ Leave
     \/ \E m \in Member : Begin(m) \/ Forget(m) \/ Join(m) \/ Reject(m) \/ \E last \in BOOLEAN : Send(m, last)
 
 PrefetchSpec == PrefetchInit /\ [][PrefetchNext]_vars

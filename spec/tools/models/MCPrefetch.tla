@@ -12,7 +12,7 @@ Next ==
     \/ \E m \in Member : \/ ticket < TicketsMax /\ Begin(m)
                          \/ Len(pieces) < Window /\ \E last \in BOOLEAN : Send(m, last)
                          \/ Forget(m) \/ Join(m) \/ Reject(m)
-    \/ Receive \/ GiveUp \/ Leave
+    \/ Skip \/ Receive \/ GiveUp \/ Leave
 
 (* Under LiveSpec, a member sends its last piece in the end. The joiner has *)
 (* to give up only if its member has forgotten it: otherwise, giving up     *)

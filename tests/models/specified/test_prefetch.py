@@ -72,6 +72,7 @@ def numbers_in(changes):
 
 class DrivenPrefetch(OnNodes):
     specification = Specification(Path(__file__).with_name("WatchedPrefetch.tla"))
+    untested = ("Skip",)  # it is checked, but needs a member to leave just as it is asked
     directories = False
 
     def __init__(self):
@@ -297,8 +298,13 @@ class DrivenPrefetch(OnNodes):
             assert self.twins[JOINER].data == self.twins[self.oldest()].data
             self.leave()
         if not self.task:
+            may_leave = bool(self.stopped)
             self.task = self.do(lambda cluster: cluster.run_at(JOINER, self.be_a_member()))
             self.let_the_joiner_run()
+            if self.phase == "out":
+                assert may_leave, "it fetches nothing without a cause"
+                self.phase = "joining"
+                self.step("Skip")
             return
         if self.waits_for == "join":
             self.open_the_gate()
