@@ -254,6 +254,7 @@ class DrivenKeptLocks(TwoMembers):
         call = self.calls[p]
         if kind != "ordinary" and call.token and not call.finish.is_set():
             self.try_to_get_past()
+            assert all(self.logged_at(number) == call.token for number in MEMBERS), "a log lacks the grant"
         for each in self.calls.values():
             self.finish(each)
         self.wait_until(lambda: not self.current and all(each.task.done() for each in self.calls.values()))

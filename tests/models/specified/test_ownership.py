@@ -42,7 +42,8 @@ CASES = [
     (NAMED, "stay_away_during_a_stall"),
     (NAMED, "crash_before_a_restart"),
     (DEFAULT, "crash_before_a_failover"),
-    (NAMED, "lose_an_update"),
+    (NAMED, "lose_a_grant"),
+    (DEFAULT, "grant_without_a_lease"),
     (DEFAULT, "lose_the_report"),
     (DEFAULT, "cancel_a_take"),
     (NAMED, "exclude_the_next_in_line"),
@@ -91,7 +92,8 @@ class DrivenOwnership(TwoMembers):
         self.blocks, self.limits = {}, {}  # the last block of each worker, and the timeout around it
         self.named_sessions = 0  # each has its number as an ephemeral key
         self.reaping = set()  # the sessions for which a member has begun to send a `Reap`
-        self.reap_seconds = 0  # how long that takes
+        self.may_reap = asyncio.Event()  # until this is set, a `Reap` stays in flight
+        self.may_reap.set()
         self.serves, self.is_failover = True, False
         self.holders = {}
         self.applied = None  # the job as the module has it
@@ -109,7 +111,7 @@ class DrivenOwnership(TwoMembers):
         async def release(owner):
             self.reaping.add(owner)
             self.observe_until_failure()
-            await asyncio.sleep(self.reap_seconds)
+            await self.may_reap.wait()
             await of_queue.release(owner)
 
         holdings["queue jobs"] = of_queue._replace(release=release)
@@ -185,7 +187,8 @@ class DrivenOwnership(TwoMembers):
         ticks = int(self.now * 1000)
         if ticks > self.ticks and any(holder.status != "leased" for holder in self.holders.values()):
             self.step("Tick", serves=self.serves, n=ticks - self.ticks)
-            self.step("Works", running={p for p, holder in self.holders.items() if holder.block})
+            if ticks > self.ticks + 1:  # an interruption takes a few turns of the loop, which may span a tick
+                self.step("Works", running={p for p, holder in self.holders.items() if holder.block})
         self.ticks = ticks
 
     def tell_steps(self):
@@ -335,7 +338,7 @@ class DrivenOwnership(TwoMembers):
 
     def return_from_exclusion(self, p):
         self.do(lambda cluster: cluster.heal())
-        self.wait_until(lambda: self.holders[p].status == "leased", 1)
+        self.wait_until(lambda: self.holders[p].status == "leased", 2)  # it may try to connect only once a second
 
     def until_timed(self, p, seconds=1.5):
         self.wait_until(lambda: self.holders[p].timed_since, seconds)
@@ -420,10 +423,12 @@ class DrivenOwnership(TwoMembers):
 
     def return_during_the_reaping(self, p):
         self.isolate(p)
-        self.reap_seconds = 1
+        self.may_reap.clear()
         self.wait_until(lambda: self.holders[p].is_expired)
-        self.reap_seconds = 0
         self.do(lambda cluster: cluster.heal())
+        self.wait_until(lambda: self.holders[p].status == "rejoined")
+        self.wait(0.1)
+        self.do(lambda cluster: self.may_reap.set())
         self.wait_until(lambda: self.applied["holder"] not in (0, p))
 
     def stay_away(self, p):
@@ -464,12 +469,21 @@ class DrivenOwnership(TwoMembers):
     def crash_before_a_failover(self, p):
         self.crash_and(p, self.fail_over)
 
-    def lose_an_update(self, p):
-        """The members fail before they have logged the end of an attempt, and the next grant."""
-        self.hang_disks()
+    def pass_on_slowly(self, p):
+        """Let the attempt fail. Return the next holder, whose grant is not logged yet."""
+        self.do(lambda cluster: [cluster.slow_disk(number, 0.2) for number in MEMBERS])
         self.do(lambda cluster: self.blocks[p].end.set_exception(ValueError()))
-        self.wait(0.1)
+        self.wait_until(lambda: self.applied["holder"] not in (0, p))
+        self.wait(0.05)
+        self.do(lambda cluster: [cluster.slow_disk(number, 0.001) for number in MEMBERS])
+        return self.applied["holder"]
+
+    def lose_a_grant(self, p):
+        self.pass_on_slowly(p)
         self.restart()
+
+    def grant_without_a_lease(self, p):
+        self.lose_the_lease(self.pass_on_slowly(p))
 
     def lose_the_report(self, p):
         """The members fail before they have logged that the job is done."""
