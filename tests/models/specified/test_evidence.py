@@ -20,3 +20,7 @@ def test_a_machine_that_the_table_names_uses_the_module_and_must_take_the_action
         source, *_ = read_source(given._module, given._config, given._constants)
         assert behaviour.module in source.modules
         assert {*machine.untested, *given._unrecorded}.isdisjoint(behaviour.actions)
+
+
+def test_each_behaviour_is_compared_with_its_code_unless_it_only_composes_others():
+    assert [name for name, _, _, _, traces, _ in Evidence(spec_directory()).overview() if traces == "no"] == []
