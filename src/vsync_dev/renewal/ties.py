@@ -30,6 +30,8 @@ TIED_ELSEWHERE: Final = {
 ARGUMENTS: Final = {
     "Link": "(Message)",
     "Migration": "(Process)",
+    "Replicas": "(Update)",
+    "ReplicasRecall": "(Update)",
     "Transactions": r"({Asked(t, m) : t \in Askers, m \in Modes})",
 }
 """The arguments of a module's next-state relation, in the terms of its model."""

@@ -19,5 +19,5 @@ Waits(deferred, awaited) ==
 
 Questions == SUBSET (Member \X Member \X Update)
 
-Next == ReplicasRecallNext \/ \E deferred, awaited \in Questions : Waits(deferred, awaited)
+Next == ReplicasRecallNext(Nat) \/ \E deferred, awaited \in Questions : Waits(deferred, awaited)
 =============================================================================
