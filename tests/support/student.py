@@ -121,7 +121,7 @@ class Student:
         expect(self.page.locator("#controls .good")).to_be_in_viewport()
         self.sees("However,", "#more")
         self.looks(f"{lesson.folder.name}-lab")
-        self.makes("Now try the right protocol")
+        self.page.click("text=Now try the right protocol")  # a notice may say that it forbids some of the moves
         self.sees("nothing is violated")
 
     def goes_to(self, place, title):

@@ -104,3 +104,48 @@ def test_a_move_takes_neither_the_focus_nor_the_address_elsewhere():
           byId("next").click();
         }""")
         student.sees("6\u00a0of", "#where")
+
+
+def entries(student):
+    return student.page.locator("#earlier button").all_inner_texts()
+
+
+def test_an_entry_says_how_its_run_has_ended_and_opens_at_that_end():
+    """The student wins, takes two moves back, and makes another."""
+    win = solution_of(ALL[2])
+    with served_lessons() as server, student_at(f"{server.address}#3.5") as student:
+        student.makes(*win, "Back", "Back", "arrive A>C")
+        student.press("#earlier summary")
+        assert entries(student)[0].startswith("4 moves · broken protocol · won · ")
+        student.opens_earlier_run(win)
+        assert student.has_made() == win
+        student.sees("You win, with 4 moves")
+        assert entries(student)[0].startswith("3 moves · broken protocol · not won · ")
+        student.looks("earlier-win")
+
+
+def test_runs_that_differ_only_in_their_last_move_can_be_told_apart():
+    start = [f"A multicasts message{number}" for number in range(8)]
+    ends = ["arrive A>B", "arrive A>C", "crash A"]
+    with served_lessons() as server, student_at(f"{server.address}#free") as student:
+        student.sees("Free play", "h1")
+        runs = [[*start, end] for end in ends] + [[]]
+        student.page.evaluate("runs => runs.forEach(moves => Run.shown.go(() => ({ moves })))", runs)
+        student.press("#earlier summary")
+        assert student.page.locator("#earlier b").all_inner_texts() == ends[::-1]
+        assert entries(student)[0].startswith("9 moves · right protocol · nothing violated · ")
+        is_whole = "all => all.every(each => each.scrollHeight <= each.clientHeight)"
+        assert student.page.locator("#earlier span").evaluate_all(is_whole)
+        student.looks("earlier-ends")
+
+
+def test_a_protocol_that_forbids_some_moves_says_so_and_the_whole_run_stays():
+    moves = [*solution_of(ALL[5]), "arrive B>A", "arrive A>B", "arrive A>B"]
+    with served_lessons() as server, student_at(f"{server.address}#6.6") as student:
+        student.makes(*moves)
+        student.page.click("button[name='Right protocol']")
+        student.sees("This protocol allows only 6 of your 7 moves. The whole run is under “Earlier runs”.", "#notice")
+        student.looks("earlier-notice")
+        student.makes("Broken protocol")
+        student.opens_earlier_run(moves)
+        assert student.has_made() == moves

@@ -61,10 +61,12 @@ class RunHistory {
     for (const oldest of this.stored.slice(EARLIER_RUNS_MAX + 1)) keep(this.keyOf(oldest), null);
   }
 
+  // `violated` is about all moves of the run. After Back, it is known only from the time when the run was at its end.
   store(run) {
     if (!this.isWork(run)) return;
-    const { protocol, moves, ahead } = run, isReplaced = !!(run.isReplaced || kept(this.keyOf(run))?.isReplaced);
+    const { protocol, moves, ahead } = run, old = kept(this.keyOf(run)), isReplaced = !!(run.isReplaced || old?.isReplaced);
+    const violated = run.violated ?? (old?.protocol === protocol ? old.violated : undefined);
     const time = Math.max(Date.now(), (this.stored[0]?.time ?? 0) + 1);  // the clock may stand still, or be set back
-    keep(this.keyOf(run), { version: WORK_VERSION, protocol, moves, ahead, time, isReplaced });
+    keep(this.keyOf(run), { version: WORK_VERSION, protocol, moves, ahead, violated, time, isReplaced });
   }
 }

@@ -45,7 +45,8 @@ class Run {
   }
 
   keep(isReset) {
-    this.history.keep({ protocol: this.protocol, moves: this.frame.moves, ahead: this.ahead }, isReset);
+    const violated = this.ahead.length ? undefined : this.frame.violated;
+    this.history.keep({ protocol: this.protocol, moves: this.frame.moves, ahead: this.ahead, violated }, isReset);
   }
 
   asked(protocol, moves, job = "play") {
@@ -57,8 +58,8 @@ class Run {
   }
 
   // Goes to the run that `wanted` describes after the earlier jobs. A quiet move is not announced to a screen reader.
-  // A still one is not played.
-  go(wanted, { isQuiet, isStill, isReset } = {}) {
+  // A still one is not played. Moves that are replayed may be impossible with this protocol, and the student is told so.
+  go(wanted, { isQuiet, isStill, isReset, isReplayed } = {}) {
     enqueue(async () => {
       const { moves = this.frame.moves, protocol = this.protocol, compares = !!this.other, job, ...rest } = wanted();
       const ahead = rest.ahead ?? (moves === this.frame.moves && !job ? this.ahead : []);
@@ -73,6 +74,10 @@ class Run {
       // This has to follow the scrolling of `show`, which would hide the win again.
       if (this.isWon && !before.violated.includes(this.step.lab)) queueMicrotask(() => byId("controls").querySelector(".good").scrollIntoView({ block: "nearest" }));
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
+      if (isReplayed && frame.moves.length < moves.length) {
+        const given = this.step.frame.moves.length;
+        notice(`This protocol allows only ${frame.moves.length - given} of your ${moves.length - given} moves. The whole run is under “Earlier runs”.`);
+      }
       const news = [...frame.moves_in_words.slice(-1), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       if (!isQuiet) speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
     });
@@ -146,12 +151,24 @@ class Run {
       const moves = allMoves(run), own = continuesRun(moves, given) ? moves.slice(given.length) : moves;
       const time = run.time && new Date(run.time).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
       const protocol = run.protocol === "right" ? "right" : this.step.protocol;  // the teacher may have changed the step
-      return element("button", { name: "earlier", value: JSON.stringify(moves), title: own.join(", "), onclick: () => this.go(() => ({ ...run, protocol }), { isStill: true }) },
-        element("small", {}, [`${own.length} move${own.length === 1 ? "" : "s"}`, time].filter(Boolean).join(" · ")), element("span", {}, own.join(", ")));
+      const kind = protocol === "right" ? "right protocol" : "broken protocol";
+      const outcome = run.violated && this.outcomeOf(run.violated);
+      // The moves are bold from the first that no other run has in that place.
+      const isShared = (_, place) => runs.some(other => other !== run && continuesRun(allMoves(other), moves.slice(0, moves.length - own.length + place + 1)));
+      const shared = own.filter(isShared), rest = own.slice(shared.length);
+      const open = () => this.go(() => ({ protocol, moves, ahead: [] }), { isStill: true, isReplayed: true });
+      return element("button", { name: "earlier", value: JSON.stringify(moves), onclick: open },
+        element("small", {}, [`${own.length} move${own.length === 1 ? "" : "s"}`, kind, outcome, time].filter(Boolean).join(" · ")),
+        element("span", {}, shared.join(", "), shared.length > 0 && rest.length > 0 && ", ", element("b", {}, rest.join(", "))));
     };
     if (holder.dataset.listed === listed) return holder;
     holder.dataset.listed = listed;
     return fill(holder, runs.length && folded("Earlier runs", list("ol", runs.map(opener))));
+  }
+
+  outcomeOf(violated) {
+    if (this.step.lab) return violated.includes(this.step.lab) ? "won" : "not won";
+    return violated.length ? `violates ${violated.join(", ")}` : "nothing violated";
   }
 
   offered(move, text) {
@@ -159,7 +176,7 @@ class Run {
   }
 
   protocols() {
-    const choice = (text, protocol) => button(text, () => this.go(() => ({ protocol })), { ariaPressed: protocol === this.protocol });
+    const choice = (text, protocol) => button(text, () => this.go(() => ({ protocol }), { isReplayed: true }), { ariaPressed: protocol === this.protocol });
     const compare = () => this.go(() => ({ compares: !this.other }));
     const isNeeded = this.has("compare") || this.isWon || this.protocol === "right" || this.other;
     return this.step.protocol !== "right" && isNeeded && row(choice("Broken protocol", this.step.protocol), choice("Right protocol", "right"),
@@ -188,7 +205,7 @@ class Run {
     const shorten = button("Shrink the run", () => this.go(() => ({ job: "shorten" })));
     if (!lab) return this.frame.violations.length && row(shorten);
     if (this.isWon) {
-      const again = button("Now try the right protocol", () => this.go(() => ({ protocol: "right" })), { className: "main" });
+      const again = button("Now try the right protocol", () => this.go(() => ({ protocol: "right" }), { isReplayed: true }), { className: "main" });
       return box("good", `You win, with ${count} move${count === 1 ? "" : "s"}: ${lab} is violated.`, row(again, shorten));
     }
     if (this.protocol === "right") return box("plain", "No sequence of moves breaks this protocol.", prose(right));
