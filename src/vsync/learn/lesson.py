@@ -52,7 +52,7 @@ KEYS: Final[dict[str, tuple[str, ...]]] = {
     # The specification and the code.
     "rule": (),  # a definition to show
     "line": ("rule",),  # one of its lines in words
-    "model": ("rule",),  # the model that checks changes of it
+    "model": ("rule",),  # the model that checks changes of it, and then additions to its configuration
     "reach": ("model",),  # a state that a changed definition must still reach
     "try": ("model",),  # a suggested change
     "action": (),  # an action to show

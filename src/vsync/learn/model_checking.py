@@ -1,6 +1,6 @@
 """Has TLC check a student's change of one definition of the specification.
 
-The model is that of a planted bug, without the bug. So it is small, and checks the one guarantee that the rule is for.
+`vsync.learn.lesson_models` makes the model, which is small, and checks the guarantees that the rule is for.
 
 That alone would accept a rule that never lets anything happen, such as `Deliverable(...) == FALSE`. So a step also
 names states that must stay reachable, and the same run of TLC watches for them.
@@ -11,8 +11,10 @@ from __future__ import annotations
 import json
 import re
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
+from textwrap import shorten
 from typing import Any, Final
 
 import attrs
@@ -21,12 +23,14 @@ from vsync.errors import EngineTimeout, InputError
 from vsync.files.locate import module_folders, spec_directory
 from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
+from vsync.learn.lesson_models import OF_STEP, named_in, written_model
 from vsync.learn.rules import FORMAT, UNDECIDED, Rule, definition_of, module_of
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import described_steps
-from vsync.modelcheck.catalog.models import Model, load_models, select
+from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.catalog.twins import fixed
+from vsync.modelcheck.tla.configurations import Configuration
+from vsync.modelcheck.tla.tla_source import without_comments
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.reached import Premise, reached_in
 from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
@@ -34,8 +38,16 @@ from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 SECONDS_MAX: Final = 60
 _PLACE: Final = re.compile(r"[Ll]ine (\d+), col(?:umn)? \d+ to line \d+, col(?:umn)? \d+ (?:of module|in) (\w+)")
 """How TLC and its parser name a part of a module: its first line, and the module."""
-_OF_REACH: Final = "VsyncPremises"
-"""The module in which TLC gets the formulas of `reach`."""
+_UNASSIGNED: Final = re.compile(
+    r"does not assign (?P<names>[\w, ]+)\."
+    r"|(?P<read>\w+) is read before it is assigned, in line (?P<line>\d+), column \d+ of module (?P<module>\w+)"
+)
+"""What `vsync.modelcheck.tlc.unassigned` says about variables without a value."""
+_KEYS: Final = {"VsyncPremises": "reach", OF_STEP: "model"}
+"""The modules in which TLC gets the formulas of a step, each with their key."""
+_KINDS: Final = {r"\{|-?\d+\.\.": "a set", "<<": "a list", "TRUE|FALSE": "TRUE or FALSE", r"-?\d": "a number"}
+"""How TLC begins to print a value of each kind, and what the lessons call that kind."""
+_GIVES: Final = "vsync: gives"
 _SPELLINGS: Final = {
     "≤": "<=", "≥": ">=", "≠": "#", "∧": "/\\", "∨": "\\/", "¬": "~", "⇒": "=>", "∀": "\\A", "∃": "\\E", "∈": "\\in",
     "∉": "\\notin", "’": "'", "′": "'", "“": '"', "”": '"', "−": "-", "–": "-", "\u00a0": "an ordinary space",
@@ -44,56 +56,56 @@ _SPELLINGS: Final = {
 
 
 def model_checked(
-    rule: str, model_name: str, text: str, seconds: float | None = SECONDS_MAX, *, reach: Sequence[tuple[str, str]] = ()
+    rule: str,
+    description: str,
+    text: str,
+    seconds: float | None = SECONDS_MAX,
+    *,
+    reach: Sequence[tuple[str, str]] = (),
 ) -> dict[str, Any]:
-    """Check a model with this text in place of a definition. `reach` is as in ``Rule``.
+    """Check a model with this text in place of a definition. `description` and `reach` are those of a ``Rule``.
 
     The result has a `sentence`, which ends with any warnings, and one of these as its `verdict`:
 
     - "holds": nothing is violated, and each state of `reach` is reached;
     - "blocked": nothing is violated, but one of them is not reached;
-    - "undecided": nothing is violated, and `reach` is empty;
+    - "undecided": nothing is violated, and `reach` is empty or TLC is not done in time;
     - "violated": it also has the `violated` property, the `steps` of the counterexample, and, if that has service
       events, the `run` and the checker's `violations`;
-    - "not judged": TLC cannot read or evaluate the text, or is not done in time.
+    - "not judged": TLC cannot read or evaluate the text.
 
-    Raises ``EngineError`` if TLC cannot run, and ``InputError`` if the model is unknown, or has a planted bug that
-    cannot be taken out.
+    Raises ``EngineError`` if TLC cannot run, and ``InputError`` as ``written_model`` does.
     """
-    models = load_models(spec_directory())
-    (model,), module = select(models, [model_name])[:1], module_of(rule)
-    before, _, after = module.read_text(encoding="utf-8").partition(f"\n{definition_of(rule)}")
-    edit = _Edit(rule=rule, text=text.rstrip(), lines_before=before.count("\n") + 1)
+    edit = _Edit.of(rule, text)
     watches = {
         Premise(name=f"Reach{number}", formula=formula, guarantees=()): words
         for number, (formula, words) in enumerate(reach)
     }
     with tempfile.TemporaryDirectory(prefix="vsync-rule-") as directory:
         folder = Path(directory)
-        changed = f"{before}\n{edit.text}\n{after}"
-        (folder / module.name).write_text(changed, encoding="utf-8")
-        (folder / "model.cfg").write_text(_without_its_bug(model, models), encoding="utf-8")
-        model = attrs.evolve(model, config=folder / "model.cfg", fix=())  # the fix cannot be applied twice
+        model = written_model(description, load_models(spec_directory()), folder)
         library = (folder, *module_folders())
+        search = partial(run_tlc, model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
+        edit.write(folder, edit.text)
         try:
-            tlc = run_tlc(
-                model.module, model.config, library=library, timeout_seconds=seconds, brief=True, premises=[*watches]
-            )
+            tlc = search(premises=[*watches])
         except EngineTimeout:
             sentence = (
                 f"TLC has found no violation in {seconds} s, but is not done, so your rule may still be wrong. "
                 "Does it let a process try again without end? Then there are infinitely many states."
             )
-            return {"verdict": "not judged", "sentence": sentence}
+            return {"verdict": "undecided", "sentence": sentence}
         warnings = "".join(f" Warning: {edit.without_places(each)}" for each in tlc.warnings)
         if tlc.verdict is TlcVerdict.HOLDS:
-            verdict, sentence = _without_violation(tlc, watches, model.config_text)
+            verdict, sentence = _without_violation(tlc, watches, Configuration.read(model.config))
             return {"verdict": verdict, "sentence": sentence + warnings}
         if not (tlc.violated and tlc.counterexample):
-            return {"verdict": "not judged", "sentence": edit.problem(tlc).replace(directory, "")}
+            problem = edit.problem(tlc, partial(_wrong_kind, edit, folder, search))
+            return {"verdict": "not judged", "sentence": problem.replace(directory, "")}
         result = ModelResult(model=model, tlc=tlc, reasons=())
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
-        sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}.{warnings}"
+        length = "one step" if len(steps) == 1 else f"{len(steps)} steps"
+        sentence = f"TLC finds a run of {length} that violates {tlc.violated}.{warnings}"
         found = {"verdict": "violated", "sentence": sentence, "violated": tlc.violated, "steps": steps}
         return found | run_of([read_state(state.text) for state in tlc.counterexample], tlc.violated, folder)
 
@@ -121,12 +133,12 @@ def recording_of(lesson: Lesson) -> bytes | None:
     return (json.dumps(FORMAT | {"digests": digests, "checks": checks}, indent=1) + "\n").encode()
 
 
-def digests_of(names: Sequence[str], models: Sequence[Model]) -> dict[str, str]:
-    """Return the digests of the named models. A recorded run depends on all of a model, not only on the quoted rule."""
-    return model_digests([select(models, [name])[0] for name in dict.fromkeys(names)], module_folders())
+def digests_of(descriptions: Sequence[str], models: Sequence[Model]) -> dict[str, str]:
+    """Return the digests of steps' models. A recorded run depends on all of a model, not only on the quoted rule."""
+    return model_digests([named_in(each, models) for each in dict.fromkeys(descriptions)], module_folders())
 
 
-def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: str) -> tuple[str, str]:
+def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: Configuration) -> tuple[str, str]:
     """Return the verdict and the sentence of a whole search that has found no violation."""
     reached = {*reached_in(tlc.printed)}
     missed = [words for watch, words in watches.items() if watch.label not in reached]
@@ -140,13 +152,63 @@ def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: s
     return "holds", f"{tried} The system can still do its work. {_limits(config)}"
 
 
+def _wrong_kind(edit: _Edit, folder: Path, search: Callable[[], TlcResult]) -> str | None:
+    """Return what the rule must give, if the student's gives another kind of value than the original.
+
+    TLC notices that only where another definition uses the value. So it searches again, and prints both values.
+    """
+    edit.write(folder, edit.printing_both())
+    try:
+        printed = search().printed
+    except EngineTimeout:
+        return None
+    for place, line in enumerate(printed[:-2]):
+        if line.strip('"') == _GIVES:
+            right, own = printed[place + 1 : place + 3]
+            if (kind := _kind_of(right)) and kind != _kind_of(own):
+                return f"this rule must give {kind}, but it gives {shorten(own, 60)}"
+    return None
+
+
+def _kind_of(value: str) -> str | None:
+    return next((kind for start, kind in _KINDS.items() if re.match(start, value)), None)
+
+
 @attrs.frozen(kw_only=True)
 class _Edit:
     """The student's `text` for a `rule`. TLC counts the lines of the whole module, and the editor those of the text."""
 
     rule: str
     text: str
-    lines_before: int
+    before: str  # the module's text before the rule
+    after: str
+
+    @classmethod
+    def of(cls, rule: str, text: str) -> _Edit:
+        before, _, after = module_of(rule).read_text(encoding="utf-8").partition(f"\n{definition_of(rule)}")
+        return cls(rule=rule, text=text.rstrip(), before=before, after=after)
+
+    def write(self, folder: Path, text: str) -> None:
+        """Write the module into a folder, with a text in place of the rule."""
+        (folder / module_of(self.rule).name).write_text(f"{self.before}\n{text}\n{self.after}", encoding="utf-8")
+
+    @property
+    def head(self) -> str:
+        """The name of the rule, with its parameters."""
+        return " ".join(definition_of(self.rule).partition("==")[0].split())
+
+    def printing_both(self) -> str:
+        """Return a rule that gives what the student's does, after it has printed the original's value and that one."""
+        name = self.rule.partition("!")[2]
+        right, own = f"0{name[1:]}", f"1{name[1:]}"  # names of the same length keep the columns of conjuncts
+        values = (f'"{_GIVES}"', self.head.replace(name, right, 1), self.head.replace(name, own, 1))
+        prints = " /\\ ".join(f"VsyncPrinter!PrintT({value})" for value in values)
+        return "\n".join([
+            re.sub(rf"\b{name}\b", right, definition_of(self.rule)),
+            re.sub(rf"\b{name}\b", own, self.text),
+            "LOCAL VsyncPrinter == INSTANCE TLC",
+            f"{self.head} == CASE {prints} -> {values[-1]}",
+        ])  # fmt: skip
 
     @property
     def last_line(self) -> int:
@@ -154,7 +216,7 @@ class _Edit:
 
     def line_of(self, line: str, module: str) -> int | None:
         """Return the editor's number for a line of a module, if that is a line of the text."""
-        own = int(line) - self.lines_before
+        own = int(line) - self.before.count("\n") - 1
         return own if module == self.rule.partition("!")[0] and 0 < own <= self.last_line else None
 
     def without_places(self, message: str) -> str:
@@ -166,20 +228,24 @@ class _Edit:
 
         return " ".join(_PLACE.sub(shortened, message).split())
 
-    def problem(self, tlc: TlcResult) -> str:
+    def problem(self, tlc: TlcResult, wrong_kind: Callable[[], str | None]) -> str:
         """Return why TLC has no verdict, as one sentence that begins with the line in the editor, if there is one."""
         if unreadable := re.search(r"Could not parse module (\w+)", tlc.message):
             line, cause = self._syntax_error(tlc, unreadable[1])
         elif "Semantic errors:" in tlc.message:
             line, cause = self._semantic_error(tlc.message)
+        elif unassigned := _UNASSIGNED.search(tlc.message):
+            line, cause = self._unassigned(unassigned)
         else:
             line, cause = self._evaluation_error(tlc.message)
+            if not line and (wrong := wrong_kind()):
+                line, cause = 1, wrong
         cause = cause.rstrip(".")
         return f"Line {line}: {cause}." if line else f"{cause[0].upper()}{cause[1:]}."
 
     def _syntax_error(self, tlc: TlcResult, module: str) -> tuple[int | None, str]:
-        if module == _OF_REACH:
-            return None, "a formula of this step's `reach` is not well-formed TLA+"
+        if module in _KEYS:
+            return None, f"a formula of this step's `{_KEYS[module]}` is not well-formed TLA+"
         if "open comment" in tlc.output:  # the parser names the last comment of the module
             return self._open_comment(), "the comment that begins with (* is not closed with *)"
         if lexical := re.search(r'Lexical error at line (\d+),.*?\((\d+)\), after : "(.*)"', tlc.output):
@@ -189,6 +255,8 @@ class _Edit:
             if sign in _SPELLINGS:
                 return line, f"TLC cannot read the sign {sign!r}, so type {_SPELLINGS[sign]} in its place"
             return line, f"TLC cannot read {(lexical[3] + sign).strip()!r}"
+        if doubled := self._second_definition():
+            return doubled, "use = here, since == only defines a name"
         if conflict := re.search(
             r"Precedence conflict between ops (\S+) in block line (\d+),.* and (\S+)\.", tlc.message
         ):
@@ -205,6 +273,13 @@ class _Edit:
             return 1, self._head_needed()
         token = "a new definition" if found[1] == "Beginning of definition" else f"“{found[1]}”"
         return line_found, f"{token} is not expected here, so something before it is missing or wrong"
+
+    def _second_definition(self) -> int | None:
+        """Return the line of the first == within a formula. A definition begins in the first column, or after LET."""
+        heads = re.compile(r"(?s)\bLET\b.*?\bIN\b|^\w+(\([^)]*\))?\s*==|(?P<stray>==)", re.MULTILINE)
+        text = without_comments(self.text).lstrip(" ")
+        stray = next((each for each in heads.finditer(text) if each["stray"]), None)
+        return text.count("\n", 0, stray.start()) + 1 if stray and stray.start() > text.index("==") else None
 
     def _open_comment(self) -> int:
         """Return the line of the first comment that is never closed. Comments nest."""
@@ -228,15 +303,22 @@ class _Edit:
             cause = f"the name {unknown[1]} is not defined"
         if line:
             return line, cause
-        if module == _OF_REACH:
-            return None, f"this step's `reach` has a mistake: {cause}"
+        if module in _KEYS:
+            return None, f"this step's `{_KEYS[module]}` has a mistake: {cause}"
         if self.rule.partition("!")[2] in cause:
             return 1, self._head_needed()
         return None, f"the rest of the specification does not fit this text: {cause}"
 
     def _head_needed(self) -> str:
-        head = " ".join(definition_of(self.rule).partition("==")[0].split())
-        return f"the rule must begin with {head} ==, since the specification uses it so"
+        return f"the rule must begin with {self.head} ==, since the specification uses it so"
+
+    def _unassigned(self, found: re.Match[str]) -> tuple[int, str]:
+        """Return the line that reads a variable's new value too early, or else the last, where its UNCHANGED is due."""
+        if found["read"] and (line := self.line_of(found["line"], found["module"])):
+            return line, f"{found['read']}' is used before an earlier line has given it a value"
+        names = found["read"] or found["names"]
+        kept = f"<<{names}>>" if "," in names else names
+        return self.last_line, f"the rule does not say what becomes of {names}, so add /\\ UNCHANGED {kept}"
 
     def _evaluation_error(self, message: str) -> tuple[int | None, str]:
         """Return the innermost line of the text that TLC was evaluating, and the cause."""
@@ -246,30 +328,13 @@ class _Edit:
         cause = " ".join(_PLACE.sub("", re.split(r"The exception was a \S+\s*:", cause)[-1]).split())
         if re.search(r"Cannot cast \S+ to \S+\.IntValue", cause):  # TLC names only Java's methods and classes
             cause = "an operator for numbers, such as +, is applied to something that is not a number"
-        whose = "this step's `reach`" if any(module == _OF_REACH for _, module in places) else "this"
+        whose = next((f"this step's `{_KEYS[module]}`" for _, module in places if module in _KEYS), "this")
         return lines[-1] if lines else None, f"TLC cannot evaluate {whose}: {cause}"
 
 
-def _without_its_bug(model: Model, models: Sequence[Model]) -> str:
-    """Return the configuration with its `fix` applied, or else without the replacements that it adds to its base.
-
-    Raises ``InputError`` for a planted bug that has no `fix`, and no base that holds and differs only in that way.
-    """
-    if model.kind != "planted bug":
-        return model.config_text
-    if model.fix:
-        return fixed(model)
-    if base := next((each for each in models if each.name == model.base and each.verdict == "holds"), None):
-        own, right = model.configuration, base.configuration
-        kept = {name: given for name, given in own.constants.items() if name in right.constants}
-        twin = attrs.evolve(own, constants=kept)
-        if twin != own and twin.settings == right.settings:
-            return twin.text()
-    raise InputError(f"cannot take the planted bug out of {model.name}, because it has no twin: name another model")
-
-
-def _limits(config: str) -> str:
+def _limits(configuration: Configuration) -> str:
     """Return a sentence on what a model checks, and on the bounds of its runs."""
-    checked = " and ".join(re.findall(r"^(?:INVARIANTS?|PROPERTY|PROPERTIES)\s+(\w+)", config, re.MULTILINE))
-    bounds = ", ".join(f"{name} = {n}" for name, n in re.findall(r"\b(Max(?:Multicasts|Crashes))\s*=\s*(\d+)", config))
+    checked = ", ".join([*configuration.listed.invariants, *configuration.listed.properties])
+    constants = configuration.constants
+    bounds = ", ".join(f"{name} {constants[name]}" for name in ("MaxMulticasts", "MaxCrashes") if name in constants)
     return f"The model checks {checked or 'a few properties'}{f', with {bounds}' if bounds else ''}."

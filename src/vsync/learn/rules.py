@@ -33,6 +33,7 @@ UNDECIDED: Final = (
 class Rule:
     """A definition, such as `Flush!Confirm`; the model that checks it; its lines with their explanations; and changes.
 
+    `model` is a description for `vsync.learn.lesson_models`.
     Each change is the text that it replaces, its replacement, and the whole definition that results. `whys` has what
     the lesson says about the result of each. `reach` has the states that must stay reachable, each as a formula and in
     words.
@@ -54,7 +55,7 @@ class Rule:
         explained = dict(_pairs(step, "line", text))
         return cls(
             name=step.text("rule"),
-            model=step.text("model"),
+            model="\n".join(line for _, line in step.keys.get("model", ())),
             text=text,
             lines=[
                 (line, " ".join(why for part, why in explained.items() if part in line)) for line in text.splitlines()

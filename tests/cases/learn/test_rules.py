@@ -16,7 +16,8 @@ from vsync.errors import InputError
 from vsync.files.locate import spec_directory
 from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
-from vsync.learn.model_checking import _without_its_bug, model_checked, recording_of
+from vsync.learn.lesson_models import without_its_bug, written_model
+from vsync.learn.model_checking import model_checked, recording_of
 from vsync.learn.pages import steps_of
 from vsync.learn.rules import Rule, recorded_in
 from vsync.modelcheck.catalog.models import load_models
@@ -44,7 +45,7 @@ def test_the_runs_are_recorded_on_the_present_specification():
 @pytest.mark.parametrize("name", RULES)
 def test_each_rule_is_explained_and_its_checks_are_recorded(name):
     rule, recorded = rule_and_results(name)
-    more = ["violated", "holds", "holds", "violated"] if name == "05-total" else []  # each conjunct in turn
+    more = ["violated", "violated", "holds", "violated"] if name == "05-total" else []  # each conjunct in turn
     assert [result["verdict"] for result in recorded.values()] == ["holds", "violated", *more]
     assert rule.reach
     assert sum(bool(why) for _, why in rule.lines) > len(rule.lines) // 2
@@ -180,6 +181,8 @@ HEAD_NEEDED = "Line 1: the rule must begin with Deliverable(m, rank, delivered) 
     slow(None, "", HEAD_NEEDED),
     slow("Deliverable", "Deliverabel", HEAD_NEEDED),
     slow("==", "=", HEAD_NEEDED),
+    ("r = rank", "r == rank", "Line 3: use = here, since == only defines a name"),
+    slow("] = delivered", "] == delivered", "Line 3: use = here"),
     slow("+ 1", '+ "1', 'Line 3: the string that begins with " is not closed'),
     slow("delivered[r] + 1", "delivered + 1", "Line 3: TLC cannot evaluate this: an operator for numbers"),
     slow("THEN", "", "Line 3: “m” is not expected here"),
@@ -212,11 +215,59 @@ def test_a_rule_under_which_the_work_is_not_done_does_not_hold(name, old, new, w
 
 
 @pytest.mark.java
+@pytest.mark.parametrize(("name", "body", "words"), [
+    ("07-views", "list \\o new", "the oldest site crashes, and leaves the view"),
+    ("07-views", "list", "a fourth site joins"),
+    ("03-fifo", "rank = 1 /\\ m.time[rank] = delivered[rank] + 1", "all deliver two messages of p2"),
+])  # fmt: skip
+def test_a_rule_that_does_only_a_part_of_the_work_is_too_strict(name, body, words):
+    """With the second, one view would follow the other without end."""
+    rule, _ = rule_and_results(name)
+    found = model_checked(rule.name, rule.model, f"{rule.text.partition('==')[0]}== {body}", None, reach=rule.reach)
+    assert found["verdict"] == "blocked"
+    assert words in found["sentence"]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("name", "body", "sentence"), [
+    ("01-groups", "FALSE", "Line 1: this rule must give a set, but it gives FALSE."),
+    slow("05-total", "FALSE", "Line 1: this rule must give a set, but it gives FALSE."),
+    slow("07-views", "FALSE", "Line 1: this rule must give a list, but it gives FALSE."),
+    slow("07-views", "gone", "Line 1: this rule must give a list, but it gives {}."),
+    slow("04-causal", "rank", "Line 1: this rule must give TRUE or FALSE, but it gives 1."),
+])  # fmt: skip
+def test_a_value_of_the_wrong_kind_is_told_in_the_students_words(name, body, sentence):
+    rule, _ = rule_and_results(name)
+    found = model_checked(rule.name, rule.model, f"{rule.text.partition('==')[0]}== {body}", None, reach=rule.reach)
+    assert found == {"verdict": "not judged", "sentence": sentence}
+
+
+@pytest.mark.java
+def test_a_missing_unchanged_is_told_with_a_line_of_the_editor():
+    rule, _ = rule_and_results("10-joining")
+    found = model_checked(rule.name, rule.model, rule.text.replace("/\\ UNCHANGED foundings", ""), reach=rule.reach)
+    assert (
+        found["sentence"] == "Line 5: the rule does not say what becomes of foundings, so add /\\ UNCHANGED foundings."
+    )
+
+
+def test_further_lines_of_a_model_add_to_its_configuration(tmp_path):
+    models = load_models(spec_directory())
+    lines = ["MCCbcast_IgnoresCauses", "CONSTANT MaxCrashes = 1", "INVARIANT FewCrash == Cardinality(crashed) < 2"]
+    model = written_model("\n".join(lines), models, tmp_path)
+    assert model.configuration.constants["MaxCrashes"] == "= 1"
+    assert model.configuration.listed.invariants == ("Causal", "FewCrash")
+    assert "\nFewCrash == Cardinality(crashed) < 2\n" in model.module.read_text(encoding="utf-8")
+    with pytest.raises(InputError, match="did you mean INVARIANT"):
+        written_model("MCCbcast_IgnoresCauses\nINVARIENT FIFO", models, tmp_path)
+
+
+@pytest.mark.java
 def test_a_search_that_does_not_end_gives_no_verdict_and_says_what_to_look_for():
-    """The joiner never gets into a view, so one view follows the other without end."""
+    """The joiner never gets into a view, so one view follows the other without end. This model does not cut that."""
     rule, _ = rule_and_results("07-views")
-    found = model_checked(rule.name, rule.model, rule.text.replace(" \\o new", ""), 1, reach=rule.reach)
-    assert found["verdict"] == "not judged"
+    found = model_checked(rule.name, "MCSiteViews_JoinersFirst", rule.text.replace(" \\o new", ""), 1)
+    assert found["verdict"] == "undecided"
     assert "may still be wrong" in found["sentence"]
     assert "try again without end" in found["sentence"]
 
@@ -233,7 +284,8 @@ def test_a_step_that_names_no_state_is_undecided_and_its_author_is_told(vsync, t
         return [each["result"]["verdict"] for each in steps_of(Lesson.of(folder))[6]["rule"]["recorded"]]
 
     assert verdicts() == ["violated"]  # the lesson asks for more than was recorded
-    step = "> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n"
+    step = "> rule: Cbcast!Deliverable\n"
+    step += "".join(f"> model: {line}\n" for line in recording["checks"][0]["model"].splitlines())
     step += "> try: m.time[r] = delivered[r] + 1 => m.time[r] > delivered[r]\n"
     (folder / "lesson.md").write_text("# Mine\n" + "## Step\n" * 7 + step)
     assert verdicts() == ["undecided", "violated"]
@@ -258,7 +310,7 @@ def test_a_state_that_the_unchanged_rule_does_not_reach_is_not_recorded(tmp_path
 def test_a_verdict_names_the_guarantee_that_is_explained_below_it():
     rule, _ = rule_and_results("04-causal")
     text = rule.text.replace("THEN m.time[r] = delivered[r] + 1", "THEN TRUE")
-    found = with_playback(model_checked(rule.name, rule.model, text))
+    found = with_playback(model_checked(rule.name, "MCCbcast_IgnoresCauses", text))
     assert found["violations"][0]["guarantee"] == "NoDuplication"
     assert "also violates NoDuplication" in found["sentence"]
 
@@ -280,7 +332,7 @@ def test_no_model_keeps_its_planted_bug():
     for name, model in models.items():
         if model.kind == "planted bug":
             try:
-                right[name] = Configuration.parse(_without_its_bug(model, [*models.values()]))
+                right[name] = Configuration.parse(without_its_bug(model, [*models.values()]))
             except InputError:
                 refused.append(name)
     assert [name for name in right if right[name] == models[name].configuration] == []
@@ -288,7 +340,7 @@ def test_no_model_keeps_its_planted_bug():
     assert right["MCAbcast_OvertakesAbcasts"].replacements["MulticastSome"] == "OneOfEach"
     assert refused == []
     with pytest.raises(InputError, match="no twin"):
-        _without_its_bug(models["MCAbcastRefines_IgnoresPending"], [])
+        without_its_bug(models["MCAbcastRefines_IgnoresPending"], [])
 
 
 SLOW_CHECK_THEN_SUGGESTION = """

@@ -47,7 +47,7 @@ function legendOf(steps) {
 // `why` is what the lesson says about the result.
 function verdictOfTlc(found, isRecorded, why) {
   const [mood, title] = { holds: ["good", "It holds. "], violated: ["bad", "Violated. "], blocked: ["bad", "Too strict. "],
-    undecided: ["plain", "Undecided. "] }[found.verdict] ?? ["plain", "Not checked. "];
+    undecided: ["plain", "Undecided. "], "not judged": ["bad", "Not checked. "] }[found.verdict] ?? ["plain", "Not checked. "];
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
