@@ -87,10 +87,7 @@ plugins:
         operations/upgrade.md: operations/change-nodes.md#upgrade-vsync
         reference/api/callbacks.md: reference/api.md#other-public-names
         reference/api/conform.md: reference/api.md#checking-traces-and-implementations
-        reference/api/nodes.md: reference/api.md#nodes-and-groups
         reference/api/protocols.md: reference/api.md#other-public-names
-        reference/api/testing.md: reference/api.md#testing
-        reference/api/tools.md: reference/api.md#tools
         reference/api/traces.md: reference/api.md#checking-traces-and-implementations
         reference/durability.md: operations/durability.md
         reference/groups.md: guides/groups.md

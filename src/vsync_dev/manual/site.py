@@ -31,7 +31,7 @@ from vsync_dev.manual.public import has_public_constructor, public_members
 CODE_OR_LINK: Final = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?!\w+:)(?P<path>[^)#\s]+)", re.DOTALL | re.MULTILINE)
 HANDOUTS: Final = "src/vsync/learn/course/texts"
 UNSEARCHED: Final = "search:\n  exclude: true\n"
-API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
+API_TABLE: Final = re.compile(r"<!-- generated: api (?P<section>\S+) .*?<!-- end -->", re.DOTALL)
 API_ROW: Final = re.compile(r"^\| (`[a-z ]*(vsync[\w.]*)\.(\w+)[^`]*`) \|", re.MULTILINE)
 
 
@@ -47,7 +47,7 @@ def write_project(docs: Path, folder: Path, pyodide: Path | None = None) -> Path
         (pages / "course" / f"{name}.md").write_text(handout_text(name), encoding="utf-8")
     for page in sorted(docs.rglob("*.md")):
         text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
-        (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
+        (pages / page.relative_to(docs)).write_text(_with_api(text, pages), encoding="utf-8")
     for name, content in exported(lessons_in(), pyodide, "../index.html").items():
         (path := pages / "learn" / name).parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
@@ -95,12 +95,20 @@ def _write_source_page(source: Path, copy: Path, docs: Path, pages: Path) -> Non
     copy.write_text(text, encoding="utf-8")
 
 
-def _with_api(text: str) -> str:
-    """Document each name in a table of the API below that table, and link its row there."""
+def _with_api(text: str, pages: Path) -> str:
+    """Document the names in each table of the API on a page of their own, and link the rows there.
+
+    One page with all the docstrings would have over a megabyte.
+    """
 
     def documented(table: re.Match[str]) -> str:
+        heading = re.findall(r"^#+ (.*)", text[: table.start()], re.MULTILINE)[-1]
         directives = [_directive(module, name) for _, module, name in API_ROW.findall(table[0])]
-        return "\n\n".join([API_ROW.sub(r"| [\1][\2.\3] |", table[0]), *directives])
+        parts = [f"# API: {heading}", "[Python API](../api.md) has the summaries of all names.", *directives]
+        page = pages / "reference" / "api" / f"{table['section']}.md"
+        page.parent.mkdir(exist_ok=True)
+        page.write_text("\n\n".join(parts), encoding="utf-8")
+        return API_ROW.sub(r"| [\1][\2.\3] |", table[0])
 
     return API_TABLE.sub(documented, text)
 

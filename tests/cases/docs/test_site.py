@@ -80,6 +80,12 @@ def test_each_page_is_in_the_navigation() -> None:
     assert set(re.findall(r"\S+\.md", navigation)) == pages
 
 
+def test_the_first_page_links_to_each_other_page() -> None:
+    """Its table of tutorials is not generated."""
+    linked = set(re.findall(r"\]\(([^)#]+\.md)\)", Page(DOCS / "index.md").text))
+    assert linked == {path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md")} - {"index.md"}
+
+
 def test_former_addresses_lead_to_headings() -> None:
     """If you rename a heading, change `redirect_maps` too."""
     configuration = (DOCS / "tooling/site.yml").read_text(encoding="utf-8")
@@ -104,8 +110,10 @@ def test_the_site_builds(tmp_path: Path) -> None:
     assert '"manual": "../index.html"' in (site / "learn/course.js").read_text(encoding="utf-8")
     assert "viewer.js" in (site / "learn/index.html").read_text(encoding="utf-8")
 
-    api = (site / "reference/api.html").read_text(encoding="utf-8")
+    api = (site / "reference/api/nodes.html").read_text(encoding="utf-8")
     assert [name for name in (*vsync.__all__, "Node.join", "Group.abcast") if f'id="vsync.{name}"' not in api] == []
+    assert 'href="api/nodes.html#vsync.Node"' in (site / "reference/api.html").read_text(encoding="utf-8")
+    assert [path.name for path in (site / "reference").rglob("*.html") if path.stat().st_size > 500_000] == []
 
     assert "<td><code>address</code></td>" in (site / "reference/settings.html").read_text(encoding="utf-8")
 
@@ -115,6 +123,11 @@ def test_the_site_builds(tmp_path: Path) -> None:
     text = " ".join(entry["text"] for entry in index["items"]).lower()
     terms = ("latency", "throughput", "backpressure", "split brain", "linearizable", "fencing", "timeout", "batch")
     assert [term for term in terms if term not in text] == []
+    # The search wants every word of a query, knows no stems, and ranks a section higher if it begins with the word.
+    sections = {entry["location"]: entry["text"] for entry in index["items"]}
+    assert " my code " in sections["start/test-against-tla.html"]
+    assert "Upgrading" in sections["operations/change-nodes.html#upgrade-vsync"]
+    assert sections["index.html#install"].startswith("<p>Install ")
     assert [entry["location"] for entry in index["items"] if re.search(r"\bteacher\.", entry["location"])] == []
 
     external = re.compile(r'<(?:script|link|img)[^>]+(?:src|href)="(?:https?:)?//')
