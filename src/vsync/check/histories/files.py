@@ -69,8 +69,8 @@ def check_jepsen(
     binary files. A history takes about 1 kB of memory for each operation, and 8 bytes for each element that a read of a
     set returns.
 
-    Some tests start their registers at 0. So a history that holds only from 0 is undecided, unless ``initial``, the
-    verdict in ``results.edn`` or the workload ``lin-kv`` fixes its start.
+    Some tests start their registers at 0. So a history that holds only from 0 is undecided, unless ``initial``, a
+    valid verdict in ``results.edn`` or the workload ``lin-kv`` fixes its start.
 
     If a history begins in the middle, its first read may return what a missing operation wrote. That is a violation,
     but the report names an initial value from the first results that would explain it. The workloads ``set``,

@@ -204,10 +204,9 @@ def _require_known_functions(history: JepsenHistory, workload: Workload, request
 def _may_start_at_zero(workload: Workload, request: Request, run: Run) -> bool:
     """Return whether to try registers that start at 0. Many tests give Knossos such ones, and no file says so.
 
-    Maelstrom's keys start as nil. And if Jepsen calls the run invalid, too, no other start excuses it.
+    Maelstrom's keys start as nil. A run that Jepsen calls invalid fixes no start: any of its checkers may have failed.
     """
-    is_of_maelstrom = request.expects_keys or run.test == WITH_KEYS
-    is_fixed = request.has_initial or is_of_maelstrom or run.is_valid is False
+    is_fixed = request.has_initial or request.expects_keys or run.test == WITH_KEYS
     return workload.name == "register" and not is_fixed
 
 
