@@ -16,7 +16,7 @@ from vsync.sim.replaying.replay import Difference
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.run import Recorded, run_nodes
-from vsync.traces.format import TraceReader
+from vsync.traces.format import GROUP_NAME, TraceReader
 
 
 def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
@@ -83,6 +83,8 @@ def replay_trace(reader: TraceReader) -> tuple[Recorded, Difference | None]:
     last = 1
     for numbered, came in zip_longest(reader.objects(), made):
         last, expected = numbered or (last + 1, None)
+        if came and expected and GROUP_NAME not in expected:  # 0.14.0 wrote none, and the name is no part of the run
+            came.pop(GROUP_NAME, None)
         if expected != came and not (expected is None and reader.truncated):
             return recorded, Difference(line=last, expected=expected, came=came)
     return recorded, None

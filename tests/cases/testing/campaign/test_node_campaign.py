@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from collections import Counter
 from collections.abc import Collection
 from functools import partial
@@ -438,6 +439,16 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, 
     monkeypatch.setattr("vsync.sim.replaying.replay.PROTOCOLS", 0)  # as if another version had recorded it
     assert main(["replay", str(path), "--json"]) == 2
     assert json.loads(capsys.readouterr().out)["result"] == "departed"
+
+
+def test_a_trace_without_the_names_of_its_groups_is_the_same_run(tmp_path: Path) -> None:
+    """The nodes of 0.14.0 wrote none."""
+    path = tmp_path / "run.jsonl"
+    assert main(["simulate", "--nodes", "--seed", "5", "-o", str(path)]) == 0
+    text, removed = re.subn(r'"group_name": ?"[^"]*",', "", path.read_text())
+    assert removed
+    path.write_text(text)
+    assert main(["replay", str(path)]) == 0
 
 
 def test_a_replay_on_nodes_that_departs_reports_its_own_failure(tmp_path: Path, capsys, monkeypatch) -> None:
