@@ -17,6 +17,7 @@ from vsync.node.values.events import group_title
 from vsync.tools.coordination.configuration import _Setting
 from vsync.tools.data.boards import Table
 from vsync.tools.data.map_data import MapData
+from vsync.tools.data.queue_data import QueueData, Stored
 from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.states import ToolStates
@@ -79,6 +80,8 @@ def _text_of(data: object) -> str:
         return value_text({key: Encoded(row.value) for key, row in data.rows.items() if row.value is not None}, None)
     if isinstance(data, Table):
         return value_text({key: Encoded(value) for key, value in data.values.items()}, None)
+    if isinstance(data, QueueData):
+        return _queue_text(data)
     if isinstance(data, _Setting):
         return value_text(Encoded(data.save()), None)
     if isinstance(data, SemaphoresMachine):
@@ -90,6 +93,17 @@ def _text_of(data: object) -> str:
     if type(data).__module__.startswith("vsync."):
         fields = {name: value for name, value in fields.items() if not name.startswith("_") and has_own_repr(value)}
     return ", ".join(f"{name} = {value!r}" for name, value in fields.items())
+
+
+def _queue_text(queue: QueueData) -> str:
+    """Return the jobs in each place, by their ids."""
+    places: dict[str, list[Stored]] = {
+        "ready": [*queue.ready.values()],
+        "delayed": [each.job for each in queue.delayed.values()],
+        "taken": [claim.job for claim in queue.claims.values() if claim.job],
+        "failed": [*queue.failed.values()],
+    }
+    return value_text({place: {job.id: Encoded(job.body) for job in jobs} for place, jobs in places.items()}, None)
 
 
 def _line_text(semaphores: SemaphoresMachine, name: str, claims: list[Claim]) -> str:

@@ -50,11 +50,16 @@ class JournalTarget(Target):
         """Return whether the target is any crash, or the one that has ended this journal, as in `n2 crashes`."""
         if self.words == "crash":
             return journal.end != "closed"
-        if not journal.is_simulated or not re.search("crash|power", self.words):
+        if not re.search("crash|power", self.words):
             return False
+        faults = [step for step in self._recorded() if step.source.kind == "fault"] if journal.is_simulated else []
+        if not faults:  # only a failing search saves them
+            sites = (process.rpartition(".")[0] for process in journal.processes)
+            names = {node_name(journal.node), *journal.processes, *sites}
+            return journal.end != "closed" and self.words.partition(" crashes")[0] in names
         ended = (journal.began or 0) + journal.seconds
         crash = {"event": "crash", "process": node_name(journal.node)}
-        at_the_end = (step for step in self._recorded() if abs(step.source.order[0] - ended) <= ROUNDING_SECONDS)
+        at_the_end = (step for step in faults if abs(step.source.order[0] - ended) <= ROUNDING_SECONDS)
         return any(crash in told.drawn and self.matches(told) for step in at_the_end for told in step.sentences)
 
     def why_not_found(self) -> str:

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import re
 import runpy
 import shutil
 import subprocess
@@ -36,12 +37,14 @@ async def main(node):
     total = tools.Replicated(service, "total", Total)
     stock, locks = tools.Map(service, "stock", str), tools.Semaphores(service)
     tools.Configuration(service, "limit", int, 5)
+    jobs = tools.Queue(service, "jobs", str)
     async with service:
         await asyncio.sleep(0.5)
         await total.update(7)
         if node.number == 1:
             await asyncio.gather(*(stock.put("key", f"secret {turn}") for turn in range(4)))
             await locks.acquire("till")
+            await jobs.put("pack")
         await pause()
         await total.update(100)
         await service.serve()
@@ -83,6 +86,15 @@ def test_a_journal_shows_the_replicas_at_a_view(vsync):
     assert 'map stock: {"key": "secret 3"}' in vsync.out
     assert 'semaphores: "till" is held by n1' in vsync.out
     assert "configuration limit: 5" in vsync.out
+    assert 'queue jobs: {"ready": {1: "pack"}, "delayed": {}, "taken": {}, "failed": {}}' in unwrapped(vsync.out)
+
+
+@pytest.mark.parametrize("words", ["n3 crashes", "3.1 crashes", "n3 crashes: its recording ends here"])
+def test_a_named_crash_is_the_end_of_that_journal(vsync, words):
+    """Only a failing search saves its faults. The journals of real nodes and of other simulations have none."""
+    assert vsync(*JOURNALS, "--until", words) == 0
+    assert re.findall(r"(n\d) is at the end of its journal", vsync.out) == ["n3"]
+    assert "cents = 21" in vsync.out
 
 
 def test_the_replica_at_a_message_lacks_the_later_ones_of_its_batch(vsync):
