@@ -390,10 +390,7 @@ class DrivenReplicas(SpecificationMachine):
         self.check_waits()
 
     def joiners(self):
-        """Member 1 returns only when no answer or recall names it any more, as the module says."""
-        is_named = any(1 in self.answered.get((p, u), ()) for p, member in self.at.items() for u in member.calls)
-        is_named |= any(ADDRESS[1] in each.body.agreeing for _, each in self.unread(Recall))
-        return sorted(self.out - ({2} if 1 in self.at or is_named else set()))
+        return sorted(self.out - ({2} if 1 in self.at else set()))
 
     @precondition(lambda self: self.at and self.joiners())
     @rule(index=st.integers(0, 5))
