@@ -227,7 +227,10 @@ Extended(version) ==
       [] IsPrefix(Latest, version) -> history \o [k \in 1..(Len(version) - Len(Latest)) |-> Prefix(version, Len(Latest) + k)]
       [] OTHER                     -> Append(history, version)
 
-(* Member n answers its first k updates.                                    *)
+(* Member n answers its first k updates. The code may send the answer after *)
+(* it has installed the next view. If the earlier view was covered, that is *)
+(* as if it had installed the next one later. Otherwise it waits until a    *)
+(* later view is covered, and so answers updates that it has inherited.     *)
 Answer(n, k) ==
     /\ k \in inherited[n]..Len(data[n]) /\ NamesItsView(n)
     /\ Acknowledge(n, replica[n].starts, replica[n].view, k)

@@ -165,6 +165,7 @@ Leave(p) ==
 
 (* The disk of member p hangs, so that no update returns while it stays. It *)
 (* leaves if half of the holders have vouched, since updates need no more.  *)
+(* The setting `prefer_availability` is left out: with it, one is enough.   *)
 LeaveHung(p) ==
     /\ phase[p] = "asking" /\ p \in lagging /\ IsHalf(vouchers[p]) /\ ~ IsMajority(vouchers[p])
     /\ Depart(p, "hung") /\ UNCHANGED wereAlike

@@ -3,9 +3,9 @@
 A synchronous ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure
 detector that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared*
 while a bare TCP connection to its port stays open: without a limit if only it has the state, and for
-``unread_seconds_max`` if it is the donor or the joiner. A site that is dead or partitioned fails that probe, and is
-then excluded. If its host is silent, that takes until the connection times out: ``OVERDUE_MS`` plus ``PROBE_SECONDS``
-after its last sign of life, or the three seconds of TCP's keepalive if the probe was connected before.
+``unread_seconds_max`` if it was the donor or the joiner when the probe began. A site that is dead or partitioned fails
+that probe, and is then excluded. If its host is silent, that takes until the connection times out: ``OVERDUE_MS`` plus
+``PROBE_SECONDS`` after its last sign of life, or the three seconds of TCP's keepalive if it was connected before.
 
 Spec: StateStream (SlowHolderInv).
 """
