@@ -4,7 +4,7 @@ The text of `CSVRead` is `TRUE`, for example, so a TLC without that Java would g
 never read. One that has the Java does not evaluate the text.
 
 People also copy such a module beside their model. There it may be their own, such as a `Json.tla` that computes
-`ToJson` in TLA+. So outside a library, an operator that uses one of its arguments is no placeholder.
+`ToJson` in TLA+. So outside a library, a placeholder is an operator that has arguments and ignores them all.
 """
 
 import re
@@ -40,7 +40,7 @@ def with_failing_placeholders(module: "Module", *, is_library: bool = False) -> 
     names = PLACEHOLDERS.get(module.path.stem, "").split()
     last_first = sorted(module.definitions.values(), key=lambda each: -each.start)  # so the offsets stay right
     for definition in last_first:
-        if definition.name in names and (is_library or not _uses_an_argument(definition)):
+        if definition.name in names and (is_library or _ignores_its_arguments(definition)):
             cause = _NEEDS_JAVA.format(name=definition.name, module=definition.module)
             failing = f' 0 = "{cause}"' + "\n" * definition.body.count("\n")
             text = text[: definition.start] + failing + text[definition.start + len(definition.body) :]
@@ -53,6 +53,6 @@ def failed_placeholder(error: str) -> str:
     return found[0] if found else ""
 
 
-def _uses_an_argument(definition: "Definition") -> bool:
+def _ignores_its_arguments(definition: "Definition") -> bool:
     parameters = re.findall(r"[A-Za-z]\w*", " ".join(definition.parameters))
-    return not set(parameters).isdisjoint(re.findall(r"\w+", definition.body))
+    return bool(parameters) and set(parameters).isdisjoint(re.findall(r"\w+", definition.body))

@@ -39,7 +39,8 @@ def with_caveats(result: TlcResult, module: Path, configuration: Configuration, 
 def with_draws(result: TlcResult, modules: Sequence[Module], configuration: Configuration) -> TlcResult:
     """Returns a result that says whether the formulas of its model draw random values. TLC tries only those."""
     drawing = {name for name in _DRAWING if any(name in module.plain for module in modules)}
-    drawing -= {*configuration.replacements, *(name for module in modules for name in module.bodies)}
+    own = [module for module in modules if module.path.stem not in ("TLC", "Randomization")]  # a copy draws too
+    drawing -= {*configuration.replacements, *(name for module in own for name in module.bodies)}
     if not drawing or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):
         return result
     by_name = {module.path.stem: module for module in modules}

@@ -161,3 +161,13 @@ def test_a_model_that_draws_holds_only_for_its_draws(vsync: CommandLine, tmp_pat
     assert vsync("models", model(tmp_path, body, f"INVARIANT Small CHECK_DEADLOCK FALSE {more}"), "--cores", "1") == 0
     assert f"Mine holds {verdict}" in said(vsync)
     assert ("Warning" in said(vsync)) == ("drawn" in verdict)
+
+
+def test_a_copy_of_a_standard_module_still_draws(vsync: CommandLine, tmp_path: Path) -> None:
+    """TLC runs its Java in place of the text. An operator of the user's own under that name draws nothing."""
+    body = "EXTENDS Naturals, {}\nVARIABLE n\nInit == n \\in RandomSubset(2, 1..4)\nNext == UNCHANGED n\nLow == n < 5"
+    verdicts = {"Randomization": "for the values that were drawn, in 2 states", "Subsets": "in all 4 states"}
+    for name, verdict in verdicts.items():
+        write(tmp_path, name, "RandomSubset(k, S) == S")
+        assert vsync("models", model(tmp_path, body.format(name), "INVARIANT Low"), "--cores", "1") == 0
+        assert f"Mine holds {verdict}" in said(vsync)

@@ -177,6 +177,12 @@ def test_an_own_operator_with_the_name_of_a_placeholder_stays(tmp_path: Path) ->
     assert [name for name, body in bodies.items() if "placeholder" in body] == ["CSVRead", "CSVWrite"]
 
 
+def test_an_own_definition_without_parameters_stays(tmp_path: Path) -> None:
+    """It has no argument that it could ignore."""
+    folder(tmp_path, IOUtils='VARIABLE saved\nIOEnv == [N |-> "3"]\nSerialize == saved\' = TRUE')
+    assert "placeholder" not in read_module(tmp_path / "IOUtils.tla").text
+
+
 @pytest.mark.parametrize("is_whole_folder", [False, True])
 def test_a_library_within_the_authors_folder_is_still_a_library(tmp_path: Path, monkeypatch, is_whole_folder) -> None:
     """As the author's own, its placeholder would give a verdict, and its FiniteSets would displace TLC's."""
