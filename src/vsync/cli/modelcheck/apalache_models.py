@@ -2,8 +2,7 @@
 
 The name of a model selects that model, and the name of a proof or a module all models that check it. `--pin` records
 each expected verdict at once. A model counts as violated if its result is not the expected one. It is not checked if
-Apalache gives no verdict or is not installed. If any model is not checked, the exit code is 2, even if another one is
-violated.
+Apalache gives no verdict or is not installed. A violation stands, even if another model is not checked.
 
 JSON with `--engine apalache`: a model has `model`, `checks`, `kind`, `note`, `expected`, `expected_by`, `proof`,
 `planted`, `fails`, `tlc`, `recorded` (the version of Apalache that gave that result on the present modules, or null)
@@ -26,7 +25,7 @@ from rich.table import Table
 from rich.text import Text
 
 from vsync.cli.modelcheck import exported_models
-from vsync.cli.modelcheck.model_report import files_read, models_as_expected
+from vsync.cli.modelcheck.model_report import files_read, models_as_expected, stopped
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -79,16 +78,25 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _check(models: Sequence[SymbolicModel], path: Path, arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     pinned: list[str] = []
+    finished: list[SymbolicResult] = []
     with terminal.progress("models", len(models)) as meter:
 
         def on_result(result: SymbolicResult) -> None:
+            finished.append(result)
             meter.advance(1, f"{result.model.name}: {summary(result)}")
             if arguments.pin and record_verdict(result, path):
                 pinned.append(result.model.name)
 
-        results = run_symbolic_models(models, timeout_seconds=arguments.time_limit, on_result=on_result)
+        try:
+            results = run_symbolic_models(models, timeout_seconds=arguments.time_limit, on_result=on_result)
+        except KeyboardInterrupt:
+            if Exit.VIOLATED not in map(_exit, finished):
+                raise
+            results = finished
     expectation = models_as_expected([result.model.name for result in results if result.reasons], len(results))
     terminal.show(symbolic_table(results), *files_read(each.files for each in results), Text(expectation))
+    if len(results) < len(models):
+        terminal.show(Text(stopped(results, models)))
     fields = _fields(results, pinned, arguments)
     if arguments.pin:
         terminal.say(f"pinned in {find_results(path.parent) or path}: {', '.join(pinned) or 'nothing new'}")

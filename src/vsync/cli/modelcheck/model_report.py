@@ -2,7 +2,7 @@
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Sized
 from pathlib import Path
 
 from rich.text import Text
@@ -215,7 +215,7 @@ def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
         yield Text(expectation, style="bold red" if wrong else "green")
 
 
-def stopped(results: Sequence[ModelResult], models: Sequence[Model]) -> str:
+def stopped(results: Sized, models: Sized) -> str:
     """Return a sentence on a check that has ended before all its models had a result."""
     return f"The check has stopped after {len(results)} of {len(models)} models."
 

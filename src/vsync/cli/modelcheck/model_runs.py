@@ -81,6 +81,7 @@ class Resumable:
         self._models = models
         self._terminal = terminal
         self._own = OwnResults(models, module_folders()) if is_long or arguments.resume else None
+        self._finished: list[ModelResult] = []
         self.earlier: list[ModelResult] = []
         if self._own and arguments.resume:
             self.earlier = list(filter(None, map(self._own.earlier, models)))
@@ -95,6 +96,11 @@ class Resumable:
             self.due = selection.in_order(self.due)
             terminal.say(_estimate(self.due, selection.ranking, arguments))
 
+    def keep(self, result: ModelResult) -> None:
+        """Add a result to `results`, and save it."""
+        self._finished.append(result)
+        self.save(result)
+
     def save(self, result: ModelResult) -> None:
         """Save a result. If that fails, the check continues without."""
         try:
@@ -104,10 +110,16 @@ class Resumable:
             self._own = None
             self._terminal.say(f"This check cannot be resumed: {error}", "yellow")
 
-    def with_earlier(self, results: Sequence[ModelResult]) -> list[ModelResult]:
-        """Return the earlier results and these, in the order of the models."""
-        by_name = {result.model.name: result for result in (*self.earlier, *results)}
+    @property
+    def results(self) -> list[ModelResult]:
+        """The results so far, with the earlier ones, in the order of the models."""
+        by_name = {result.model.name: result for result in (*self.earlier, *self._finished)}
         return [by_name[model.name] for model in self._models if model.name in by_name]
+
+    @property
+    def has_found(self) -> bool:
+        """Whether a model has had another verdict than the expected one. That stands, even after Ctrl-C."""
+        return any(result.has_verdict and result.is_wrong for result in self.results)
 
 
 def not_run(affected: Sequence[Model], results: Sequence[ModelResult]) -> list[str]:

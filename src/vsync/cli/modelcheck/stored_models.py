@@ -121,11 +121,8 @@ def _check(
             if result.model.name in record.pinned:  # a later --resume looks for a result with the new counts
                 check.save(as_pinned(result))
 
-    finished: list[ModelResult] = []
-
     def keep(result: ModelResult) -> None:
-        finished.append(result)
-        check.save(result)
+        check.keep(result)
         pin(result)
 
     for result in check.earlier:
@@ -144,9 +141,9 @@ def _check(
             until_refuted=until_refuted,
         )
     except KeyboardInterrupt:
-        if exit_of(result for result in check.with_earlier(finished) if result.is_wrong) is not Exit.VIOLATED:
-            raise  # nothing was found, so there is no result
-    results = check.with_earlier(finished)
+        if not check.has_found:
+            raise
+    results = check.results
     has_stopped = len(results) < len(models)
     if len(results) != 1:
         terminal.show(*model_report.summary(results))
@@ -177,7 +174,8 @@ def _check(
         if record.renewed:
             renewed = counted(len(record.renewed), "model")
             terminal.say(f"TLC's result is now recorded for the present text of {renewed}.")
-    outcome = _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
+    outcome = Outcome(exit=exit_of(results), fields=fields)
+    outcome = _with_unread(outcome, known, results, arguments, terminal, has_stopped=has_stopped)
     # The models that have not run may still refute the edit.
     has_answer = is_edited and (not has_stopped or any(result.refutes for result in results))
     answer = [edit_verdict.sentence(results) if has_answer else "", "" if record else model_report.new_counts(results)]
@@ -212,13 +210,15 @@ def _with_unread(
     results: Sequence[ModelResult],
     arguments: argparse.Namespace,
     terminal: Terminal,
+    *,
+    has_stopped: bool = False,
 ) -> Outcome:
     """Name the author's files that were not read. A whole directory does not hold if one was meant for TLC."""
     directory = arguments.spec_directory
     sentences = [] if arguments.name else [*unread_files.unlisted(directory, known)]
     if arguments.changed:
         sentences += unread_files.without_reader(directory, known)
-    elif all(each.tlc for each in results):
+    elif not has_stopped and all(each.tlc for each in results):
         sentences += unread_files.unread(directory, known, {path for each in results for path in each.files})
     is_incomplete = bool(sentences) and not arguments.name and outcome.exit is Exit.HOLDS
     if not arguments.name:

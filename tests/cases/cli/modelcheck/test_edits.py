@@ -9,7 +9,7 @@ from distributed import LocalCluster
 from rich.text import Text
 
 from support.command_line import CommandLine
-from vsync.cli.modelcheck import own_models
+from vsync.cli.modelcheck import own_models, verify, verify_steps
 from vsync.cli.modelcheck.counterexamples import shortened
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import findings, running
@@ -96,10 +96,36 @@ def test_an_interruption_keeps_a_violation(vsync: CommandLine, edited: Path, mon
         assert "The check has stopped after 2 of 3 models." in said(vsync)
 
 
+@pytest.mark.parametrize("part", ["models", "fixed runs"])
+def test_an_interruption_of_verify_keeps_a_violation(vsync: CommandLine, edited: Path, monkeypatch, part: str) -> None:
+    """It may come among the models, or in a later part of the check."""
+
+    def interrupted(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(verify, "_prover", lambda: None)
+    monkeypatch.setattr(verify_steps, "make_runs", interrupted)
+    if part == "models":
+        interrupt_at("C", monkeypatch)
+    assert vsync("verify", "--full", "--cores", "1", "--spec-directory", edited, "--json") == 1
+    assert checked(vsync) == (["A", "B"] if part == "models" else ["A", "B", "C"])
+    assert vsync.json["problems"][0].startswith("model B: violates Small")
+
+
+def test_an_edit_of_a_model_that_has_not_run_is_not_called_unread(vsync: CommandLine, edited: Path) -> None:
+    """The check has stopped before the selected model that reads it."""
+    (edited / "Lease.tla").write_text("---- MODULE Lease ----\nEXTENDS Counter\n====\n")
+    edit(edited / "models.toml", '[C]\nmodule = "Counter"', '[C]\nmodule = "Lease"')
+    assert vsync("models", "A", "B", "C", "--cores", "1", "--spec-directory", edited, "--json") == 1
+    assert "C" not in checked(vsync)
+    assert vsync.json["unread"] == []
+
+
 def test_an_interruption_before_a_violation_gives_no_verdict(vsync: CommandLine, edited: Path, monkeypatch) -> None:
     interrupt_at("B", monkeypatch)
     assert vsync("models", "A", "B", "--cores", "1", "--spec-directory", edited) == 2
     assert "refuted" not in said(vsync)
+    assert vsync("verify", "--cores", "1", "--spec-directory", edited) == 2
 
 
 @pytest.mark.parametrize("place", ["copy", "checkout"])

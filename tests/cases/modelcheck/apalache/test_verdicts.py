@@ -10,6 +10,7 @@ import sys
 import pytest
 
 from support import apalache_stand_in
+from vsync.cli.modelcheck import apalache_models
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 
 pytestmark = pytest.mark.java
@@ -44,6 +45,20 @@ def check(request, vsync, tmp_path, monkeypatch):
 
 def questions(vsync):
     return [answer["question"] for answer in vsync.json["models"][0]["answers"]]
+
+
+def test_an_interruption_keeps_a_violation(check, vsync, monkeypatch):
+    """Without one, there is no result."""
+    run_models = apalache_models.run_symbolic_models
+
+    def interrupted(*given, **options):
+        run_models(*given, **options)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(apalache_models, "run_symbolic_models", interrupted)
+    assert check(BOUNDED, "--json") == 1
+    assert vsync.json["models"][0]["verdict"] == "deadlock reached"
+    assert check(BOUNDED | {"length": 1}) == 2
 
 
 def test_a_deadlock_is_a_verdict_with_its_run(check, vsync, tmp_path):
