@@ -36,20 +36,25 @@ def drawn_runs_pass(monkeypatch):
     monkeypatch.setattr(Batch, "search", search)
 
 
-@pytest.mark.parametrize(
-    ("name", "settings"), [("causal", Settings(level="causal")), ("total", Settings(level="total")), ("flush", FLUSH)]
-)
-def test_a_default_search_has_all_aimed_runs_of_an_assignment(name, settings):
-    graded = {run for stage in ASSIGNMENTS[name].stages for run in getattr(stage.test, "aimed", ())}
-    assert graded <= {*aimed_runs(settings, (), RUNS, 0)}
+@pytest.mark.parametrize("level", ["causal", "total"])
+def test_a_default_search_has_all_aimed_runs_of_an_assignment(level):
+    graded = {run for stage in ASSIGNMENTS[level].stages for run in getattr(stage.test, "aimed", ())}
+    assert graded <= {*aimed_runs(Settings(level=level), (), RUNS, 0)}
+
+
+def test_a_search_without_secrets_keeps_the_families_that_they_replace():
+    settings = Settings(level="views", faults="delay,crash")
+    assert secret_runs(settings, (), RUNS, 0) == []
+    assert {*families.ONE_FAILURE} & {*aimed_runs(settings, (), RUNS, 0)}
+    assert not {*families.ONE_FAILURE} & {*aimed_runs(FLUSH, (), RUNS, 0)}
 
 
 def test_the_number_of_aimed_runs_follows_the_length_of_the_search():
     """The runs with failures are the last to be left out."""
-    chosen = {runs: aimed_runs(Settings(level="state"), (), runs, 0) for runs in (99, 100, RUNS, 900, 10**6)}
-    assert (len(chosen[99]), len(chosen[100])) == (0, 80)
-    assert {*families.MORE_FAILURES} <= {*chosen[RUNS]}
-    assert chosen[900] == chosen[10**6]
+    chosen = {runs: aimed_runs(Settings(level="state"), (), runs, 0) for runs in (99, 100, RUNS, 1200, 10**6)}
+    assert (len(chosen[99]), len(chosen[100])) == (0, 43)
+    assert {*families.INTERRUPTED_FLUSHES} <= {*chosen[RUNS]}
+    assert chosen[1200] == chosen[10**6]
 
 
 @pytest.mark.parametrize("settings", [Settings(level="log"), Settings(level="views", real_time=True)])
@@ -72,7 +77,7 @@ def test_aimed_runs_keep_to_the_options(nodes):
 @pytest.mark.parametrize("stride", effort.sample([1, 100], 100))
 def test_the_reference_passes_the_aimed_runs(level, stride):
     settings = Settings(level=level)
-    for run in aimed_runs(settings, (), 900, 0)[::stride]:
+    for run in [*aimed_runs(settings, (), 1200, 0), *families.MORE_FAILURES, *families.ONE_FAILURE][::stride]:
         assert play(ReferenceNodes(), settings, run).failure is None, run
 
 
