@@ -37,8 +37,10 @@ def overlong_fault_ms(run: RunResult) -> int:
 
 
 def with_short_faults(scenario: Scenario) -> Scenario:
-    """Return the same moves, with each fault and each wait cut to `SHORT_FAULT_MS`."""
-    moves = (replace(move, ms=SHORT_FAULT_MS) if _length_ms(move) > SHORT_FAULT_MS else move for move in scenario.moves)
+    """Return the same moves, with each `ms` cut to `SHORT_FAULT_MS`. An `Until` whose step never comes is a wait."""
+    moves = (
+        replace(move, ms=SHORT_FAULT_MS) if getattr(move, "ms", 0) > SHORT_FAULT_MS else move for move in scenario.moves
+    )
     return replace(scenario, moves=tuple(moves))
 
 

@@ -7,12 +7,13 @@ import pytest
 
 from support import effort
 from support.solutions import mistakes, write_solution
-from vsync.conform import Scenario, Settings, check_program
+from vsync.conform import Scenario, Settings, check_program, protocol
 from vsync.conform.aimed import families
 from vsync.conform.aimed.selection import aimed_runs, secret_runs
 from vsync.conform.batches import Batch, Tally
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import FAULT_OF, Crash, Multicast
+from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
 from vsync.conform.search import RUNS, ProgramTest
 from vsync.learn.course.assignments import ASSIGNMENTS
@@ -91,6 +92,27 @@ def test_the_reference_keeps_its_secrets(level):
     assert tally.failed is None
     assert {run.scenario.nodes for run in tally.passed} == {4}
     assert {"delay", "suspicion"} <= tally.extent.faults
+
+
+@pytest.mark.parametrize("seed", [19, 79])
+def test_the_long_faults_of_a_secret_are_not_taken_for_a_flood(seed, monkeypatch):
+    """They outlast the slow timer, while the fast one uses up the steps. In the second run, an `Until` is long too."""
+
+    class Node(ReferenceNode):
+        def step(self, source, body):
+            if body["type"] == "init":
+                self.tell("set_timer", timer="slow", after_ms=5_000)
+            if body["type"] == "init" or body.get("timer") == "fast":
+                self.tell("set_timer", timer="fast", after_ms=25)
+            if body.get("timer") not in ("slow", "fast"):
+                super().step(source, body)
+
+    monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 3_000)
+    nodes = ReferenceNodes(Node)
+    first = play(nodes, Settings(level="membership"), Scenario(3, (Multicast("n1"),)))
+    tally = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None).play_aimed([seed], shrinks=False)
+    assert tally.failed is None
+    assert tally.extent.fault_ms == 1_000
 
 
 def test_the_next_seed_repeats_no_secret():
