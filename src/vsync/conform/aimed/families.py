@@ -363,14 +363,14 @@ ORDER_UNDER_FAULTS: Final = (
 ONE_FAILURE: Final = (*drawn(unstable, 12, (3, 4, 5)), *drawn(late_packet, 30, (3, 4, 3, 5)))
 INTERRUPTED_FLUSHES: Final = (
     *drawn(witness_fails, 60, (4, 5, 4, 5, 3)),
+    *drawn(straggler, 70, (4, 5)),
     *drawn(abandoned_round, 12, (5,)),
     *drawn(cascade, 40, (4, 5)),
     *drawn(after_a_failure(witness_fails), 16, (4,)),
 )
-"""These find wrong flushes that random runs and `Secrets` miss. The grader has few of those, so it needs the others."""
+"""These find bugs that random runs and `Secrets` miss. The grader has few of those, so it needs the others."""
 MORE_FAILURES: Final = (
     *INTERRUPTED_FLUSHES,
-    *drawn(straggler, 70, (4, 5)),
     *drawn(lost_cause, 20, (4, 4, 5)),
     *drawn(outdated_report, 8, (4,)),
     *drawn(after_a_failure(unstable), 10, (4,)),

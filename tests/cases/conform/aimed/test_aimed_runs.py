@@ -52,10 +52,10 @@ def test_a_search_without_secrets_keeps_the_families_that_they_replace():
 
 def test_the_number_of_aimed_runs_follows_the_length_of_the_search():
     """The runs with failures are the last to be left out."""
-    chosen = {runs: aimed_runs(Settings(level="state"), (), runs, 0) for runs in (99, 100, RUNS, 1200, 10**6)}
-    assert (len(chosen[99]), len(chosen[100])) == (0, 43)
+    chosen = {runs: aimed_runs(Settings(level="state"), (), runs, 0) for runs in (99, 100, RUNS, 1000, 10**6)}
+    assert (len(chosen[99]), len(chosen[100])) == (0, 57)
     assert {*families.INTERRUPTED_FLUSHES} <= {*chosen[RUNS]}
-    assert chosen[1200] == chosen[10**6]
+    assert chosen[1000] == chosen[10**6]
 
 
 @pytest.mark.parametrize("settings", [Settings(level="log"), Settings(level="views", real_time=True)])
@@ -78,7 +78,7 @@ def test_aimed_runs_keep_to_the_options(nodes):
 @pytest.mark.parametrize("stride", effort.sample([1, 100], 100))
 def test_the_reference_passes_the_aimed_runs(level, stride):
     settings = Settings(level=level)
-    for run in [*aimed_runs(settings, (), 1200, 0), *families.MORE_FAILURES, *families.ONE_FAILURE][::stride]:
+    for run in [*aimed_runs(settings, (), 1000, 0), *families.MORE_FAILURES, *families.ONE_FAILURE][::stride]:
         assert play(ReferenceNodes(), settings, run).failure is None, run
 
 
