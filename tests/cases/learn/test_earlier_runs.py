@@ -149,3 +149,13 @@ def test_a_protocol_that_forbids_some_moves_says_so_and_the_whole_run_stays():
         student.makes("Broken protocol")
         student.opens_earlier_run(moves)
         assert student.has_made() == moves
+
+
+def test_a_win_stays_a_win_when_its_moves_are_tried_with_the_right_protocol():
+    win = solution_of(ALL[2])
+    with served_lessons() as server, student_at(f"{server.address}#3.5") as student:
+        student.makes(*win, "Now try the right protocol", "Reset")
+        student.press("#earlier summary")
+        assert entries(student)[0].startswith("4 moves · broken protocol · won · ")
+        student.opens_earlier_run(win)
+        student.sees("You win, with 4 moves")

@@ -62,10 +62,12 @@ class RunHistory {
   }
 
   // `violated` is about all moves of the run. After Back, it is known only from the time when the run was at its end.
+  // A win stays a win when its moves are tried with the right protocol.
   store(run) {
     if (!this.isWork(run)) return;
-    const { protocol, moves, ahead } = run, old = kept(this.keyOf(run)), isReplaced = !!(run.isReplaced || old?.isReplaced);
-    const violated = run.violated ?? (old?.protocol === protocol ? old.violated : undefined);
+    const old = kept(this.keyOf(run)), isReplaced = !!(run.isReplaced || old?.isReplaced);
+    const entry = run.protocol === "right" && old?.violated?.length ? old : run, { protocol, moves, ahead } = entry;
+    const violated = entry.violated ?? (old?.protocol === protocol ? old.violated : undefined);
     const time = Math.max(Date.now(), (this.stored[0]?.time ?? 0) + 1);  // the clock may stand still, or be set back
     keep(this.keyOf(run), { version: WORK_VERSION, protocol, moves, ahead, violated, time, isReplaced });
   }
