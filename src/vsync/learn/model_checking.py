@@ -42,7 +42,7 @@ _UNASSIGNED: Final = re.compile(
     r"does not assign (?P<names>[\w, ]+)\."
     r"|(?P<read>\w+) is read before it is assigned, in line (?P<line>\d+), column \d+ of module (?P<module>\w+)"
 )
-"""What `vsync.modelcheck.tlc.unassigned` says about variables without a value."""
+"""What `vsync.modelcheck.tlc.causes` says about variables without a value."""
 _KEYS: Final = {"VsyncPremises": "reach", OF_STEP: "model"}
 """The modules in which TLC gets the formulas of a step, each with their key."""
 _KINDS: Final = {r"\{|-?\d+\.\.": "a set", "<<": "a list", "TRUE|FALSE": "TRUE or FALSE", r"-?\d": "a number"}

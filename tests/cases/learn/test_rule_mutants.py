@@ -34,12 +34,6 @@ RIGHT_TOO = {
         "m.time.number > 0 -> m.time.number # 0": "No number is negative.",
         "Deliverable(p, m, time[p]) -> TRUE": "Complete, by which the message is delivered, has the same conjunct.",
     },
-    "06-suspicion": {
-        "~ Overtaken(s) -> TRUE": (
-            "A majority has accepted the view, and a coordinator may always exclude a site that it has suspected. "
-            "The conjunct only spares one that it has come to trust again."
-        ),
-    },
     "09-crashes": {
         "k <= known[p] -> TRUE": "HasFlushes needs p's own Flush, which it sends when it learns of view k.",
         "k <= known[p] -> k = known[p]": LATEST_VIEW_ONLY,
