@@ -13,8 +13,7 @@ What the student has done is kept by the page: in the file of `student_work`, or
 A lesson:
 
 - `lesson` parses the Markdown files in `lessons/`, and `facts` computes the answers to their questions from the run.
-- `pages` plays every step beforehand and builds the site, with the scripts and styles in `page/`. `live_group` is the
-  run on the front page.
+- `pages` plays every step beforehand and builds the site, with the scripts and styles in `page/`.
 - `checking` plays a lesson from end to end for its author (`vsync learn --check`).
 
 A run:
@@ -29,8 +28,8 @@ Exercises in code and on the specification:
 
 - `exercises` puts a student's function in place of a protocol's decision or a checker; the templates are in `tasks/`.
 - `grading` runs that function on prepared and random schedules, and `loop_limit` stops its endless loops.
-- `rules` presents a TLA+ definition that the student may change, `model_checking` checks the change with TLC, and
-  `counterexamples` draws what TLC finds.
+- `rules` presents a TLA+ definition that the student may change, `model_checking` checks the change with TLC on
+  the model of `lesson_models`, and `counterexamples` draws what TLC finds.
 
 Grading cannot look at violations alone. If A multicasts a message and the student's function never lets anybody deliver
 it, no safety guarantee is broken. So a function also fails if the members get less far than they do with the right

@@ -29,15 +29,22 @@ from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of
 from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
-from vsync.learn.live_group import live_group
-from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
+from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol, right
 from vsync.learn.pictures import model_of, step_with
 from vsync.learn.rules import RECORDED, Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
+from vsync.learn.schedules import played
 from vsync.modelcheck.tla.pruned import definitions_in
 
 PAGE: Final = Path(__file__).parent / "page"
 VIEWER: Final = ASSETS / "viewer.js"
+_LIVE_SETTING: Final = Setting(
+    allows=("crash", "suspect", "restart", "join", "timers"),
+    sends=("* multicasts *", "* abcasts *"),
+    shows=("flushes",),
+)
+_LIVE_START: Final = ("A multicasts m1",)
+_LIVE_HANDOVER: Final = (*_LIVE_START, "arrive A>B", "crash A", "lose A>C", "B suspects A", "settle")
 EDITOR: Final = ("ace.js", "mode-python.js")
 _CODE: Final = re.compile(r"^```\w*(.*)\n((?:.*\n)*?)```.*$", re.MULTILINE)
 Located = list[tuple[str, str]]
@@ -217,3 +224,15 @@ def _html(prose: str) -> str:
     from markdown_it import MarkdownIt  # only here: replaying a lesson's run needs this module, but no prose
 
     return str(MarkdownIt("zero").enable(["list", "emphasis", "backticks"]).render(prose))
+
+
+def live_group() -> dict[str, Any]:
+    """The group on the front page, as a step of a lesson. It runs by itself until the reader disturbs it.
+
+    The page first makes the moves of a handover. Then it starts again, lets packets arrive, and lets the members
+    multicast in turn. Pages that are opened from disk have no Python, and play `recorded` instead.
+    """
+    runs = (played(_LIVE_SETTING, right, moves, recording=True) for moves in (_LIVE_START, _LIVE_HANDOVER))
+    start, recorded = map(frame_of, runs)
+    setting = attrs.asdict(_LIVE_SETTING)
+    return {"protocol": RIGHT, "setting": setting, "frame": start, "recorded": recorded, "controls": ["hold"]}

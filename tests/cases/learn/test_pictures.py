@@ -11,9 +11,8 @@ from vsync.check.show.legend import protocol_rules
 from vsync.check.show.playback import playback_of
 from vsync.errors import InputError
 from vsync.learn.answers import answer
-from vsync.learn.live_group import live_group
 from vsync.learn.mistakes import right
-from vsync.learn.pages import steps_of
+from vsync.learn.pages import live_group, steps_of
 from vsync.learn.pictures import model_of, step_with
 from vsync.learn.run import Setting
 from vsync.learn.schedules import played

@@ -10,8 +10,9 @@ from msgspec import Raw
 from vsync import tools
 from vsync.node.client.process import Process
 from vsync.node.values.bodies import encoded
+from vsync.node.values.events import group_title
 from vsync.testing import simulate
-from vsync.tools.request_text import body_text, describe_request, group_title, value_text
+from vsync.tools.request_text import body_text, describe_request, value_text
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask
 
 

@@ -1,4 +1,4 @@
-// The front page: a live group to disturb (live_group.py), and the list of lessons.
+// The front page: a live group to disturb (`live_group` in pages.py), and the list of lessons.
 "use strict";
 
 const TICK_MS = 1400, LIVE_MULTICASTS = 12, RESTING_TICKS = 4;

@@ -212,7 +212,7 @@ def test_the_page_of_a_nodes_trace_has_no_addresses_even_with_a_violation(vsync,
     explanation = re.findall(r'<section class="contradiction">.*?</section>', page.read_text())
     shown = [*explanation, words(history_in(playback)), *(caption for _, caption in drawn(playback))]
     assert (len(explanation), re.findall(r"\d\.\d\.\d", " ".join(shown))) == (is_broken, [])
-    assert ("delivers m1" in " ".join(shown), "leaves g1" in " ".join(shown)) == (True, True)
+    assert ("delivers m1" in " ".join(shown), "leaves chat" in " ".join(shown)) == (True, True)
 
 
 @pytest.mark.parametrize("groups", [["chat"], ["chat", "news"]])
