@@ -34,7 +34,7 @@ def pose_as_last_release(service: Service, at: int = level.LOWEST) -> None:
     own.adopt = adopt
     member.entries._entries[level.HIGHEST] = Entry(handler=lambda request: level.LOWEST, body=None)
     member.hooks.on_create[member.hooks.on_create.index(own._begin)] = begin
-    member.hooks.background.remove(own._keep_raising)
+    own.keep_raising = lambda: asyncio.sleep(0)
 
 
 def of_last_release(build, at: int = level.LOWEST):
