@@ -18,7 +18,7 @@ from vsync.modelcheck.catalog.bases import GeneratedConfig
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.reached import FIRST_REGISTER, Premise, reached_in
 from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, scratch_for, search
-from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
+from vsync_dev.mutants.by_rule.in_process import EvaluationError, InProcessEvaluator, State, in_tlc_thread
 
 _STEPS_MAX = 400
 
@@ -36,9 +36,7 @@ def without_witness(model: Model, library: Sequence[Path], states_max: int) -> l
         config=GeneratedConfig(name=model.name, text=attrs.evolve(content, sections=sections).text()).path(),
         options=("-deadlock", *(model.random.options if model.random else ())),
         heap_mb=model.heap_mb,
-        deadline=None,
         library=model.sources.search_path(library),
-        stop=None,
         brief=True,
         reaches=model.reaches,  # their text takes part in the order of strings, and so in each CHOOSE
         premises=model.claimed,
@@ -90,7 +88,7 @@ def _walk(model: Model, run: TlcRun, scratch: Path, missing: list[Premise], stat
         raise EngineError(f"TLC cannot evaluate the premises of {model.name}: {error}") from None
 
 
-class _Walker(Evaluator):
+class _Walker(InProcessEvaluator):
     """Visits the states of a model in long walks."""
 
     def visit(self) -> Iterator[None]:

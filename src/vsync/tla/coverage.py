@@ -26,9 +26,9 @@ class Coverage:
     def result(self, specification: Specification, untested: Iterable[str]) -> tuple[str, list[str]]:
         """Returns the counts as a sentence, and the actions that were neither taken nor excused."""
         session = specification._running()
-        required: list[Lineage] = session.ask("lineages")
+        required = session.stepper().lineages()
         excuses = (*names_in(untested), *specification._unrecorded)
-        excused = {place[-1] for name in excuses for place in session.ask("places_of", name)}
+        excused = {place[-1] for name in excuses for place in session.stepper().places_of(name)}
         taken = {name for lineage in self._counts for name in lineage}
         missing = []
         for lineage in required:
@@ -37,7 +37,7 @@ class Coverage:
                 missing.append(lacking[-1])
         counted = {name for lineage in required for name in lineage}
         for action in sorted(self._methods - self._called):
-            places = session.ask("places_of", action)
+            places = session.stepper().places_of(action)
             # An action that is only a part of another has no count of its own.
             if any(place[-1] not in counted and excused.isdisjoint(place) for place in places):
                 missing.append(action)

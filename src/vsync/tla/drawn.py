@@ -95,7 +95,7 @@ class DrawnRun:
         seed = self._choosing.draw(_SEEDS)
         search.example_begins(self._choosing)
 
-        self._actions = example.session.ask("actions_among", machine._plain_methods)
+        self._actions = example.session.stepper().actions_among(machine._plain_methods)
         self._rules = [each for each in internals.rules_of(type(machine))[1] if each is not self._for_actions]
         if not self._actions and not self._rules:
             name = type(machine).__name__

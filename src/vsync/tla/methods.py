@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator.values import Named
+from vsync.modelcheck.evaluator.packed_values import Named
 from vsync.tla.values import converted, unpacked
 
 INIT: Final = "Init"

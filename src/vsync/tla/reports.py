@@ -20,7 +20,7 @@ from hypothesis.errors import HypothesisException
 
 from vsync.check.histories.verdict import Undecided
 from vsync.errors import EngineError, InputError
-from vsync.modelcheck.evaluator.values import Named
+from vsync.modelcheck.evaluator.packed_values import Named
 from vsync.testing import programs
 from vsync.testing.failures import cause_of, kinds, numbered, smallest, with_own_frames
 from vsync.testing.hypothesis_internals import Choices, NotAllowed, drops_run, how_to_reproduce

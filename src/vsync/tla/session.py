@@ -10,15 +10,18 @@ import warnings
 import weakref
 from collections import OrderedDict
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from vsync.check.histories.verdict import Undecided
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator.client import Evaluator
+from vsync.modelcheck.evaluator.client import Evaluator, Proxy
 from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, TooSlow
 
 if TYPE_CHECKING:
+    from vsync.modelcheck.evaluator.process import Server
+    from vsync.modelcheck.evaluator.stepper import Stepper
     from vsync.tla.specification import Run
 
 GROWTH_BYTES_MAX: Final = 100_000_000
@@ -35,7 +38,7 @@ _sessions: Final[weakref.WeakSet[Session]] = weakref.WeakSet()
 
 
 class _Answer(NamedTuple):
-    value: Any
+    value: object
     size: int  # in bytes, with its question
 
 
@@ -59,26 +62,16 @@ class Session:
         _close_idle_sessions()
         self.evaluator = Evaluator(module)
         try:
-            self._evaluated(("load_actions", source, relation, unrecorded), "the module")
+            self._server.load_stepper(source, relation, unrecorded)
         except BaseException:
             self.evaluator.close()
             raise
         self._least_bytes = self._used_bytes  # since answers were last forgotten
         _sessions.add(self)
 
-    def ask(self, *question: Any, about: str = "the module") -> Any:
-        """Returns what a method of the evaluator's `Actions` returns. An error says what it is `about`."""
-        __tracebackhide__ = True
-        key = _key(question)
-        with self._asking:
-            self._last_used = time.monotonic()
-            if key in self._answers:
-                self._answers.move_to_end(key)
-            else:
-                value = self._evaluated(question, about)
-                self._answers[key] = _Answer(value, len(key) + _BYTES_OF_OBJECTS * len(pickle.dumps(value)))
-                self._answer_bytes += self._answers[key].size
-            return self._answers[key].value
+    def stepper(self, about: str = "the module") -> Stepper:
+        """Returns the evaluator's stepper, whose answers are cached here. An error says what it is `about`."""
+        return cast("Stepper", Proxy(partial(self._cached, about)))
 
     def forget_if_full(self) -> None:
         """Frees the memory of earlier runs. Call it only between two steps."""
@@ -90,14 +83,31 @@ class Session:
                 self._answer_bytes -= self._answers.popitem(last=False)[1].size
             needed = {state for run in self.runs for state in run._states}
             needed.update(_integers_in([answer.value for answer in self._answers.values()]))
-            self._evaluated(("keep_only", needed), "the module")
+            self._server.keep_only(needed)
             self._least_bytes = self._used_bytes
 
     @property
     def _used_bytes(self) -> int:
         return self._answer_bytes + self.evaluator.heap_bytes
 
-    def _evaluated(self, question: tuple[Any, ...], about: str) -> Any:
+    @property
+    def _server(self) -> Server:
+        return cast("Server", Proxy(partial(self._evaluated, "the module")))
+
+    def _cached(self, about: str, *question: Any) -> object:
+        __tracebackhide__ = True
+        key = _key(question)
+        with self._asking:
+            self._last_used = time.monotonic()
+            if key in self._answers:
+                self._answers.move_to_end(key)
+            else:
+                value = self._evaluated(about, *question)
+                self._answers[key] = _Answer(value, len(key) + _BYTES_OF_OBJECTS * len(pickle.dumps(value)))
+                self._answer_bytes += self._answers[key].size
+            return self._answers[key].value
+
+    def _evaluated(self, about: str, *question: Any) -> object:
         __tracebackhide__ = True
         try:
             return self.evaluator.ask(*question)

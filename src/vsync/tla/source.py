@@ -11,7 +11,7 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.messages import ModelSource
-from vsync.modelcheck.evaluator.values import NULL, Named
+from vsync.modelcheck.evaluator.packed_values import NULL, Named
 from vsync.modelcheck.tla.configurations import Configuration
 from vsync.modelcheck.tla.settable import no_such_constant, refuse_unsettable, settable_names
 from vsync.modelcheck.tla.sources import Sources

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.evaluator.messages import Lineage, State, Step
-from vsync.modelcheck.evaluator.values import Named
+from vsync.modelcheck.evaluator.packed_values import Named
 from vsync.tla.session import Session
 from vsync.tla.source import read_source
 from vsync.tla.values import in_python, named
@@ -103,7 +103,7 @@ class Run:
         self._counts: Counter[Lineage] = Counter()
         self._steps = 0  # how many have been counted
         self._states: tuple[State, ...] = ()
-        states, broken = session.ask("start", chosen, about="the initial states")
+        states, broken = session.stepper("the initial states").start(chosen)
         if not states and not chosen:
             raise InputError(f"{session.name} has no initial state: correct its initial predicate, or the constants")
         if not states:
@@ -139,24 +139,24 @@ class Run:
     def _offers(self, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
         """Returns the values of these arguments with which an action is enabled in all of the states, sorted."""
         __tracebackhide__ = True
-        return tuple(self._session.ask("offers", self._states, action, names, about="which steps are enabled"))
+        return self._session.stepper("which steps are enabled").offers(self._states, action, names)
 
     def _may_take(self, action: str) -> bool:
         """Whether an action is enabled in at least one of the states."""
         __tracebackhide__ = True
-        return bool(self._session.ask("may_take", self._states, action, about="which steps are enabled"))
+        return self._session.stepper("which steps are enabled").may_take(self._states, action)
 
     def _varying(self) -> list[str]:
         """Returns the names of the variables in which the states differ."""
-        return list(self._session.ask("varying", self._states, about="the variables"))
+        return list(self._session.stepper("the variables").varying(self._states))
 
     def _take(self, action: str, arguments: Named) -> None:
         """Takes a step, and checks the invariants."""
         __tracebackhide__ = True
         self._latest = action, arguments
-        step: Step = self._session.ask("step", self._states, action, arguments, about=f"the step {action}")
+        step = self._session.stepper(f"the step {action}").step(self._states, action, arguments)
         if not step.edges:
-            reason = self._session.ask("why_disabled", self._states, action, arguments) if self._explains else []
+            reason = self._session.stepper().why_disabled(self._states, action, arguments) if self._explains else []
             raise _failure(f"{self._session.name} does not allow the step {call_text(action, arguments)}.", reason)
         if step.broken is not None:
             self._require_invariants(step.broken, f"after the step {call_text(action, arguments)}")
@@ -166,10 +166,10 @@ class Run:
     def _compare(self, variables: Named) -> None:
         """Keeps the states that have these values, and counts the steps that lead to those."""
         __tracebackhide__ = True
-        matching = self._session.ask("matching", self._states, variables, about="the variables")
+        matching = self._session.stepper("the variables").matching(self._states, variables)
         if not matching:
-            question = "why_different", self._states, variables, bool(self._latest)
-            reason = self._session.ask(*question) if self._explains else []
+            stepper = self._session.stepper()
+            reason = stepper.why_different(self._states, variables, bool(self._latest)) if self._explains else []
             if self._explains and self._is_as_before(variables):
                 reason = [*reason, _MAY_DECLINE]
             when = f"after the step {call_text(*self._latest)}" if self._latest else "at the start"
@@ -187,12 +187,12 @@ class Run:
     def _is_as_before(self, variables: Named) -> bool:
         """Whether the code's values are those from before the steps that have not been compared yet."""
         before = tuple(sorted({state for state, _, _ in self._uncounted[0].edges})) if self._uncounted else ()
-        return bool(before and self._session.ask("matching", before, variables, about="the variables"))
+        return bool(before and self._session.stepper("the variables").matching(before, variables))
 
     def _require_invariants(self, broken: State | None, when: str) -> None:
         __tracebackhide__ = True
         if broken is not None:
-            name, reason = self._session.ask("why_broken", broken) if self._explains else ("", [])
+            name, reason = self._session.stepper().why_broken(broken) if self._explains else ("", [])
             headline = f"{self._session.name} violates its own invariant {name} {when}, which it allows."
             raise _failure(headline, reason)
 

@@ -14,8 +14,8 @@ import attrs
 import msgspec
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator import values
-from vsync.modelcheck.evaluator.values import INTEGERS, NESTING_MAX, NULL, Named, Packed
+from vsync.modelcheck.evaluator import packed_values
+from vsync.modelcheck.evaluator.packed_values import INTEGERS, NESTING_MAX, NULL, Named, Packed
 
 _CLASSES_MAX: Final = 1_000
 _MISFIT: Final = (msgspec.ValidationError, TypeError)
@@ -66,7 +66,7 @@ def unpacked(value: Packed) -> Any:
     if tag == "sequence":
         return tuple(map(unpacked, content))
     if tag == "function":
-        return Record((unpacked(key), unpacked(item)) for key, item in values.sorted_pairs(content))
+        return Record((unpacked(key), unpacked(item)) for key, item in packed_values.sorted_pairs(content))
     return None if value == NULL else content
 
 
@@ -112,11 +112,11 @@ def in_python(value: Packed, *, is_hashed: bool = False) -> str:
         items = [in_python(each, is_hashed=is_hashed) for each in content]
         return f"({', '.join(items)}{',' * (len(items) == 1)})"
     if tag == "set":
-        elements = ", ".join(in_python(each, is_hashed=True) for each in sorted(content, key=values.rank))
+        elements = ", ".join(in_python(each, is_hashed=True) for each in sorted(content, key=packed_values.rank))
         if not content:
             return "frozenset()"
         return f"frozenset({{{elements}}})" if is_hashed else f"{{{elements}}}"
-    pairs = values.sorted_pairs(content)
+    pairs = packed_values.sorted_pairs(content)
     text = ", ".join(f"{in_python(key, is_hashed=True)}: {in_python(item, is_hashed=is_hashed)}" for key, item in pairs)
     return f"Record({{{text}}})" if is_hashed else f"{{{text}}}"
 
@@ -129,7 +129,7 @@ def _scalar_packer(kind: type) -> Callable[[Any], Packed] | None:
     if kind is types.NoneType:
         return lambda _: NULL
     if kind is bool:
-        return values.boolean
+        return packed_values.boolean
     if issubclass(kind, int):
         return _integer
     if issubclass(kind, enum.Enum):
@@ -142,11 +142,11 @@ def _container_packer(kind: type) -> Callable[[Any, int], Packed]:
     if issubclass(kind, Mapping):
         return _function
     if issubclass(kind, Set | range):
-        return lambda elements, depth: values.set_of([packed(each, depth) for each in elements])
+        return lambda elements, depth: packed_values.set_of([packed(each, depth) for each in elements])
     if (names := _field_names(kind)) is not None:
         return partial(_record, names)
     if issubclass(kind, Sequence):
-        return lambda items, depth: values.sequence([packed(each, depth) for each in items])
+        return lambda items, depth: packed_values.sequence([packed(each, depth) for each in items])
     return _refuse
 
 
@@ -161,11 +161,11 @@ def _function(mapping: Mapping[Any, Any], depth: int) -> Packed:
     pairs = {packed(key, depth): packed(item, depth) for key, item in items}
     if len(pairs) < len(mapping):
         raise InputError(f"{mapping!r} has one key twice in TLA+, such as an enum and its name: keep one of them")
-    return values.function(pairs)
+    return packed_values.function(pairs)
 
 
 def _record(names: Iterable[str], value: Any, depth: int) -> Packed:
-    return values.function({name: packed(getattr(value, name), depth) for name in names})
+    return packed_values.function({name: packed(getattr(value, name), depth) for name in names})
 
 
 def _refuse(value: Any, depth: int) -> typing.NoReturn:

@@ -59,7 +59,7 @@ class PathModel:
                 spec_file(f"{self.name}.cfg"),
                 library=module_folders(),
                 timeout_seconds=timeout_seconds,
-                dump=dump,
+                options=("-dump", "dot", str(dump)),
                 brief=True,
             )
             if result.verdict is not TlcVerdict.HOLDS:

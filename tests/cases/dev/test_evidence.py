@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from support.stored_twins import StoredTwins
 from vsync.errors import InputError
 from vsync.files.locate import spec_directory
-from vsync.modelcheck.catalog.twins import StoredTwins
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tla.tla_source import without_comments
 from vsync_dev.evidence import COMPOSED, Evidence

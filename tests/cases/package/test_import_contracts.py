@@ -27,7 +27,7 @@ PLANTED = [
     ("the layers of vsync.modelcheck", "vsync.modelcheck.tla.values", "vsync.modelcheck.tlc.tlc"),
     (
         "the layers of vsync.modelcheck.evaluator",
-        "vsync.modelcheck.evaluator.values",
+        "vsync.modelcheck.evaluator.packed_values",
         "vsync.modelcheck.evaluator.model",
     ),
     ("the layers of vsync.cli", "vsync.cli.traces.junit", "vsync.cli.start.demo"),

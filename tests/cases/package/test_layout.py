@@ -33,6 +33,11 @@ def test_the_opening_docstring_of_a_package_names_all_its_parts(package: Path) -
     assert sorted({part.stem for part in parts} - named) == []
 
 
+def test_one_function_starts_the_jvm() -> None:
+    starting = [file.name for file in (ROOT / "src").rglob("*.py") if b"startJVM" in file.read_bytes()]
+    assert starting == ["start.py"]
+
+
 @pytest.mark.parametrize("name", ["models", "properties"])
 def test_the_readme_of_a_folder_of_tests_lists_each_file(name: str) -> None:
     """An example that belongs in `tests/cases` would have no row there."""

@@ -65,7 +65,7 @@ def size_of_base_model(model: PathModel, folder: Path, states_max: int) -> tuple
     module.write_text(f"---- MODULE Base ----\nEXTENDS {model.module}, TLC\n{base}\n====\n")
     constants = spec_file(f"{model.name}.cfg").read_text().partition("SPECIFICATION")[0]
     configuration.write_text(f"{constants}INIT PathsInit\nNEXT BaseNext\nCONSTRAINT Small\n")
-    result = run_tlc(module, configuration, library=module_folders(), dump=dump, brief=True)
+    result = run_tlc(module, configuration, library=module_folders(), options=("-dump", "dot", str(dump)), brief=True)
     assert result.verdict is TlcVerdict.HOLDS, result.message
     edges = set(re.findall(r"^(-?\d+) -> (-?\d+)", dump.read_text(), re.MULTILINE))
     return result.distinct, sum(before != after for before, after in edges)

@@ -1,6 +1,6 @@
 """`vsync models --tlc-cache`: turns on the cache of a TLC other than the bundled one, for the user's own models.
 
-`vsync.modelcheck.tlc.tlc` says why that cache is off by default. The bundled TLC always has a safe one.
+`vsync.modelcheck.tlc.jvm` says why that cache is off by default. The bundled TLC always has a safe one.
 """
 
 from collections.abc import Iterator, Sequence

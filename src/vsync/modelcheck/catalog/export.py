@@ -8,9 +8,10 @@ from pathlib import Path
 
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.library import may_be_missing, missing_module
+from vsync.modelcheck.tlc.jvm import NO_CACHE
 from vsync.modelcheck.tlc.newer_features import for_tlc
 from vsync.modelcheck.tlc.repairs.class_path import plain_class_path
-from vsync.modelcheck.tlc.tlc import NO_CACHE, find_jar, find_java, sany
+from vsync.modelcheck.tlc.tlc import find_jar, find_java, sany
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:

@@ -19,7 +19,7 @@ from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tla.older_copies import is_released
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import modules_used, outline, read_module
-from vsync.modelcheck.tlc.steps import Evaluation, evaluated
+from vsync.modelcheck.tlc.counterexample import Evaluation, evaluated
 from vsync.modelcheck.tlc.tlc import TlcVerdict
 from vsync.outputs import beginning_with, is_page, trace_of, write_unnamed
 

@@ -71,9 +71,7 @@ from vsync.modelcheck.tla.settable import refuse_unsettable
 from vsync.modelcheck.tla.sources import Sources, bundled_modules
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.reached import Premise, kind_of
-from vsync.modelcheck.tlc.tlc import (
-    RandomRuns,
-)
+from vsync.modelcheck.tlc.tlc import RandomRuns
 
 KINDS = ("safety", "refinement", "liveness", "planted bug", "reached")
 TWIN = "twin"

@@ -381,8 +381,9 @@ class _Runner:
         distributed = distributed and not due and _has_reached(model, library)
         is_watched = self.watches and model.verdict == "holds" and not distributed
         events = basic_events(model, library) if is_watched else ()
-        is_live = model.kind == "liveness"
-        alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=(*due, *events), random=model.random)
+        if model.kind == "liveness" and not distributed:
+            workers = 1  # otherwise TLC would start twice
+        alone = partial(run_tlc, reaches=model.reaches, premises=(*due, *events), random=model.random)
         confirmed = None if distributed else self._confirm(model, library, due, events)
         tlc = confirmed or (run_distributed if distributed else alone)(
             model.module,

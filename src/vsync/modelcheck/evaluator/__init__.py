@@ -7,14 +7,14 @@ there, so nothing is printed or parsed between two steps. `vsync.tla` and the va
 
 The caller's side has no Java:
 
-- `client` starts the process, asks it, and ends it. Begin here.
-- `messages` has what is sent and answered, and `values` the form of a value in those.
+- `client` starts the process, calls it through typed proxies, and ends it. Begin here.
+- `messages` has what is sent and answered, and `packed_values` the form of a value in those.
 - `wording` tells a false condition, two values that differ, and an error of TLC.
 
 The child, `process`, loads a `model`, whose strings are in an `alphabet` that TLC can read, and which has its
 `java_values`. It then serves one of two kinds of caller:
 
-- `actions` takes steps by the names of their actions. `outline` takes the next-state relation apart, `counting` says
+- `stepper` takes steps by the names of their actions. `outline` takes the next-state relation apart, `counting` says
   what its steps count as, `branches` finds an action and its arguments in it, and `ways` follows those in a state.
   `constraints` tells where the invariants are checked.
 - `logs` takes the lines of a log through a trace module, and checks each step against the `relation`.

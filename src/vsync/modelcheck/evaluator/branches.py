@@ -21,7 +21,7 @@ from vsync.modelcheck.evaluator.counting import Counting
 from vsync.modelcheck.evaluator.messages import Lineage
 from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
 from vsync.modelcheck.evaluator.outline import Part, Variable, outline, plain
-from vsync.modelcheck.tlc.expressions import STEP_LEVEL
+from vsync.modelcheck.tlc.embedded.expressions import STEP_LEVEL
 
 _LEFT_WHOLE: Final = (
     "a part that cannot be taken apart: under \\A or ~, after a condition or a set with primes, in a recursion, or "

@@ -13,9 +13,11 @@ import sys
 import tempfile
 import threading
 import weakref
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import deferred_signals
@@ -23,8 +25,11 @@ from vsync.jobs.process_tree import OWN_GROUP
 from vsync.modelcheck.evaluator.messages import TooSlow
 from vsync.modelcheck.tlc.engine_process import disk_needed, engine_environment
 from vsync.modelcheck.tlc.installation import find_jar, find_java
-from vsync.modelcheck.tlc.repairs.class_path import is_repaired
-from vsync.modelcheck.tlc.tlc import NO_CACHE, TlcRun, embedding, prepare_start
+from vsync.modelcheck.tlc.jvm import embedding, java_options, prepare_start, same_imports
+
+if TYPE_CHECKING:  # they would load JPype
+    from vsync.modelcheck.evaluator.logs import Logs
+    from vsync.modelcheck.evaluator.process import Server
 
 SECONDS_MAX: Final = 60
 """For one evaluation."""
@@ -38,6 +43,19 @@ _OPTIONS: Final = (
     "-XX:+DisableAttachMechanism",  # with -Xrs, that would open a socket in /tmp
     "-XX:-CreateCoredumpOnCrash",
 )
+
+
+class Proxy:
+    """Stands for an object in the process. A call of a method goes to `send`, with its name and positional arguments.
+
+    Cast it to the class of that object, so that the type checker compares each call with the real method.
+    """
+
+    def __init__(self, send: Callable[..., object]) -> None:
+        self._send = send
+
+    def __getattr__(self, method: str) -> Callable[..., object]:
+        return partial(self._send, method)
 
 
 class Evaluator:
@@ -60,7 +78,7 @@ class Evaluator:
             self._scratch = Path(tempfile.mkdtemp(prefix="vsync-evaluator-")).resolve()
         started: list[subprocess.Popen[bytes]] = []
         self._end = weakref.finalize(self, _end, started, self._scratch, self._owner)
-        command = _command(module, self._scratch)
+        command = _command(self._scratch)
         with deferred_signals():  # otherwise Ctrl-C could leave an unknown process behind
             self._process = _start(command, module.parent, self._scratch)
             started.append(self._process)
@@ -70,12 +88,22 @@ class Evaluator:
         """Whether it can be asked. After a fork, it belongs to the parent."""
         return self._end.alive and os.getpid() == self._owner
 
+    @property
+    def server(self) -> "Server":
+        """What loads a module in the process."""
+        return cast("Server", Proxy(self.ask))
+
+    @property
+    def logs(self) -> "Logs":
+        """What follows logs there, after `server.load_logs`."""
+        return cast("Logs", Proxy(self.ask))
+
     def close(self) -> None:
         """Ends the process."""
         self._end()
 
-    def ask(self, method: str, *arguments: Any) -> Any:
-        """Returns what a method returns in the process: see `process.Server`.
+    def ask(self, method: str, *arguments: object) -> object:
+        """Sends the call of a `Proxy` to the process, and returns its result.
 
         Raises InputError if the question has no answer, TooSlow after `SECONDS_MAX`, and EngineError if the process has
         ended. After the last two, and after Ctrl-C, it is closed.
@@ -121,30 +149,22 @@ class Evaluator:
         return EngineError(f"TLC's evaluator for {self._name} has ended: {said[-_OUTPUT_SHOWN:] or 'it was killed'}")
 
 
-def _command(module: Path, scratch: Path) -> list[str]:
+def _command(scratch: Path) -> list[str]:
     if importlib.util.find_spec("jpype") is None:
         raise EngineError("TLC's evaluator needs JPype, which is not installed: run `pip install jpype1`")
     jar = find_jar()
     prepare_start()
-    run = TlcRun(
-        module=module, config=None, options=(), heap_mb=HEAP_MB, deadline=None, library=(), stop=None, brief=True
-    )
-    library, classes, *options = embedding(run, scratch, jar)
+    options = [*java_options(jar, HEAP_MB, brief=True), *_OPTIONS, f"-XX:ErrorFile={scratch / 'crash.log'}"]
+    library, *arguments = embedding(jar, scratch, options)
     if not library:
         raise EngineError(
             f"{find_java()} has no JVM library beside it: set VSYNC_JAVA to a JDK's bin/java, or unset it"
         )
-    options += [*_OPTIONS, f"-Djava.io.tmpdir={scratch}", f"-XX:ErrorFile={scratch / 'crash.log'}"]
-    if not is_repaired(jar):
-        options.append(NO_CACHE)
-    process = [sys.executable, "-P", "-m", "vsync.modelcheck.evaluator.process"]
-    return [*process, str(scratch), library, classes, *options]
+    return [sys.executable, "-P", "-m", "vsync.modelcheck.evaluator.process", str(scratch), library, *arguments]
 
 
 def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen[bytes]":
     """Starts it in the module's folder, from which a specification names the files that it reads."""
-    # It must find this copy of vsync even if that is not installed.
-    imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
     temporary = {"TMPDIR": str(scratch)}  # JPype may copy its jar there, and never removes it
     with disk_needed():
         output = (scratch / "output").open("wb")
@@ -152,7 +172,7 @@ def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen
         return subprocess.Popen(
             command,
             cwd=folder,
-            env=engine_environment() | imports | temporary,
+            env=engine_environment() | same_imports() | temporary,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=output,

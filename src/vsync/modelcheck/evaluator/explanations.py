@@ -5,7 +5,7 @@ r"""Says why a step is not allowed::
       votes is {"a"}, since line 2
       Participant is {"a", "b"}
 
-`vsync.modelcheck.tlc.obstacles` finds the condition, as it does for the bundled modules.
+`vsync.modelcheck.tlc.embedded.obstacles` finds the condition, as it does for the bundled modules.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,12 +19,12 @@ from jpype import JException
 from vsync.modelcheck.evaluator import wording
 from vsync.modelcheck.evaluator.messages import GENERATED
 from vsync.modelcheck.evaluator.model import Formula, Model
-from vsync.modelcheck.evaluator.values import Packed
+from vsync.modelcheck.evaluator.packed_values import Packed
 from vsync.modelcheck.tla.values import on_one_line
-from vsync.modelcheck.tlc.expressions import AND, OR, STATE_LEVEL, Expression
+from vsync.modelcheck.tlc.embedded.expressions import AND, OR, STATE_LEVEL, Expression
+from vsync.modelcheck.tlc.embedded.nearest import nearest
+from vsync.modelcheck.tlc.embedded.obstacles import Search, Way
 from vsync.modelcheck.tlc.facts import Obstacle, Term, TraceNames
-from vsync.modelcheck.tlc.nearest import nearest
-from vsync.modelcheck.tlc.obstacles import Search, Way
 
 T = TypeVar("T")
 _Path = tuple[Expression, ...]

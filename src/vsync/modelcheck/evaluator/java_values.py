@@ -7,10 +7,10 @@ from typing import Any, Final
 from jpype import JClass, JException
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator import values
+from vsync.modelcheck.evaluator import packed_values
 from vsync.modelcheck.evaluator.alphabet import Alphabet
-from vsync.modelcheck.evaluator.values import NESTING_MAX, NULL, Packed
-from vsync.modelcheck.tlc.expressions import is_a
+from vsync.modelcheck.evaluator.packed_values import NESTING_MAX, NULL, Packed
+from vsync.modelcheck.tlc.embedded.expressions import is_a
 
 _KINDS: Final = ("", "Int", "Bool", "String", "Model", "SetEnum", "Tuple", "Record", "FcnRcd")
 
@@ -32,7 +32,7 @@ class JavaValues:
         self._array = self._class[""][:]
         self._no_fingerprint = JClass("tlc2.util.FP64").New()
         self.of = cache(self._made)
-        self._rank = cache(values.rank)
+        self._rank = cache(packed_values.rank)
         self._fields = cache(self._sorted_fields)
         self._packed: dict[int, Packed] = {}  # by fingerprint
 
@@ -56,7 +56,7 @@ class JavaValues:
 
     def _read(self, value: Any, depth: int) -> Packed:
         if is_a(value, "BoolValue"):
-            return values.boolean(bool(value.val))
+            return packed_values.boolean(bool(value.val))
         if is_a(value, "StringValue"):
             return self._alphabet.restored(str(value.val))
         if is_a(value, "ModelValue"):
@@ -66,12 +66,12 @@ class JavaValues:
         inner = partial(self.packed, depth=depth + 1)
         if is_a(value, "RecordValue"):
             names = (self._alphabet.restored(str(name)) for name in value.names)
-            return values.function(dict(zip(names, map(inner, value.values), strict=True)))
+            return packed_values.function(dict(zip(names, map(inner, value.values), strict=True)))
         if is_a(value, "TupleValue", "FcnRcdValue", "FcnLambdaValue"):
             pairs = value.toFcnRcd()
             keys = pairs.domain if pairs.intv is None else elements_of(pairs.intv)
-            return values.function(dict(zip(map(inner, keys), map(inner, pairs.values), strict=True)))
-        return values.set_of(map(inner, elements_of(value)))
+            return packed_values.function(dict(zip(map(inner, keys), map(inner, pairs.values), strict=True)))
+        return packed_values.set_of(map(inner, elements_of(value)))
 
     def _made(self, packed: Packed) -> Any:
         if isinstance(packed, int):
@@ -101,7 +101,7 @@ class JavaValues:
 
         All records with these keys share that array, which TLC would sort in place if it were in another order.
         """
-        if not values.is_record(keys, self._model_values, self._field_names):
+        if not packed_values.is_record(keys, self._model_values, self._field_names):
             return None
         unique = JClass("util.UniqueString")
         names = {key: unique.uniqueStringOf(self._alphabet.in_value(key)) for key in sorted(keys)}

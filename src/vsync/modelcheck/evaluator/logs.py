@@ -20,8 +20,8 @@ from vsync.errors import InputError
 from vsync.modelcheck.evaluator.explanations import Explanation
 from vsync.modelcheck.evaluator.messages import STATES_MAX, CannotEvaluate, ModelSource, Stop
 from vsync.modelcheck.evaluator.model import BRANCHING, Model, fingerprint
+from vsync.modelcheck.evaluator.packed_values import Packed
 from vsync.modelcheck.evaluator.relation import Relation
-from vsync.modelcheck.evaluator.values import Packed
 from vsync.modelcheck.evaluator.wording import reason_in
 
 ASSUMED_RELATION: Final = "Next"

@@ -7,7 +7,7 @@ from typing import Final, Literal, NamedTuple
 import attrs
 
 from vsync.errors import EngineTimeout, InputError
-from vsync.modelcheck.evaluator.values import Named, Packed, sequence
+from vsync.modelcheck.evaluator.packed_values import Named, Packed, sequence
 from vsync.modelcheck.tla.tla_source import Module
 
 ROOT: Final = "VsyncRoot"

@@ -12,13 +12,13 @@ from vsync.errors import InputError
 from vsync.modelcheck.evaluator.alphabet import Alphabet
 from vsync.modelcheck.evaluator.java_values import JavaValues
 from vsync.modelcheck.evaluator.messages import BRANCHES_MAX, ROOT, CannotEvaluate, ModelSource, Unparsable
-from vsync.modelcheck.evaluator.values import MODEL_VALUE, NULL, in_tla
+from vsync.modelcheck.evaluator.packed_values import MODEL_VALUE, NULL, in_tla
 from vsync.modelcheck.evaluator.wording import reason_in
 from vsync.modelcheck.tla.library import missing_module
 from vsync.modelcheck.tla.placeholders import failed_placeholder
 from vsync.modelcheck.tla.tla_source import Module, modules_used
 from vsync.modelcheck.tla.values import STRING
-from vsync.modelcheck.tlc.expressions import Expression, Run, is_a, load
+from vsync.modelcheck.tlc.embedded.expressions import Expression, Run, is_a, load
 
 BRANCHING: Final = "Vsync_branching"
 """In the error of a step that has more than `BRANCHES_MAX` ways between `Vsync_SetWays(0)` and `Vsync_CountWay(1)`."""

@@ -16,7 +16,7 @@ from typing import Any, Final, Literal, NamedTuple
 import attrs
 
 from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
-from vsync.modelcheck.tlc.expressions import AND, OR, STEP_LEVEL, is_a
+from vsync.modelcheck.tlc.embedded.expressions import AND, OR, STEP_LEVEL, is_a
 
 Kind = Literal["whole", "all", "one", "choose", "call", "let", "substitute", "unchanged", "changed"]
 

@@ -22,11 +22,12 @@ import jpype
 from jpype import JClass, JException
 
 from vsync.errors import InputError
-from vsync.modelcheck.evaluator.actions import Actions
 from vsync.modelcheck.evaluator.logs import Logs, definitions_for
 from vsync.modelcheck.evaluator.messages import CannotEvaluate, ModelSource, State, TooSlow
 from vsync.modelcheck.evaluator.model import Model, Output
+from vsync.modelcheck.evaluator.stepper import Stepper
 from vsync.modelcheck.evaluator.wording import reason_in
+from vsync.modelcheck.tlc.embedded.start import start_jvm
 
 _WATCH_SECONDS: Final = 0.25
 _CACHED_BYTES_MAX: Final = 1_000_000
@@ -37,19 +38,19 @@ _OF_PARSER: Final = re.compile(r"\AParsing file .*?^Starting\.\.\. .*?\n", re.MU
 
 
 class Server:
-    """Answers calls of `load_actions` or `load_logs`, and then of `keep_only` and the methods of what it has loaded."""
+    """Answers calls of `load_stepper` or `load_logs`, and then of `keep_only` and the methods of what it has loaded."""
 
     def __init__(self, scratch: Path, answers: BinaryIO) -> None:
         self._scratch, self._answers = scratch, answers
         self._seconds_max = 0  # for each evaluation of the present call
         self._answering = threading.Lock()
         self._evaluation: tuple[float, int] | None = None  # when it began, and how many steps of a log come before it
-        self._loaded: Actions | Logs | None = None
+        self._loaded: Stepper | Logs | None = None
         self._cached_bytes = 0
 
-    def load_actions(self, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
-        """Loads a model for `Actions`."""
-        self._loaded = Actions(Model(source, self._scratch, self._output), relation, unrecorded)
+    def load_stepper(self, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
+        """Loads a model for a `Stepper`."""
+        self._loaded = Stepper(Model(source, self._scratch, self._output), relation, unrecorded)
 
     def load_logs(self, source: ModelSource, relation: str) -> None:
         """Loads a trace module for `Logs`, in place of the one before."""
@@ -57,8 +58,8 @@ class Server:
         self._loaded = Logs(model, relation, on_step=self._evaluation_begins)
 
     def keep_only(self, states: Iterable[State]) -> None:
-        """Forgets all other states of `Actions`, and frees their memory. By itself, Java would first fill its heap."""
-        assert isinstance(self._loaded, Actions), "only those keep states"
+        """Has the `Stepper` forget all other states, and frees their memory. Java would first fill its heap."""
+        assert isinstance(self._loaded, Stepper), "only that keeps states"
         self._loaded.keep_only(states)
         JClass("java.lang.System").gc()
 
@@ -143,7 +144,7 @@ def main(scratch: str, library: str, classes: str, *options: str) -> NoReturn:
         signal.signal(signal.Signals[name], lambda *_: server.leave())
     options += (f"-Duser.dir={os.getcwd()}",)
     with contextlib.chdir(scratch):  # only there does Java accept its archive of classes
-        jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
+        start_jvm(library, classes, *options)
     JClass("tlc2.util.IdThread")(jpype.JProxy("java.lang.Runnable", inst=server), "evaluator", 0).start()
     server.watch()
 

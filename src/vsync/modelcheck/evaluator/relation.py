@@ -20,7 +20,7 @@ from jpype import JClass, JException
 
 from vsync.modelcheck.evaluator.java_values import elements_of
 from vsync.modelcheck.evaluator.model import Model, is_definition
-from vsync.modelcheck.tlc.expressions import OR, STEP_LEVEL, Expression, is_a
+from vsync.modelcheck.tlc.embedded.expressions import OR, STEP_LEVEL, Expression, is_a
 
 ELEMENTS_MAX: Final = 64
 """A quantifier with more choices stays in one piece."""

@@ -25,8 +25,8 @@ from vsync.modelcheck.evaluator.java_values import are_equal, elements_of
 from vsync.modelcheck.evaluator.messages import CannotEvaluate, Lineage
 from vsync.modelcheck.evaluator.model import Formula, Model
 from vsync.modelcheck.evaluator.outline import Binder, Part, Variable
-from vsync.modelcheck.evaluator.values import Packed, sequence
-from vsync.modelcheck.tlc.expressions import is_a
+from vsync.modelcheck.evaluator.packed_values import Packed, sequence
+from vsync.modelcheck.tlc.embedded.expressions import is_a
 
 WAYS_MAX: Final = 20_000
 """After so many, the kept ways are forgotten. Each takes about a kilobyte."""

@@ -1,4 +1,4 @@
-"""Argues from the facts that `vsync.modelcheck.tlc.evaluator_process` has found about a violated formula.
+"""Argues from the facts that `vsync.modelcheck.tlc.embedded.counterexample_process` has found about a violated formula.
 
 They say for which elements it fails, which of its conditions hold, and which values make it false. If it is a
 refinement, they first say what the step amounts to in the refined specification. Then either that action does not allow

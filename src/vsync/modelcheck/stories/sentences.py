@@ -26,7 +26,7 @@ from vsync.modelcheck.tla.comments import choices_in, filled, sentence_for_case,
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import Definition, Module
 from vsync.modelcheck.tla.values import Function, read_value
-from vsync.modelcheck.tlc.steps import Taken
+from vsync.modelcheck.tlc.counterexample import Taken
 
 State = Mapping[str, Any]
 Event = Mapping[str, Any]

@@ -22,8 +22,8 @@ from vsync.modelcheck.tla.changes import describe_changes, describe_initial, is_
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import Definition
 from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.counterexample import Evaluation, Taken
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.steps import Evaluation, Taken
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
 

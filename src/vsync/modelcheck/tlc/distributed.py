@@ -35,17 +35,17 @@ from vsync.modelcheck.tla.configurations import Configuration, read_config
 from vsync.modelcheck.tlc.caveats import with_start
 from vsync.modelcheck.tlc.engine_process import outputs_in
 from vsync.modelcheck.tlc.newer_features import AT_THE_END
-from vsync.modelcheck.tlc.tlc import (
+from vsync.modelcheck.tlc.tlc import TlcRun, check_start, run_class, run_tlc, scratch_for
+from vsync.modelcheck.tlc.tlc_output import (
+    Done,
     Progress,
     TlcResult,
-    TlcRun,
     TlcVerdict,
-    check_start,
-    run_class,
-    run_tlc,
-    scratch_for,
+    not_understood,
+    progress_in,
+    result_of,
+    with_worker,
 )
-from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of, with_worker
 
 SERVER: Final = "tlc2.tool.distributed.TLCServer"
 WORKER: Final = "tlc2.tool.distributed.TLCWorker"
@@ -87,9 +87,7 @@ def run_distributed(
     run = TlcRun(
         module=module.parent.resolve() / module.name,
         config=config.resolve(),
-        options=(),
         heap_mb=heap_mb,
-        deadline=None,
         library=tuple(library),
         stop=stop,
         brief=brief,

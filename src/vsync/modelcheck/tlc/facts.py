@@ -1,4 +1,4 @@
-"""What `evaluator_process` finds out about a counterexample, and `obstacles_process` about a trace, as JSON.
+"""What the processes of `embedded` are asked about a counterexample or a trace, and what they find out, as JSON.
 
 Values are in TLC's notation. States are numbered from 1, and step n is the one that leads to state n.
 """

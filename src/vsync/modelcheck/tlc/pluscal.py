@@ -1,7 +1,7 @@
 """Warns of a PlusCal algorithm that has been edited since it was translated. TLC checks only the translation.
 
 The translator writes a checksum of the algorithm into the line `BEGIN TRANSLATION`. A newer TLC compares it itself.
-For the bundled one, `vsync.modelcheck.tlc.pluscal_process` computes it. A module without a checksum gets no warning.
+For the bundled one, `embedded.pluscal_process` computes it. A module without a checksum gets no warning.
 """
 
 import re
@@ -35,10 +35,8 @@ def _is_stale(module: Module) -> bool:
     if stated is None or beginning is None:
         return False
     # Other modules are checked sooner without these.
-    import msgspec
-
+    from vsync.modelcheck.tlc.asking import ask_process
     from vsync.modelcheck.tlc.facts import Algorithm
-    from vsync.modelcheck.tlc.steps import ask_process
 
     before = text[: beginning.end()].split("\n")
     algorithm = Algorithm(
@@ -46,7 +44,6 @@ def _is_stale(module: Module) -> bool:
     )
     try:
         with scratch_directory("vsync-pluscal-") as scratch:
-            answer = ask_process("pluscal_process", algorithm, module.path, scratch)
+            return stated[1] not in ask_process("pluscal_process", algorithm, list[str], module.path, scratch)
     except (EngineError, OSError):  # the verdict must not depend on a warning
         return False
-    return stated[1] not in msgspec.json.decode(answer, type=list[str])

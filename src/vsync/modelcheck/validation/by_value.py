@@ -1,6 +1,6 @@
 r"""Has TLC evaluate the arguments of some operators once, instead of at each use.
 
-TLC runs without its cache of arguments, which is unsound (`vsync.modelcheck.tlc.tlc`). So `Range(s)` computes `s` again
+TLC runs without its cache of arguments, which is unsound (`vsync.modelcheck.tlc.jvm`). So `Range(s)` computes `s` again
 for each element, and in nested calls these factors multiply. Small models hardly notice that, but traces have longer
 queues. For them, TLC gets copies of the modules in which the operators below bind their arguments first:
 

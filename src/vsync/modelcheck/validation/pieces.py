@@ -92,7 +92,7 @@ class Replayer:
                     timeout_seconds=self.timeout_seconds,
                     library=module_folders(),
                     stop=self.stop,
-                    coverage=self.on_evaluated is not None,
+                    options=("-coverage", "1") if self.on_evaluated else (),
                     brief=self.brief or self.jvm is None,
                     frugal=True,
                     jvm=self.jvm,

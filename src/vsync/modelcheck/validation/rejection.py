@@ -9,7 +9,7 @@
     Python: vsync.protocols.abcast.AbcastMachine.receive_order
 
 TLC only says that a trace stops. So the piece that has the line is replayed once more in TLC's evaluator, where
-`vsync.modelcheck.tlc.obstacles` takes the next step apart. `step_words` then says what the site did, and
+`vsync.modelcheck.tlc.embedded.obstacles` takes the next step apart. `step_words` then says what the site did, and
 `condition_words` what the specification has instead. Both take their words from the comments in the specification, as
 the story of a counterexample does. Nothing here knows a guard of any module, so the report also fits a specification
 that has just been edited. If the line is about what a process gets, `mismatches` has the sentence. None of this has a
@@ -25,15 +25,14 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import chain
 
 import attrs
-import msgspec
 
 from vsync.errors import EngineError, EngineStopped
 from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.evaluator.wording import SHOWN_MAX, compared, false_condition, other_terms
 from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.modelcheck.tlc.asking import ask_process
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces
-from vsync.modelcheck.tlc.steps import ask_process
 from vsync.modelcheck.validation.by_value import line_in_original
 from vsync.modelcheck.validation.condition_words import RECIPIENTS, ConditionTeller, MissingPacket
 from vsync.modelcheck.validation.methods import OTHER_METHODS, methods_of, senders_for
@@ -121,8 +120,7 @@ def _obstacles(pieces: Sequence[Piece], stop: threading.Event | None) -> dict[in
         writer = pieces[0].recorded.writer
         queues = QUEUES.get(writer.module, ())
         question = StuckTraces(root=root.stem, folders=folders, counter=writer.counter, variables=queues)
-        answer = ask_process("obstacles_process", question, root, scratch, stop)
-        found = msgspec.json.decode(answer, type=dict[int, list[Obstacle]])
+        found = ask_process("obstacles_process", question, dict[int, list[Obstacle]], root, scratch, stop)
         for obstacle in chain.from_iterable(found.values()):
             obstacle.line = line_in_original(scratch / f"{obstacle.module}.tla", obstacle.line)
     return found

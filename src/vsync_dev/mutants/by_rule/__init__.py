@@ -6,7 +6,7 @@ by a model or a test, or have a sentence that explains why none can. The two sid
                   specification            code
     make them     spec_rules               code_rules
     search        spec_search              code_search
-    check with    evaluator, liveness      code_checks
+    check with    in_process, liveness     code_checks
 
 `code_targets` lists the code outside `vsync.protocols` that is mutated too, with its tests.
 

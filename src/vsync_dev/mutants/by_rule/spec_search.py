@@ -29,7 +29,7 @@ from vsync.errors import EngineError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
+from vsync_dev.mutants.by_rule.in_process import EvaluationError, InProcessEvaluator, State, in_tlc_thread
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
@@ -77,7 +77,7 @@ def search_model(
     states = STATES * effort * (2 if model.random else 1)  # its runs are longer
 
     def search() -> None:
-        graph = Graph(Evaluator(model, (scratch, model.module.parent, *folders), numbered), states)
+        graph = Graph(InProcessEvaluator(model, (scratch, model.module.parent, *folders), numbered), states)
         properties = Properties(directory)
         kinds = {name: properties.kind(model, name) for name in graph.evaluator.names + [DEADLOCK] * model.deadlock}
         for number, mutant in numbered.items():
@@ -101,7 +101,7 @@ def search_model(
     return True
 
 
-def _speeds(evaluator: Evaluator, chance: Random) -> list[float]:
+def _speeds(evaluator: InProcessEvaluator, chance: Random) -> list[float]:
     """A speed for each action during one run. They differ widely, so that some runs have a slow process or no fault."""
     return [SPEED_MAX ** chance.random() for _ in evaluator.actions]
 
@@ -119,7 +119,7 @@ class Graph:
     that no script of a scripted model is left out.
     """
 
-    def __init__(self, evaluator: Evaluator, states_max: int) -> None:
+    def __init__(self, evaluator: InProcessEvaluator, states_max: int) -> None:
         self.evaluator = evaluator
         self.states: dict[int, State] = evaluator.initial()
         self.parents: dict[int, int] = {}

@@ -104,7 +104,6 @@ def tlc_result(verdict: TlcVerdict, violated: str | None = None, **numbers: int)
         counterexample=(),
         loops_to=None,
         printed=(),
-        coverage=(),
         evaluated=(),
         workers=numbers.get("workers", 1),
         version="TLC",

@@ -12,7 +12,7 @@ from support.plain_tlc import another_jar
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import remote, running
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tlc.steps import evaluated
+from vsync.modelcheck.tlc.counterexample import evaluated
 from vsync.modelcheck.tlc.tlc import run_tlc
 
 pytestmark = pytest.mark.java

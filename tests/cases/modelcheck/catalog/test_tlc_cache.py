@@ -8,7 +8,8 @@ from support.plain_tlc import another_jar
 from vsync.files.locate import docs_directory, spec_directory
 from vsync.modelcheck.catalog import remote
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tlc.tlc import NO_CACHE, run_tlc
+from vsync.modelcheck.tlc.jvm import NO_CACHE
+from vsync.modelcheck.tlc.tlc import run_tlc
 
 pytestmark = pytest.mark.java
 

@@ -5,12 +5,13 @@ from pathlib import Path
 import attrs
 import pytest
 
+from support.stored_twins import StoredTwins
 from vsync.errors import InputError
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import run_models
-from vsync.modelcheck.catalog.twins import StoredTwins, fixed, including_twins
+from vsync.modelcheck.catalog.twins import fixed, including_twins
 
 COUNTER = """---- MODULE Counter ----
 EXTENDS Naturals

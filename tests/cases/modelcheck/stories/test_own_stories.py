@@ -12,8 +12,8 @@ from vsync.modelcheck.tla.comments import statement_of
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.tla.tla_source import read_module
 from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.counterexample import Taken
 from vsync.modelcheck.tlc.facts import Call, Fact
-from vsync.modelcheck.tlc.steps import Taken
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
 

@@ -25,8 +25,8 @@ from vsync.modelcheck.tla.comments import (
 )
 from vsync.modelcheck.tla.tla_source import Definition, modules_used, read_module
 from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.counterexample import Taken
 from vsync.modelcheck.tlc.facts import Call, Fact, Term
-from vsync.modelcheck.tlc.steps import Taken
 
 TANKS = r"""
 ---- MODULE Tanks ----

@@ -16,9 +16,10 @@ import pytest
 from support.plain_tlc import another_jar
 from vsync.errors import EngineStopped
 from vsync.modelcheck.tlc.installation import find_jar, find_java
+from vsync.modelcheck.tlc.jvm import embedding, java_options, prepare_start
 from vsync.modelcheck.tlc.repairs import class_path
 from vsync.modelcheck.tlc.startup import archive, cache
-from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, embedding, prepare_start, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 CONTENT = bytes(range(256)) * 4_000
 NEEDS_REPAIRS = r"""---- MODULE M ----
@@ -186,14 +187,12 @@ def test_the_first_command_does_not_wait_for_an_archive(folder, tmp_path):
 @pytest.mark.parametrize("brief", [False, True])
 def test_java_and_jpype_take_the_repaired_classes_from_the_archive(folder, filled, tmp_path, brief):
     shutil.copytree(filled, folder)
-    run = TlcRun(
-        module=tmp_path, config=None, options=(), heap_mb=4096, deadline=None, library=(), stop=None, brief=brief
-    )
-    library, classes, *options = embedding(run, tmp_path)
+    library, classes, *options = embedding(find_jar(), tmp_path, java_options(find_jar(), 4096, brief=brief))
     options.append("-Xlog:class+load")
     program = (
-        "import os, sys, jpype\n"
-        "jpype.startJVM(*sys.argv[3:], jvmpath=sys.argv[1], classpath=sys.argv[2].split(os.pathsep))\n"
+        "import sys, jpype\n"
+        "from vsync.modelcheck.tlc.embedded.start import start_jvm\n"
+        "start_jvm(*sys.argv[1:])\n"
         "jpype.JClass('tlc2.TLC')()\n"
     )
     with_jpype = [sys.executable, "-c", program, library, classes, *options]
@@ -295,7 +294,7 @@ def test_a_java_that_refuses_an_archive_is_asked_once_and_one_that_was_killed_ag
 def test_nothing_is_left_of_a_command_that_is_killed_while_it_makes_the_archive(folder, tmp_path):
     prepare_start()
     (temporary := tmp_path / "temporary").mkdir()
-    code = "from vsync.modelcheck.tlc.tlc import prepare_start; prepare_start()"
+    code = "from vsync.modelcheck.tlc.jvm import prepare_start; prepare_start()"
     program = subprocess.Popen([sys.executable, "-c", code], env=os.environ | {"TMPDIR": str(temporary)})
     while not any(temporary.glob("*/states")):
         assert program.poll() is None

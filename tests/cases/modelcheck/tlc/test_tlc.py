@@ -18,10 +18,10 @@ import pytest
 
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 from vsync.files import locate
-from vsync.modelcheck.tlc import tlc, tlc_output
+from vsync.modelcheck.tla.configurations import Listed, read_config
+from vsync.modelcheck.tlc import jvm, tlc_output
 from vsync.modelcheck.tlc.distributed import can_be_distributed
 from vsync.modelcheck.tlc.tlc import (
-    Listed,
     Progress,
     TlcResult,
     TlcRun,
@@ -29,7 +29,6 @@ from vsync.modelcheck.tlc.tlc import (
     check_start,
     find_jar,
     find_java,
-    read_config,
     run_tlc,
     sany,
 )
@@ -182,7 +181,7 @@ def test_of_several_temporal_properties_the_violated_one_is_found(spec: Path) ->
 
     The counterexample is infinite.
     """
-    result = check(spec, "SPECIFICATION Spec\nPROPERTIES Arrives Escapes\n", liveness=True)
+    result = check(spec, "SPECIFICATION Spec\nPROPERTIES Arrives Escapes\n")
     assert (result.verdict, result.violated) == (TlcVerdict.TEMPORAL, "Escapes")
     assert result.candidates == ("Arrives", "Escapes")
     assert (len(result.counterexample), result.loops_to) == (4, 1)
@@ -198,12 +197,12 @@ def test_a_behaviour_may_stutter_forever(spec: Path) -> None:
 
 @pytest.mark.java
 def test_a_deadlock_is_an_error_only_on_request(spec: Path) -> None:
-    """A state without successors is DEADLOCK if that is checked; the coverage shows what was never done."""
+    """A state without successors is DEADLOCK if that is checked; the coverage shows what was evaluated."""
     stuck = check(spec, "SPECIFICATION Upwards\n", deadlock=True)
     assert (stuck.verdict, stuck.violated, len(stuck.counterexample)) == (TlcVerdict.DEADLOCK, "Deadlock", 4)
-    fine = check(spec, "SPECIFICATION Upwards\n", coverage=True)
+    fine = check(spec, "SPECIFICATION Upwards\n", options=("-coverage", "1"))
     assert fine.verdict is TlcVerdict.HOLDS
-    assert [(action.action, action.distinct) for action in fine.coverage] == [("Init", 1), ("Step", 3)]
+    assert {each.module for each in fine.evaluated} == {"Counter"}
 
 
 ERRORS = {
@@ -435,7 +434,7 @@ def test_java_leaves_out_its_flight_recorder(tmp_path: Path, release: str | None
     """TLC starts faster with the modules that it needs alone; a Java that lacks one of them runs with what it has."""
     if release is not None:
         (tmp_path / "release").write_text(f'JAVA_VERSION="25"\n{release}\n')
-    options = tlc.without_flight_recorder(tmp_path / "bin" / "java")
+    options = jvm.without_flight_recorder(tmp_path / "bin" / "java")
     assert [option.startswith("--limit-modules=") for option in options] == [True] * left_out
 
 

@@ -11,7 +11,7 @@ from vsync.errors import InputError
 from vsync.files.folders import files_below
 from vsync.files.locate import module_folders
 from vsync.modelcheck.evaluator.messages import ModelSource
-from vsync.modelcheck.evaluator.values import Packed
+from vsync.modelcheck.evaluator.packed_values import Packed
 from vsync.modelcheck.tla.configurations import Configuration, constants_of
 from vsync.modelcheck.tla.settable import refuse_unsettable
 from vsync.modelcheck.tla.sources import Sources, bundled_modules

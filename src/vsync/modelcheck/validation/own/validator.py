@@ -11,7 +11,7 @@ from typing import Final, Self
 from vsync.errors import InputError
 from vsync.modelcheck.evaluator.client import Evaluator
 from vsync.modelcheck.evaluator.messages import Stop, TooSlow, Unparsable
-from vsync.modelcheck.evaluator.values import Packed, function
+from vsync.modelcheck.evaluator.packed_values import Packed, function
 from vsync.modelcheck.validation.own import report
 from vsync.modelcheck.validation.own.steps import HEADER_LINE, Run
 from vsync.modelcheck.validation.own.trace_module import TraceModule
@@ -129,21 +129,21 @@ class Validator:
         )
 
     def _follow(self, run: Run, *, explains: bool, counts: bool) -> Stop | None:
-        evaluator = self._loaded(self._constants_of(run))
-        stop: Stop | None = evaluator.ask("begin", explains)
+        logs = self._loaded(self._constants_of(run)).logs
+        stop = logs.begin(explains)
         for steps, size in _portions(run.steps) if stop is None else ():
             self._bytes += size
-            if stop := evaluator.ask("follow", steps):
+            if stop := logs.follow(steps):
                 break
             self._on_accepted(len(steps) * counts)
-        return stop or evaluator.ask("end")
+        return stop or logs.end()
 
     def _loaded(self, given: Packed) -> Evaluator:
         if self._evaluator is None:
             self._evaluator = Evaluator(self.module.modules[self.module.name].path)
         if self._given != given:
             self._given, self._loads = None, self._loads + 1
-            self._evaluator.ask("load_logs", self.module.source(given), self.module.relation)
+            self._evaluator.server.load_logs(self.module.source(given), self.module.relation)
             self._given = given
         return self._evaluator
 

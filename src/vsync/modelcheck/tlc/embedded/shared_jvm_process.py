@@ -15,14 +15,16 @@ import threading
 import time
 from pathlib import Path
 
+from jpype import JClass
+
+from vsync.modelcheck.tlc.embedded.start import start_jvm
+
 
 def serve(library: str, classes: str, *options: str) -> None:
     """Starts the JVM, and answers the requests."""
-    import jpype
-
     answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # the JVM writes its own messages there
-    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
+    start_jvm(library, classes, *options)
     requests: queue.Queue[str] = queue.Queue()
 
     def listen() -> None:
@@ -41,8 +43,6 @@ def serve(library: str, classes: str, *options: str) -> None:
 
 def _run(scratch: str, folders: list[str], arguments: list[str]) -> int:
     """Does what TLC's `main` does, after clearing what TLC remembers of the run before."""
-    from jpype import JClass
-
     for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
         name.setLoc(-1)
     shared = JClass("tlc2.TLCGlobals")

@@ -7,9 +7,6 @@ most conditions is the one that the trace meant, and its last condition is the o
 
 Trace modules compare variables in a definition `Differing`, and check invariants in `Broken`. Both pick the false ones
 from pairs of a name and a condition. The search goes on into those conditions.
-
-Like `vsync.modelcheck.tlc.expressions`, this needs a JVM. Only `obstacles_process` and the process of
-`vsync.modelcheck.evaluator` import it.
 """
 
 from __future__ import annotations
@@ -23,9 +20,9 @@ import attrs
 from jpype import JException
 
 from vsync.modelcheck.tla.values import on_one_line
-from vsync.modelcheck.tlc.expressions import AND, CONSTANT_LEVEL, OR, QUANTIFIERS, Expression, is_a
+from vsync.modelcheck.tlc.embedded.expressions import AND, CONSTANT_LEVEL, OR, QUANTIFIERS, Expression, is_a
+from vsync.modelcheck.tlc.embedded.nearest import CHOICES_MAX, assignments
 from vsync.modelcheck.tlc.facts import Call, Obstacle, Term, TraceNames
-from vsync.modelcheck.tlc.nearest import CHOICES_MAX, assignments
 
 TERMS_MAX: Final = 6
 DEPTH_MAX: Final = 6

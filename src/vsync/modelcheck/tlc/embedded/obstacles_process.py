@@ -1,23 +1,17 @@
-"""The process behind `vsync.modelcheck.validation.rejection`: follows traces to where they stop, and finds out why.
+"""The process behind `vsync.modelcheck.validation.rejection`: finds out where traces stop, and why."""
 
-Its arguments are those of `evaluator_process`. It reads a `StuckTraces` from the file `QUESTION`, and writes the
-obstacles of each trace into `ANSWER`.
-"""
-
-import os
-import sys
 from collections import deque
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 import jpype
-import msgspec
 
 from vsync.modelcheck.tla.tla_source import modules_used
-from vsync.modelcheck.tlc.expressions import Run, defined, load
-from vsync.modelcheck.tlc.facts import ANSWER, QUESTION, Obstacle, StuckTraces, TraceNames
-from vsync.modelcheck.tlc.obstacles import Search, Way
+from vsync.modelcheck.tlc.embedded.expressions import Run, defined, load
+from vsync.modelcheck.tlc.embedded.obstacles import Search, Way
+from vsync.modelcheck.tlc.embedded.one_question import answer_and_exit
+from vsync.modelcheck.tlc.facts import Obstacle, StuckTraces, TraceNames
 
 _NAMES: Final = TraceNames()
 
@@ -74,8 +68,4 @@ def _listed(states: Any) -> list[Any]:
 
 
 if __name__ == "__main__":
-    library, classes, *options = sys.argv[1:]
-    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
-    asked = msgspec.json.decode(Path(QUESTION).read_bytes(), type=StuckTraces)
-    Path(ANSWER).write_bytes(msgspec.json.encode(answer(asked)))
-    os._exit(0)  # TLC leaves threads that the JVM would wait for
+    answer_and_exit(StuckTraces, answer)

@@ -6,29 +6,29 @@ A checksum is that of the algorithm's syntax tree, so only the translator's pars
 - since August 2020, it is the CRC-32 of the tree after the translation, which changes the tree;
 - since July 2021, that tree has the column of each `/\\` and `\\/`. For a `--fair algorithm`, the checksum has since
   been that of the word "fair", so it tells nothing.
-
-Its arguments are the JVM's library, the class path, and the JVM's options. It reads an `Algorithm` from the file
-`QUESTION` of the working directory, and writes a list into `ANSWER`, which is empty if the algorithm does not parse.
 """
 
 import hashlib
-import os
 import re
-import sys
 import zlib
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 import jpype
-import msgspec
 
-from vsync.modelcheck.tlc.facts import ANSWER, QUESTION, Algorithm
+from vsync.modelcheck.tlc.embedded.one_question import answer_and_exit
+from vsync.modelcheck.tlc.facts import Algorithm
 
 
-def checksums(algorithm: Algorithm) -> Iterator[str]:
-    """Yields the checksum that each version of the translator would write."""
+def answer(algorithm: Algorithm) -> list[str]:
+    """Returns the checksum that each version of the translator would write; none if the algorithm does not parse."""
+    with suppress(_class("exception.UnrecoverableException")):
+        return list(_checksums(algorithm))
+    return []
+
+
+def _checksums(algorithm: Algorithm) -> Iterator[str]:
     if algorithm.is_fair:
         yield _crc("fair")
     for fairness in ("", "wf", "sf", "wfNext", "nof"):  # an option of the translator, which the module does not show
@@ -90,10 +90,4 @@ def _crc(text: object) -> str:
 
 
 if __name__ == "__main__":
-    library, classes, *options = sys.argv[1:]
-    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
-    found = []
-    with suppress(_class("exception.UnrecoverableException")):
-        found = list(checksums(msgspec.json.decode(Path(QUESTION).read_bytes(), type=Algorithm)))
-    Path(ANSWER).write_bytes(msgspec.json.encode(found))
-    os._exit(0)
+    answer_and_exit(Algorithm, answer)

@@ -1,8 +1,7 @@
 """An expression of a specification in one state of a run: its value, its parts, and its text.
 
 TLC computes all values. This module only takes formulas apart along their logical operators, and evaluates the temporal
-ones, which TLC cannot do for a given run. It works on TLC's syntax trees, through JPype, so only the processes that
-have a JVM may use it: `evaluator_process`, `obstacles_process`, and that of `vsync.modelcheck.evaluator`.
+ones, which TLC cannot do for a given run.
 """
 
 from __future__ import annotations

@@ -19,15 +19,15 @@ from vsync.modelcheck.evaluator.java_values import are_equal
 from vsync.modelcheck.evaluator.messages import STATES_MAX, Lineage, State, Step
 from vsync.modelcheck.evaluator.model import Formula, Model, is_definition
 from vsync.modelcheck.evaluator.outline import operator, plain
-from vsync.modelcheck.evaluator.values import Named, Packed, rank
+from vsync.modelcheck.evaluator.packed_values import Named, Packed, rank
 from vsync.modelcheck.evaluator.ways import Walk, Way, Ways
-from vsync.modelcheck.tlc.expressions import STATE_LEVEL, is_a
+from vsync.modelcheck.tlc.embedded.expressions import STATE_LEVEL, is_a
 
 States = tuple[State, ...]
 
 
-class Actions:
-    """The actions of the definition `relation`, or without one, of the configuration's SPECIFICATION.
+class Stepper:
+    """Takes the actions of the definition `relation`, or without one, of the configuration's SPECIFICATION.
 
     The `unrecorded` ones may happen before and after any step. All methods raise InputError for an unknown name, and
     for what TLC cannot evaluate.

@@ -1,19 +1,15 @@
 """Finds the action of each step of a counterexample, and the reason why its formula is violated.
 
 TLC names only the formula in which it found a step, often just `Next`, and of a violation only the invariant. So a
-generated module gives the states back to TLC's evaluator, which `vsync.modelcheck.tlc.evaluator_process` asks about the
-parts of these formulas. `vsync.modelcheck.tla.actions` says which of the nested definitions that are true of a step
-gives it its name.
+generated module gives the states back to TLC's evaluator, which `embedded.counterexample_process` asks about the parts
+of these formulas. `vsync.modelcheck.tla.actions` says which of the nested definitions that are true of a step gives it
+its name.
 
 If an action cannot be found, for example in a module with unusual syntax, its step keeps TLC's name; and if the reason
 cannot be found, there are no facts. Nothing here affects a verdict.
 """
 
-import os
 import re
-import sys
-import threading
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -29,16 +25,14 @@ from vsync.modelcheck.tla.configurations import Configuration, constants_of, spe
 from vsync.modelcheck.tla.placeholders import PLACEHOLDERS
 from vsync.modelcheck.tla.tla_source import Definition, Module, modules_used
 from vsync.modelcheck.tla.values import texts_of_state
-from vsync.modelcheck.tlc.engine_process import EngineRun, execute, scratch_directory
-from vsync.modelcheck.tlc.facts import ANSWER, MODULE, QUESTION, Answer, Call, Fact, Question
+from vsync.modelcheck.tlc.asking import ask_process
+from vsync.modelcheck.tlc.engine_process import scratch_directory
+from vsync.modelcheck.tlc.facts import MODULE, Answer, Call, Fact, Question
 from vsync.modelcheck.tlc.reached import WATCH, watching
-from vsync.modelcheck.tlc.tlc import TlcRun, embedding
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 
 ARGUMENTS_MAX: Final = 48
 """The largest length of the arguments of an action; further arguments are left out."""
-SECONDS_MAX: Final = 120
-"""How long the evaluation may take. The verdict is known by then, and should not wait for its description."""
 
 _MODEL_VALUE: Final = re.compile(r'"(?:[^"\\]|\\.)*"|\w+ \|->|\b(?:TRUE|FALSE)\b|\b([^\W\d]\w*)')
 
@@ -194,28 +188,7 @@ def _ask(
             loops_to=tlc.loops_to or len(tlc.counterexample),
             is_invariant=tlc.verdict is TlcVerdict.INVARIANT,
         )
-        answer = ask_process("evaluator_process", question, module, scratch)
-        return msgspec.json.decode(answer, type=Answer)
-
-
-def ask_process(
-    name: str, question: msgspec.Struct, module: Path, scratch: Path, stop: threading.Event | None = None
-) -> bytes:
-    """Returns the answer of a process of this package to a question about a module. Raises EngineError or OSError."""
-    deadline, config = time.monotonic() + SECONDS_MAX, module.with_suffix(".cfg")
-    run = TlcRun(
-        module=module, config=config, options=(), heap_mb=1024, deadline=deadline, library=(), stop=stop, brief=True
-    )
-    (scratch / QUESTION).write_bytes(msgspec.json.encode(question))
-    process = (sys.executable, "-P", "-m", f"vsync.modelcheck.tlc.{name}")
-    engine = EngineRun(engine="TLC", subject=module.stem, program="Python", deadline=deadline, stop=stop)
-    # The process runs in another directory, and must find this copy of vsync even if it is not installed.
-    imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
-    command = (*process, *embedding(run, scratch), f"-Djava.io.tmpdir={scratch}")
-    exit_code, out, err = execute(engine, command, scratch, environment=imports)
-    if exit_code:
-        raise EngineError(f"TLC cannot evaluate the formulas of {module.stem}: {out}{err}")
-    return (scratch / ANSWER).read_bytes()
+        return ask_process("counterexample_process", question, Answer, module, scratch)
 
 
 def _files(root: str, config: Path, tlc: TlcResult) -> Iterator[tuple[str, str]]:

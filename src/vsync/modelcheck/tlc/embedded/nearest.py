@@ -4,8 +4,6 @@ A refinement demands that each step is one of many actions. If it fails, all of 
 dull reason: a reply is no crash, and no stuttering step. So each gets a cost for what it has wrong. An action that
 leaves alone what the step changes is far off, one with a false guard is nearer, and one that only computes another
 value is nearest. The faults of the cheapest are the explanation.
-
-Like `vsync.modelcheck.tlc.expressions`, this is only imported by processes that have a JVM.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,7 +16,7 @@ from jpype import JException
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.values import differences, read_value
-from vsync.modelcheck.tlc.expressions import AND, OR, STEP_LEVEL, Expression
+from vsync.modelcheck.tlc.embedded.expressions import AND, OR, STEP_LEVEL, Expression
 
 WRONG_VALUE: Final = 1
 NO_VALUE: Final = 2

@@ -1,16 +1,11 @@
-"""The process behind `vsync.modelcheck.tlc.steps`: finds out why each step is allowed, and why a formula is false.
+"""The process behind `vsync.modelcheck.tlc.counterexample`: finds out why each step is allowed, and a formula false.
 
 Both are the same search. A conjunction is false because of one of its parts, and a formula about all elements of a set
 because of one element. So the search goes down from the whole formula, through the definitions that it uses, to the
 comparisons that decide it. Of a choice between actions, it follows only the one that `nearest` picks.
-
-Its arguments are the JVM's library, the class path, and the JVM's options. It reads a `Question` from the file
-`QUESTION` of the working directory, and writes an `Answer` into `ANSWER`.
 """
 
-import os
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
@@ -22,7 +17,7 @@ import jpype
 import msgspec
 
 from vsync.modelcheck.tla.tla_source import modules_used
-from vsync.modelcheck.tlc.expressions import (
+from vsync.modelcheck.tlc.embedded.expressions import (
     ALL,
     AND,
     ANY,
@@ -37,8 +32,9 @@ from vsync.modelcheck.tlc.expressions import (
     is_a,
     load,
 )
-from vsync.modelcheck.tlc.facts import ANSWER, MODULE, QUESTION, Answer, Call, Fact, Question, Term
-from vsync.modelcheck.tlc.nearest import assigned, nearest, offers_actions
+from vsync.modelcheck.tlc.embedded.nearest import assigned, nearest, offers_actions
+from vsync.modelcheck.tlc.embedded.one_question import answer_and_exit
+from vsync.modelcheck.tlc.facts import MODULE, Answer, Call, Fact, Question, Term
 
 _LITERALS: Final = ("$SetEnumerate", "$Tuple", "TRUE", "FALSE", "")
 _OF_SETS: Final = ("\\intersect", "\\union", "\\")
@@ -360,13 +356,5 @@ def _since(term: Expression) -> int | None:
     return None
 
 
-def main(library: str, classes: str, *options: str) -> None:
-    """Starts the JVM, and answers the question."""
-    jpype.startJVM(*options, jvmpath=library, classpath=classes.split(os.pathsep), interrupt=False)
-    question = msgspec.json.decode(Path(QUESTION).read_bytes(), type=Question)
-    Path(ANSWER).write_bytes(msgspec.json.encode(answer(question)))
-    os._exit(0)  # TLC leaves threads that the JVM would wait for
-
-
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    answer_and_exit(Question, answer)

@@ -1,0 +1,90 @@
+"""The options with which any JVM for TLC starts, whether as the program `java` or inside a Python process.
+
+- The bundled TLC gets the repairs of `vsync.modelcheck.tlc.repairs`, which include a safe cache of arguments and LET
+  values. With another jar, TLC's own cache is off unless a run asks for it, because before version 1.8.0 it can lose
+  states and report success (tlaplus issue 798). Without a cache, a recursive operator can take exponential time.
+- `brief` runs set the JVM up for a quick start. That more than halves the time of a run of a few seconds, but would
+  double that of a long one.
+- `frugal` runs have few states. They use the collector that needs the least memory and processor time.
+- Java runs without its flight recorder, which nobody reads here, and which takes a third of the time of a start. The
+  bundled TLC has a repair for that, since the option for other jars would turn off the archive of `startup`.
+- The JVM ends at the first OutOfMemoryError: otherwise, TLC may catch it in a side thread and report success.
+- `JAVA_TOOL_OPTIONS` and similar variables are not passed on, as they would override these settings.
+"""
+
+import os
+import sys
+import threading
+from collections.abc import Sequence
+from pathlib import Path
+
+from vsync.modelcheck.tlc.installation import find_jar, find_java, jvm_library
+from vsync.modelcheck.tlc.repairs.class_path import class_path, is_repaired
+from vsync.modelcheck.tlc.startup.archive import archive_options, prepare_archive
+
+NO_CACHE = "-Dtlc2.value.impl.LazyValue.off=true"
+"""The option of Java that turns TLC's own cache off."""
+MODULES = ("java.se", "jdk.management", "jdk.unsupported")
+"""The modules of Java that TLC may need."""
+_START_OPTIONS = (
+    "-XX:+IgnoreUnrecognizedVMOptions",  # not every Java has all of these
+    "-XX:CompileThresholdScaling=5",  # no compiling of code that runs only at the start
+    "-XX:-UsePerfData",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",  # TLC's classes are trusted, like Java's own
+)
+_BRIEF_OPTIONS = (
+    "-XX:TieredStopAtLevel=1",  # only the fast compiler
+    "-XX:+UseSerialGC",
+    "-XX:+DisableExplicitGC",
+    "-Xmn16m",  # new objects reuse the same pages
+)
+_FRUGAL_OPTIONS = (
+    "-XX:+UseSerialGC",
+    "-XX:+DisableExplicitGC",
+    "-Xmn32m",
+    "-XX:MaxTenuringThreshold=0",  # what survives one collection is the parsed text, which need not be copied again
+)
+
+
+def java_options(jar: Path, heap_mb: int, *, brief: bool, frugal: bool = False, cache: bool = False) -> list[str]:
+    """Returns the options of a JVM for this jar. `cache` leaves TLC's own cache on, where no repair replaces it."""
+    options = [f"-Xmx{heap_mb}m", "-Xss8m", "-XX:+ExitOnOutOfMemoryError", *_START_OPTIONS]
+    if brief:
+        options += _BRIEF_OPTIONS
+    if frugal:
+        options += _FRUGAL_OPTIONS
+    if not brief and not frugal:
+        options.append("-XX:+UseParallelGC")
+    if not is_repaired(jar):
+        options += without_flight_recorder(find_java())
+        if not cache:
+            options.append(NO_CACHE)
+    return [*options, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Duser.language=en", "-Duser.country=US"]
+
+
+def without_flight_recorder(java: Path) -> tuple[str, ...]:
+    """Returns the option that leaves the flight recorder out, if this Java has all modules that TLC may need."""
+    try:
+        release = (java.resolve().parent.parent / "release").read_text(encoding="utf-8", errors="replace")
+    except OSError:  # for instance a script that starts Java
+        return ()
+    there = next((line.partition("=")[2] for line in release.splitlines() if line.startswith("MODULES=")), "")
+    return (f"--limit-modules={','.join(MODULES)}",) if {*MODULES} <= {*there.strip('"').split()} else ()
+
+
+def prepare_start(stop: threading.Event | None = None) -> None:
+    """Makes what lets later JVMs start sooner, if that is due. Call it before a time limit begins to run."""
+    java, jar = find_java(), find_jar()
+    prepare_archive(java, jar, java_options(jar, 256, brief=True), stop)
+
+
+def embedding(jar: Path, scratch: Path, options: Sequence[str]) -> list[str]:
+    """Returns the arguments of `embedded.start.start_jvm`: the JVM's library, the class path, and all options."""
+    java, classes = find_java(), class_path(jar, scratch)
+    return [jvm_library(java), classes, *options, *archive_options(java, jar, scratch), f"-Djava.io.tmpdir={scratch}"]
+
+
+def same_imports() -> dict[str, str]:
+    """Returns the variables with which a Python in another folder finds this copy of vsync, even if not installed."""
+    return {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
